@@ -60,7 +60,7 @@ try
     Dictionary<string, int> answers;
     do
     {
-        answers = await Replica.AskAsync(namespaces[0], virtualAddress, times: 100);
+        answers = await Replica.CountResponsesAsync(namespaces[0], virtualAddress, times: 100);
         await Task.Delay(TimeSpan.FromSeconds(2)); // the kernel updates its counters every two seconds
         Console.WriteLine(
             string.Join(

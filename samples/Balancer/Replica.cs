@@ -23,7 +23,7 @@ internal static class Replica
     }
 
     /// <summary>Connects repeatedly and counts the responses from each server.</summary>
-    public static async Task<Dictionary<string, int>> AskAsync(NetworkNamespace from, IPAddress address, int times)
+    public static async Task<Dictionary<string, int>> CountResponsesAsync(NetworkNamespace from, IPAddress address, int times)
     {
         var answers = new Dictionary<string, int>(StringComparer.Ordinal);
         using var limit = new CancellationTokenSource(s_limit);

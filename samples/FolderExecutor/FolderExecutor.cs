@@ -9,7 +9,7 @@ namespace FolderExecutor;
 /// </summary>
 public class FolderExecutor(string root) : ExecutorBase("folder")
 {
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         new FolderTaskController(root, task);
 
     // Called once the agent has received this node's assignments from a manager. Deletes folders left behind by other tasks.

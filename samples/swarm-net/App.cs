@@ -77,7 +77,7 @@ internal static class App
                 })
         );
         var doctor = new Command("doctor", "Check what this machine supports and show how to fix problems");
-        doctor.SetAction((_, _) => Task.FromResult(Doctor.Examine(output) ? 0 : Failure));
+        doctor.SetAction((_, _) => Task.FromResult(Doctor.RunChecks(output) ? 0 : Failure));
         var clean = new Command("clean", "Remove all of an owner's kernel objects") { owner };
         clean.SetAction(
             (parsed, _) =>

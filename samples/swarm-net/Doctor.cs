@@ -15,7 +15,7 @@ internal static class Doctor
 
     /// <summary>Runs the checks and prints the results.</summary>
     /// <returns>Whether overlay networks work on this machine, even if optional features are missing.</returns>
-    public static bool Examine(TextWriter output)
+    public static bool RunChecks(TextWriter output)
     {
         bool isFine = true;
         void Check(string what, bool isNeeded, string? wrong)

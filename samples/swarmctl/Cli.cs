@@ -20,7 +20,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     public const string ClientVariable = "SWARM_CLIENT";
 
     // Read-only commands that can run while the cluster has no leader.
-    private static readonly string[] Shows = ["ls", "inspect", "ps", "why", "history", "services"];
+    private static readonly string[] ReadOnlyCommands = ["ls", "inspect", "ps", "why", "history", "services"];
 
     // Docker-compatible aliases. The "deploy" and "rm" entries apply only to stack commands.
     private static readonly Dictionary<string, string[]> Aliases = new(StringComparer.Ordinal)
@@ -135,7 +135,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
             async (result, cancellationToken) =>
             {
                 await using SwarmClient client = Connect(result);
-                SwarmClient reader = AcceptsEarlierState(result) ? AcceptEarlierState(client) : client;
+                SwarmClient reader = ShouldAllowStaleReads(result) ? WithStaleReads(client) : client;
                 return await run(new Invocation(this, result, reader.AcceptIdPrefixes(), cancellationToken));
             }
         );
@@ -143,13 +143,13 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     }
 
     // Scripts must opt in to stale reads so that they don't act on outdated state by accident.
-    private bool AcceptsEarlierState(ParseResult result) =>
-        Shows.Contains(result.CommandResult.Command.Name) && (live || result.GetValue(EarlierState));
+    private bool ShouldAllowStaleReads(ParseResult result) =>
+        ReadOnlyCommands.Contains(result.CommandResult.Command.Name) && (live || result.GetValue(EarlierState));
 
-    private SwarmClient AcceptEarlierState(SwarmClient client)
+    private SwarmClient WithStaleReads(SwarmClient client)
     {
         int warnings = 0;
-        return client.AcceptEarlierState(since =>
+        return client.AllowStaleReads(since =>
         {
             if (Interlocked.Increment(ref warnings) == 1)
             {

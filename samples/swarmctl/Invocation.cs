@@ -36,7 +36,7 @@ internal sealed record Invocation(Cli Cli, ParseResult Result, SwarmClient Clien
     /// write.
     /// </summary>
     /// <exception cref="OperationCanceledException">The output pipe is closed.</exception>
-    public void RequireReader()
+    public void ThrowIfOutputClosed()
     {
         if (Cli.IsOutputClosed())
         {

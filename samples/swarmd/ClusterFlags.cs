@@ -95,7 +95,7 @@ internal static class ClusterFlags
             JoinAddr,
             JoinToken,
             .. ForNewClusters,
-            .. ForStarts,
+            .. StartupOnly,
             NoNewCluster,
             ElectionTick,
             HeartbeatTick,
@@ -108,7 +108,7 @@ internal static class ClusterFlags
     public static Option[] ForNewClusters => [AutoLock, ExternalCa];
 
     /// <summary>Gets the options that apply only when starting a long-running node.</summary>
-    public static Option[] ForStarts => [ForceNewCluster];
+    public static Option[] StartupOnly => [ForceNewCluster];
 
     /// <summary>Determines whether the command line specifies a cluster to join.</summary>
     /// <param name="parsed">The command line.</param>
@@ -120,7 +120,7 @@ internal static class ClusterFlags
     /// <param name="parsed">The command line.</param>
     /// <returns>An error message, or null if the node can start.</returns>
     public static string? FindMissingCluster(ParseResult parsed, string stateDirectory) =>
-        !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || Departure.HasNode(stateDirectory)
+        !parsed.GetValue(NoNewCluster) || HasClusterToJoin(parsed) || DockerApiFlags.IsIdle(parsed) || LeaveCommand.HasNode(stateDirectory)
             ? null
             : $"{stateDirectory} does not contain a cluster node, and --no-new-cluster prevents creating a new cluster. To join a "
                 + "cluster, or to rejoin after losing this directory, set --join-addr and --join-token. To create a new cluster, run "
@@ -133,7 +133,7 @@ internal static class ClusterFlags
     /// <exception cref="SwarmException">An --external-ca value is invalid.</exception>
     public static Action<SwarmNodeOptions> Read(ParseResult parsed, bool isLeaving)
     {
-        Swarm.Api.ExternalCA[] authorities = isLeaving ? [] : [.. (parsed.GetValue(ExternalCa) ?? []).Select(ParseAuthority)];
+        Swarm.Api.ExternalCA[] authorities = isLeaving ? [] : [.. (parsed.GetValue(ExternalCa) ?? []).Select(ParseExternalCa)];
         return node =>
         {
             if (!isLeaving)
@@ -182,7 +182,7 @@ internal static class ClusterFlags
     // Like Docker, accept a comma-separated list of pools.
     private static string[] SplitPools(string[] values) => [.. values.SelectMany(static v => v.Split(',')).Select(static v => v.Trim())];
 
-    private static Swarm.Api.ExternalCA ParseAuthority(string text)
+    private static Swarm.Api.ExternalCA ParseExternalCa(string text)
     {
         try
         {

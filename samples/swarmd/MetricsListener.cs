@@ -76,7 +76,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
             (context, next) =>
                 context.Request.Path.Value switch
                 {
-                    _ when context.IsCrossSiteRequest() => RejectPageAsync(context),
+                    _ when context.IsCrossSiteRequest() => RejectBrowserRequestAsync(context),
                     "/healthz" => context.Response.WriteAsync("ok\n"),
                     "/readyz" => ReportReadinessAsync(context, health),
                     _ => next(context),
@@ -86,7 +86,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
         return app;
     }
 
-    private static Task RejectPageAsync(HttpContext context)
+    private static Task RejectBrowserRequestAsync(HttpContext context)
     {
         context.Response.StatusCode = StatusCodes.Status403Forbidden;
         return context.Response.WriteAsync("Requests from web pages are blocked. In a browser, use this machine's IP address.\n");

@@ -6,7 +6,7 @@ RootCommand root = SwarmdCommand.Create();
 ParseResult parsed = root.Parse(args);
 if (parsed.Errors.Count > 0)
 {
-    foreach (string problem in CommandLineProblems.Describe(parsed))
+    foreach (string problem in CommandLineErrors.Describe(parsed))
     {
         await Console.Error.WriteLineAsync($"Error: {problem}");
     }

@@ -25,7 +25,7 @@ internal static partial class SwarmdCommand
     private const string ValidOptions = "The options are valid.";
 
     // EX_CONFIG from sysexits.h. The Debian package's service does not restart the node on this exit code.
-    private const int ExitForConfiguration = 78;
+    private const int ConfigurationErrorExitCode = 78;
 
     private static readonly Option<string> StateDir = Text(
         "--state-dir",
@@ -137,7 +137,7 @@ internal static partial class SwarmdCommand
         ["--listen-debug"] = "there is no debug listener",
     };
 
-    private enum Purpose
+    private enum CommandMode
     {
         Run,
         Init,
@@ -194,7 +194,7 @@ internal static partial class SwarmdCommand
         }
 
         root.SetAction((parsed, stop) => RunAsync(parsed, version, stop));
-        Option[] common = [.. options.Except([Check, version, .. ClusterFlags.ForStarts, .. StandaloneFlags.All])];
+        Option[] common = [.. options.Except([Check, version, .. ClusterFlags.StartupOnly, .. StandaloneFlags.All])];
         root.Subcommands.Add(Init(common));
         root.Subcommands.Add(Leave(common.Except(ClusterFlags.ForNewClusters)));
         return root;
@@ -212,7 +212,7 @@ internal static partial class SwarmdCommand
             init.Options.Add(option);
         }
 
-        init.SetAction((parsed, stop) => GuardAsync(() => RunNodeAsync(parsed, Purpose.Init, stop)));
+        init.SetAction((parsed, stop) => GuardAsync(() => RunNodeAsync(parsed, CommandMode.Init, stop)));
         return init;
     }
 
@@ -223,12 +223,12 @@ internal static partial class SwarmdCommand
             "leave",
             "Permanently remove this node from its cluster. Stop the node first, then use the same options as for the node"
         );
-        foreach (Option option in options.Append(Departure.Force))
+        foreach (Option option in options.Append(LeaveCommand.Force))
         {
             leave.Options.Add(option);
         }
 
-        leave.SetAction((parsed, stop) => GuardAsync(() => RunNodeAsync(parsed, Purpose.Leave, stop)));
+        leave.SetAction((parsed, stop) => GuardAsync(() => RunNodeAsync(parsed, CommandMode.Leave, stop)));
         return leave;
     }
 
@@ -266,12 +266,12 @@ internal static partial class SwarmdCommand
 
             if (!parsed.GetValue(Check) && ClusterFlags.FindMissingCluster(parsed, parsed.GetValue(StateDir)!) is { } problem)
             {
-                exit = ExitForConfiguration;
+                exit = ConfigurationErrorExitCode;
                 await Console.Error.WriteLineAsync($"Error: {problem}");
                 return;
             }
 
-            await RunNodeAsync(parsed, Purpose.Run, stop);
+            await RunNodeAsync(parsed, CommandMode.Run, stop);
         });
         return failure == 0 ? exit : failure;
     }
@@ -305,10 +305,10 @@ internal static partial class SwarmdCommand
     [GeneratedRegex(@" \(in C#: [^)]*\)|, in C#: [\w.]+")]
     private static partial Regex ApiHint();
 
-    private static async Task RunNodeAsync(ParseResult parsed, Purpose purpose, CancellationToken stop)
+    private static async Task RunNodeAsync(ParseResult parsed, CommandMode purpose, CancellationToken stop)
     {
-        bool isLeaving = purpose == Purpose.Leave;
-        bool isShort = purpose != Purpose.Run;
+        bool isLeaving = purpose == CommandMode.Leave;
+        bool isShort = purpose != CommandMode.Run;
         string[] executors = parsed.GetValue(Executors) is { Length: > 0 } given ? given : [RuntimePlugins.Docker];
         CheckExecutors(executors);
         Uri? engine = EngineAddress(parsed.GetValue(EngineAddr)!);
@@ -356,7 +356,7 @@ internal static partial class SwarmdCommand
 
         Action<SwarmNodeOptions> configureCluster = ClusterFlags.Read(parsed, isLeaving);
         string unlockKey = UnlockKeyFlags.Read(parsed);
-        host.Services.Configure<SwarmAgentOptions>(static agent => agent.MeasuresMachine = true);
+        host.Services.Configure<SwarmAgentOptions>(static agent => agent.ReportMachineUsage = true);
         ISwarmBuilder builder = host.Services.AddSwarmNode(node =>
         {
             node.StateDirectory = stateDirectory;
@@ -411,7 +411,7 @@ internal static partial class SwarmdCommand
         }
 
         // A new cluster has no tasks yet.
-        if (HasNetworks(parsed.GetValue(Networks)!) && purpose != Purpose.Init)
+        if (HasNetworks(parsed.GetValue(Networks)!) && purpose != CommandMode.Init)
         {
             if (!OperatingSystem.IsLinux())
             {
@@ -467,22 +467,22 @@ internal static partial class SwarmdCommand
         if (isLeaving)
         {
             // Check first, because starting the node writes to the directory.
-            Departure.RequireNode(stateDirectory);
+            LeaveCommand.RequireNode(stateDirectory);
         }
         else if (isShort)
         {
-            Creation.RequireNoCluster(parsed, stateDirectory);
+            InitCommand.RequireNoCluster(parsed, stateDirectory);
         }
 
         if (OperatingSystem.IsLinux() && !executors.Contains(RuntimePlugins.Process))
         {
-            await OldProcesses.EndAsync(stateDirectory, built.Services.GetRequiredService<ILogger<ProcessExecutor>>(), stop);
+            await OrphanedProcesses.TerminateAsync(stateDirectory, built.Services.GetRequiredService<ILogger<ProcessExecutor>>(), stop);
         }
 
         await UnlockKeyFlags.ExplainLockAsync(parsed, () => built.StartAsync(stop));
         if (isLeaving)
         {
-            await Departure.LeaveAsync(built.Services.GetRequiredService<SwarmNode>(), parsed.GetValue(Departure.Force), stop);
+            await LeaveCommand.LeaveAsync(built.Services.GetRequiredService<SwarmNode>(), parsed.GetValue(LeaveCommand.Force), stop);
             await built.StopAsync(stop);
             Console.WriteLine(
                 "This node has left its cluster."
@@ -497,7 +497,7 @@ internal static partial class SwarmdCommand
 
         if (isShort)
         {
-            await Creation.CreateAsync(built.Services.GetRequiredService<SwarmNode>(), stop);
+            await InitCommand.CreateAsync(built.Services.GetRequiredService<SwarmNode>(), stop);
             await built.StopAsync(stop);
             return;
         }
@@ -514,7 +514,7 @@ internal static partial class SwarmdCommand
     private static void UseProcesses(ISwarmBuilder builder, ParseResult parsed, string stateDirectory) =>
         builder.UseProcessExecutor(process =>
         {
-            process.StateDirectory = OldProcesses.GetDirectory(stateDirectory);
+            process.StateDirectory = OrphanedProcesses.GetDirectory(stateDirectory);
             process.DefaultUser = parsed.GetValue(ProcessUser)!;
         });
 

@@ -25,7 +25,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
 {
     private readonly ILogger _logger;
     private readonly HostSupport _support;
-    private readonly NetworkFollower _follower;
+    private readonly NetworkStateWatcher _watcher;
 
     // Null if the host does not support cluster networking.
     private readonly MachineNetworks? _machine;
@@ -41,7 +41,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         ILoggerFactory factory = loggers ?? NullLoggerFactory.Instance;
         TimeProvider clock = time ?? TimeProvider.System;
         _logger = factory.CreateLogger<NodeNetworks>();
-        _follower = new NetworkFollower(clock, RetryDelay, _logger) { GetStoppingTasks = () => _machine?.StoppingTasks ?? [] };
+        _watcher = new NetworkStateWatcher(clock, RetryDelay, _logger) { GetStoppingTasks = () => _machine?.StoppingTasks ?? [] };
         _support = HostSupport.Find(
             new HostNetworkingOptions
             {
@@ -55,7 +55,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         if (_support.Networking is not null)
         {
             NetworksLog.Ready(_logger, _support.Networking.Balancer.ToString());
-            _machine = new MachineNetworks(options, _support, _follower, factory, clock, _logger);
+            _machine = new MachineNetworks(options, _support, _watcher, factory, clock, _logger);
         }
     }
 
@@ -144,7 +144,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         _machine?.Containers.Manager.Set(manager);
         try
         {
-            await _follower.RunAsync(manager, sessionId, UpdateAsync, closed);
+            await _watcher.RunAsync(manager, sessionId, UpdateAsync, closed);
         }
         finally
         {

@@ -101,7 +101,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         _logger = logger ?? NullLogger.Instance;
         _drainTimeout = options.DrainTimeout;
-        _mailbox = mailboxes.CreateVital($"agent-{options.NodeId}");
+        _mailbox = mailboxes.CreateDedicated($"agent-{options.NodeId}");
         _store = store;
         _managers = managers;
         _observer = observer ?? new NoObserver();
@@ -125,7 +125,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             HasStableDescription = options.Networks is null && executors.All(static executor => executor is InProcessExecutor),
         };
         _session = new SessionRunner(options, machine, connector, _mailbox, new Events(this), _logger);
-        ConnectParts(options);
+        WireComponents(options);
     }
 
     /// <summary>
@@ -257,7 +257,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private async Task StartInMailboxAsync(CancellationToken cancellationToken)
     {
         IReadOnlyList<StoredTask> stored = await _store.LoadAsync(cancellationToken);
-        await _executors.ConfigureOwnNodeAsync();
+        await _executors.ConfigureLocalNodeAsync();
 
         // The store may be missing or stale, so keep all attachments until a manager sends the assignments.
         await _networks.ReconcileAsync(null, _stopping.Token);
@@ -411,7 +411,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         {
             IsExecutorReady = (executor, task) =>
                 _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerMachine.HasNetworks(task)),
-            Ended = _volumes.Continue,
+            TaskFinished = _volumes.Continue,
         };
 
     private RequestFollower CreateRequests(
@@ -438,7 +438,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         );
     }
 
-    private void ConnectParts(SwarmAgentOptions options)
+    private void WireComponents(SwarmAgentOptions options)
     {
         _tasks.StatusSaved += _reporter.Set;
         _tasks.StatusSaved += _logs.StatusSaved;

@@ -66,7 +66,7 @@ public sealed class SwarmAgentOptions
 
     /// <summary>Gets or sets whether to report machine-wide CPU and memory usage alongside task usage. Supported only on Linux.</summary>
     /// <value>The default is false. <c>swarmd</c> enables it.</value>
-    public bool MeasuresMachine { get; set; }
+    public bool ReportMachineUsage { get; set; }
 
     /// <summary>Gets or sets the machine's storage plugins. The caller must dispose them after the agent.</summary>
     /// <value>The default is null, in which case the node receives no tasks that use cluster volumes.</value>
@@ -167,7 +167,7 @@ public sealed class SwarmAgentOptions
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Func<bool> KeepsIrreplaceableTasks { get; set; } = static () => false;
+    public Func<bool> ShouldKeepIrreplaceableTasks { get; set; } = static () => false;
 
     /// <summary>
     /// Gets or sets a function that returns true if the node may never restart, in which case a drain also removes runs and sandboxes. It

@@ -20,7 +20,7 @@ namespace Swarm.Client.Internal;
 public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 {
     // Each attempt rereads the object, so this many conflicts means that another client is writing to it continuously.
-    private const int MaxUpdateTries = 20;
+    private const int MaxUpdateAttempts = 20;
 
     private readonly CallInvoker _invoker = invoker;
     private int _waitWatches;
@@ -158,7 +158,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
             {
                 return await attempt();
             }
-            catch (SwarmException e) when (IsOutOfSequence(e) && i < MaxUpdateTries)
+            catch (SwarmException e) when (IsOutOfSequence(e) && i < MaxUpdateAttempts)
             {
                 // Read the object again and retry.
             }

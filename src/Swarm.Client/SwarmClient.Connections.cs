@@ -93,7 +93,7 @@ public partial class SwarmClient
         {
             throw new SwarmException(
                 SwarmErrorCode.Unauthenticated,
-                $"{subject} expired at {credentials.NotAfter:u}. {ClientFile.HowToGetOne}"
+                $"{subject} expired at {credentials.NotAfter:u}. {ClientFile.CreateHint}"
             );
         }
     }

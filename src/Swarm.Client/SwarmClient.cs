@@ -161,15 +161,15 @@ public partial class SwarmClient : IAsyncDisposable
     /// with its last known state. Writes still require a leader. Use this client for display, because automated decisions usually need
     /// current state.
     /// </summary>
-    /// <param name="onEarlierState">
+    /// <param name="onStaleRead">
     /// An optional callback, invoked before each stale response is returned, that receives the time the leader was lost.
     /// </param>
     /// <returns>A client that shares this client's connection. Dispose only the original client.</returns>
     /// <remarks>A client with several managers prefers one that is in contact with a leader.</remarks>
-    public virtual SwarmClient AcceptEarlierState(Action<DateTimeOffset>? onEarlierState = null) =>
+    public virtual SwarmClient AllowStaleReads(Action<DateTimeOffset>? onStaleRead = null) =>
         new(
             _acceptsIdPrefixes,
-            AddRetries(Invoker.Intercept(new EarlierStateInterceptor(onEarlierState)), _time, callTimeout: null, waitsForRestart: false),
+            AddRetries(Invoker.Intercept(new StaleReadInterceptor(onStaleRead)), _time, callTimeout: null, waitsForRestart: false),
             _time
         );
 

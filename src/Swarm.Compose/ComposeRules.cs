@@ -24,7 +24,7 @@ public static class ComposeRules
     );
 
     /// <summary>A mapping must not contain duplicate keys. Arguments: location.</summary>
-    public static readonly SpecRule RepeatedKey = new(
+    public static readonly SpecRule DuplicateKey = new(
         "compose-repeated-key",
         InvalidArgument,
         "{0} is a duplicate key: remove one of them"
@@ -66,5 +66,5 @@ public static class ComposeRules
     );
 
     /// <summary>Files and services must not have circular dependencies. Arguments: location, names in the cycle.</summary>
-    public static readonly SpecRule Circle = new("compose-circle", InvalidArgument, "{0}: circular dependency: {1}");
+    public static readonly SpecRule Cycle = new("compose-circle", InvalidArgument, "{0}: circular dependency: {1}");
 }

@@ -14,22 +14,22 @@ namespace Swarm.Core.Internal;
 public static class ClientAddresses
 {
     /// <summary>
-    /// The engine label reported by nodes that support networks. Its value is <see cref="Kept"/>, or the reason the node applies source
+    /// The engine label reported by nodes that support networks. Its value is <see cref="Preserved"/>, or the reason the node applies source
     /// NAT.
     /// </summary>
     public const string Label = "swarm.ext.v1.client-addresses";
 
     /// <summary>The label value indicating that tasks see real client addresses.</summary>
-    public const string Kept = "kept";
+    public const string Preserved = "kept";
 
     /// <summary>
     /// Gets the reason source NAT applies to a node's ports and tasks, or an empty string if client addresses are preserved.
     /// </summary>
-    public static string WhyTranslated(Node node)
+    public static string GetSourceNatReason(Node node)
     {
         if (node.Description?.Engine is { } engine && engine.Labels.TryGetValue(Label, out string? value) && value.Length > 0)
         {
-            return value == Kept ? "" : value;
+            return value == Preserved ? "" : value;
         }
 
         if (DockerWorkers.IsDockerEngine(node))
@@ -41,7 +41,7 @@ public static class ClientAddresses
     }
 
     /// <summary>Gets the reason a task's replies might bypass the ingress network, or an empty string if they go through it.</summary>
-    public static string WhyTranslated(ClusterTask task)
+    public static string GetSourceNatReason(ClusterTask task)
     {
         if (task.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) == true)
         {

@@ -32,7 +32,7 @@ public static class ReportedAddress
     private static readonly IPNetwork ThisNetwork = IPNetwork.Parse("0.0.0.0/8");
 
     // NAT64 translates these to the IPv4 address in their last four bytes (RFC 6052).
-    private static readonly IPNetwork Translated = IPNetwork.Parse("64:ff9b::/96");
+    private static readonly IPNetwork Nat64 = IPNetwork.Parse("64:ff9b::/96");
 
     /// <summary>Gets whether an address may reach a cloud metadata service, or is a multicast or broadcast address.</summary>
     public static bool IsForbidden(IPAddress address)
@@ -42,7 +42,7 @@ public static class ReportedAddress
     }
 
     /// <summary>Gets whether an address loops back to the caller's machine. On Linux, this includes 0.0.0.0 and ::.</summary>
-    internal static bool IsOfCaller(IPAddress address)
+    internal static bool IsLocalMachine(IPAddress address)
     {
         IPAddress plain = Unwrap(address);
         return IPAddress.IsLoopback(plain) || ThisNetwork.Contains(plain) || plain.Equals(IPAddress.IPv6Any);
@@ -60,8 +60,8 @@ public static class ReportedAddress
             return source;
         }
 
-        bool isOnMachineOfManager = IPAddress.TryParse(source, out IPAddress? from) && IsOfCaller(from);
-        if (IsOfCaller(address) && !isOnMachineOfManager)
+        bool isOnMachineOfManager = IPAddress.TryParse(source, out IPAddress? from) && IsLocalMachine(from);
+        if (IsLocalMachine(address) && !isOnMachineOfManager)
         {
             return source;
         }
@@ -74,6 +74,6 @@ public static class ReportedAddress
     {
         byte[] bytes = address.GetAddressBytes();
         var plain = new IPAddress(bytes);
-        return plain.IsIPv4MappedToIPv6 || Translated.Contains(plain) ? new IPAddress(bytes.AsSpan(bytes.Length - 4)) : plain;
+        return plain.IsIPv4MappedToIPv6 || Nat64.Contains(plain) ? new IPAddress(bytes.AsSpan(bytes.Length - 4)) : plain;
     }
 }

@@ -20,19 +20,19 @@ public enum StatusReason
     NodeReconnecting,
 
     /// <summary>The node's connection closed, and it did not reconnect promptly.</summary>
-    NodeEnded,
+    NodeExited,
 
     /// <summary>The node has missed its heartbeats.</summary>
-    NodeSilent,
+    HeartbeatTimeout,
 
     /// <summary>The task was evicted, for example because its node no longer satisfies its constraints.</summary>
     TaskRejected,
 
     /// <summary>The task exited with code 0 before the last boot, as most processes do during a system shutdown.</summary>
-    TaskEndedWithMachine,
+    TaskExitedWithMachine,
 
     /// <summary>The task was running inside a node process that has since restarted.</summary>
-    TaskEndedWithNode,
+    TaskExitedWithNode,
 
     /// <summary>The local volume that held the task's data no longer exists.</summary>
     DataGone,
@@ -50,10 +50,10 @@ public enum StatusReason
     ContainerUnhealthy,
 
     /// <summary>The update's canaries are still starting or being monitored.</summary>
-    CanariesStart,
+    CanariesStarting,
 
     /// <summary>The canaries are running and awaiting promotion.</summary>
-    CanariesWait,
+    CanariesAwaitingPromotion,
 
     /// <summary>The canaries have been promoted and the update is proceeding.</summary>
     CanariesPromoted,

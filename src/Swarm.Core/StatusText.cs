@@ -23,15 +23,15 @@ public static class StatusText
     {
         [StatusReason.NodeStopping] = "node-stopping",
         [StatusReason.NodeRestarting] = "node-restarting",
-        [StatusReason.NodeEnded] = "node-ended",
-        [StatusReason.TaskEndedWithMachine] = "task-ended-with-machine",
-        [StatusReason.TaskEndedWithNode] = "task-ended-with-node",
+        [StatusReason.NodeExited] = "node-ended",
+        [StatusReason.TaskExitedWithMachine] = "task-ended-with-machine",
+        [StatusReason.TaskExitedWithNode] = "task-ended-with-node",
         [StatusReason.DataGone] = "data-gone",
         [StatusReason.ImageMissing] = "image-missing",
         [StatusReason.ImageDenied] = "image-denied",
         [StatusReason.ContainerUnhealthy] = "container-unhealthy",
-        [StatusReason.CanariesStart] = "canaries-start",
-        [StatusReason.CanariesWait] = "canaries-wait",
+        [StatusReason.CanariesStarting] = "canaries-start",
+        [StatusReason.CanariesAwaitingPromotion] = "canaries-wait",
         [StatusReason.CanariesPromoted] = "canaries-promoted",
         [StatusReason.UpdateFromZero] = "update-from-zero",
         [StatusReason.RolledBackBeforeBackup] = "rolled-back-before-backup",
@@ -99,8 +99,8 @@ public static class StatusText
     }
 
     /// <summary>Gets whether a task stopped because its machine or node process restarted.</summary>
-    public static bool HasEndedWithHost(this ClusterTaskStatus? status) =>
-        status.GetReason() is StatusReason.TaskEndedWithNode or StatusReason.TaskEndedWithMachine;
+    public static bool HasExitedWithHost(this ClusterTaskStatus? status) =>
+        status.GetReason() is StatusReason.TaskExitedWithNode or StatusReason.TaskExitedWithMachine;
 
     /// <summary>Gets the standard message for a reason, without tags.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The reason has no standard message because its details vary.</exception>
@@ -110,13 +110,13 @@ public static class StatusText
             StatusReason.NodeStopping => "the host is stopping",
             StatusReason.NodeRestarting => "the node is restarting",
             StatusReason.NodeReconnecting => SwarmKitTexts.NodeReconnecting,
-            StatusReason.NodeEnded => "the node process appears to have exited",
-            StatusReason.NodeSilent => SwarmKitTexts.NodeSilent,
+            StatusReason.NodeExited => "the node process appears to have exited",
+            StatusReason.HeartbeatTimeout => SwarmKitTexts.HeartbeatFailure,
             StatusReason.TaskRejected => SwarmKitTexts.TaskRejected,
-            StatusReason.TaskEndedWithMachine => "the task stopped because its machine restarted",
-            StatusReason.TaskEndedWithNode => "the work stopped because its node process restarted",
-            StatusReason.CanariesStart => "update in progress: starting canaries",
-            StatusReason.CanariesWait => "update in progress: the canaries are running and awaiting promotion",
+            StatusReason.TaskExitedWithMachine => "the task stopped because its machine restarted",
+            StatusReason.TaskExitedWithNode => "the work stopped because its node process restarted",
+            StatusReason.CanariesStarting => "update in progress: starting canaries",
+            StatusReason.CanariesAwaitingPromotion => "update in progress: the canaries are running and awaiting promotion",
             StatusReason.CanariesPromoted => "update in progress: the canaries were promoted",
             StatusReason.UpdateFromZero => "update in progress: the first tasks are testing the new spec",
             StatusReason.RolledBackBeforeBackup => "rollback completed before the backup",

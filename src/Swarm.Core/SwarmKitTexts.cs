@@ -19,7 +19,7 @@ public static class SwarmKitTexts
     public const string OutOfSequence = "update out of sequence";
 
     /// <summary>The error for an attempt to modify secret or config data.</summary>
-    public const string DataFixed = "only updates to Labels are allowed";
+    public const string DataImmutable = "only updates to Labels are allowed";
 
     /// <summary>The error for a call with a stale session ID.</summary>
     public const string SessionInvalid = "session invalid";
@@ -55,14 +55,14 @@ public static class SwarmKitTexts
     public const string TaskFailure = "failure or early termination of task ";
 
     internal const string NodeReconnecting = "node is currently trying to find new manager";
-    internal const string NodeSilent = "heartbeat failure";
+    internal const string HeartbeatFailure = "heartbeat failure";
     internal const string TaskRejected = "task rejected by constraint enforcer";
 
     /// <summary>Gets whether an error indicates a stale object version.</summary>
     public static bool IsOutOfSequence(string error) => error.Contains(OutOfSequence, StringComparison.Ordinal);
 
     /// <summary>Gets whether an error indicates that secret or config data is immutable.</summary>
-    public static bool IsDataFixed(string error) => error.Contains(DataFixed, StringComparison.Ordinal);
+    public static bool IsDataImmutable(string error) => error.Contains(DataImmutable, StringComparison.Ordinal);
 
     /// <summary>Gets whether an error indicates that the manager does not recognize the node's session.</summary>
     public static bool IsSessionUnknown(SwarmErrorCode code, string error) =>
@@ -94,7 +94,7 @@ public static class SwarmKitTexts
         status?.Message switch
         {
             NodeReconnecting => StatusReason.NodeReconnecting,
-            NodeSilent => StatusReason.NodeSilent,
+            HeartbeatFailure => StatusReason.HeartbeatTimeout,
             _ => StatusReason.None,
         };
 

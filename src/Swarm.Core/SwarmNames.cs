@@ -24,10 +24,10 @@ public static class SwarmNames
     public static bool IsSecretName(ReadOnlySpan<char> name) => IsName(name, MaxSecretName, allowDot: true);
 
     /// <summary>Explains why a custom resource's kind or name is invalid, or returns null if it is valid.</summary>
-    public static string? FindResourceNameProblem(string part, string value) =>
+    public static string? FindResourceNameError(string part, string value) =>
         IsServiceName(value) && !value.Any(char.IsAsciiLetterUpper)
             ? null
-            : $"'{ForeignText.Clean(ForeignText.Cut(value, 100))}' is not a valid resource {part}. Use up to {MaxServiceName} lowercase "
+            : $"'{UntrustedText.Sanitize(UntrustedText.Truncate(value, 100))}' is not a valid resource {part}. Use up to {MaxServiceName} lowercase "
                 + "letters, digits, hyphens and underscores, starting and ending with a letter or digit";
 
     private static bool IsName(ReadOnlySpan<char> name, int max, bool allowDot)

@@ -12,7 +12,7 @@ namespace Swarm.Core;
 /// </summary>
 /// <remarks>
 /// These methods are thread-safe and never modify their arguments. Returned strings can come from other machines, so pass them through
-/// <see cref="ForeignText.Clean"/> before writing them to a terminal.
+/// <see cref="UntrustedText.Sanitize"/> before writing them to a terminal.
 /// </remarks>
 public static partial class SwarmObjectExtensions
 {

@@ -37,7 +37,7 @@ internal sealed class DashboardServer
     private readonly StreamLimits _streams;
     private readonly LiveFeed _feed;
     private readonly LoadHistory _load;
-    private readonly StoryReader _stories;
+    private readonly ServiceDiagnosticsReader _diagnostics;
     private readonly ClusterReader _cluster;
     private readonly SwarmDashboardOptions _options;
     private readonly ActionRunner _actions;
@@ -52,8 +52,8 @@ internal sealed class DashboardServer
         _sessions = new ClientSessions(client, time);
         _streams = new StreamLimits(options, _sessions, time);
         _feed = new LiveFeed(client, time, logger);
-        _stories = new StoryReader(client.AcceptEarlierState(), _feed);
-        _cluster = new ClusterReader(client.AcceptEarlierState());
+        _diagnostics = new ServiceDiagnosticsReader(client.AllowStaleReads(), _feed);
+        _cluster = new ClusterReader(client.AllowStaleReads());
         _options = options;
         _actions = new ActionRunner(client, new ImageResolver(options.RegistryTimeout, time: time), time);
     }
@@ -63,7 +63,7 @@ internal sealed class DashboardServer
     {
         // Guard against DNS rebinding. This isn't needed if the application restricts host names, or if the user is authenticated, since a
         // rebinding site can't send the user's session.
-        if (http.User.Identity?.IsAuthenticated != true && !HasRequiredName(http) && SiteCheck.HasForeignName(http.Request))
+        if (http.User.Identity?.IsAuthenticated != true && !HasRequiredHost(http) && SiteCheck.HasUntrustedHost(http.Request))
         {
             string name = http.Request.Host.Host;
             await ApiResponse.WriteErrorAsync(
@@ -93,19 +93,19 @@ internal sealed class DashboardServer
     public async Task GetAccessAsync(HttpContext http) =>
         await ApiResponse.WriteAsync(http, await _access.GetAsync(http), DashboardJson.Default.AccessInfo);
 
-    public Task FollowAsync(HttpContext http) => _streams.RunAsync(http, stop => ApiResponse.WriteAsync(http, _feed.ReadAsync(stop)));
+    public Task StreamLiveStateAsync(HttpContext http) => _streams.RunAsync(http, stop => ApiResponse.WriteAsync(http, _feed.ReadAsync(stop)));
 
     public async Task GetServiceAsync(HttpContext http)
     {
         bool showsValues = await _access.CanChangeAsync(http);
-        ServiceDetails details = await _stories.ReadServiceAsync(GetId(http), showsValues, http.RequestAborted);
+        ServiceDetails details = await _diagnostics.ReadServiceAsync(GetId(http), showsValues, http.RequestAborted);
         await ApiResponse.WriteAsync(http, details, DashboardJson.Default.ServiceDetails);
     }
 
     public async Task GetTaskAsync(HttpContext http) =>
         await ApiResponse.WriteAsync(
             http,
-            await _stories.ReadTaskAsync(GetId(http), http.RequestAborted),
+            await _diagnostics.ReadTaskAsync(GetId(http), http.RequestAborted),
             DashboardJson.Default.SlotDetails
         );
 
@@ -227,7 +227,7 @@ internal sealed class DashboardServer
     }
 
     // Wildcards such as "*" and "*:8080" match any host name, so they don't count.
-    private static bool HasRequiredName(HttpContext http) =>
+    private static bool HasRequiredHost(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>() is { Hosts: { Count: > 0 } hosts }
         && hosts.All(static host => new HostString(host).Host != "*");
 

@@ -104,7 +104,7 @@ public static class SwarmDashboardEndpointExtensions
             api.MapGet(path, Handle((s, http) => s.GetJobsAsync(http, read, type)));
 
         api.MapGet("/access", Handle(static (s, http) => s.GetAccessAsync(http)));
-        api.MapGet("/live", Handle(static (s, http) => s.FollowAsync(http)));
+        api.MapGet("/live", Handle(static (s, http) => s.StreamLiveStateAsync(http)));
         api.MapGet("/services/{id}", Handle(static (s, http) => s.GetServiceAsync(http)));
         api.MapGet("/tasks/{id}", Handle(static (s, http) => s.GetTaskAsync(http)));
         api.MapGet("/overview", Handle(static (s, http) => s.GetOverviewAsync(http)));

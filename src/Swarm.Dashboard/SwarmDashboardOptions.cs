@@ -4,7 +4,7 @@ namespace Swarm.Dashboard;
 /// <summary>Options for the dashboard. Do not modify them after the host has started.</summary>
 public sealed class SwarmDashboardOptions
 {
-    internal const string TraceIdPlace = "{traceId}";
+    internal const string TraceIdPlaceholder = "{traceId}";
 
     // Timers support at most 49 days.
     private const int MaxDays = 49;
@@ -58,8 +58,8 @@ public sealed class SwarmDashboardOptions
         Require(MaxStreams >= 1, $"{nameof(MaxStreams)} must be at least 1");
         Require(
             TraceUrl is null
-                || (TraceUrl.Contains(TraceIdPlace, StringComparison.Ordinal) && TraceUrl.Split("://") is ["http" or "https", _, ..]),
-            $"{nameof(TraceUrl)} must start with http:// or https:// and contain {TraceIdPlace}"
+                || (TraceUrl.Contains(TraceIdPlaceholder, StringComparison.Ordinal) && TraceUrl.Split("://") is ["http" or "https", _, ..]),
+            $"{nameof(TraceUrl)} must start with http:// or https:// and contain {TraceIdPlaceholder}"
         );
         Require(HiddenMembers.All(static name => !string.IsNullOrEmpty(name)), $"{nameof(HiddenMembers)} must not contain an empty name");
         RequireTime(MaxStreamTime, nameof(MaxStreamTime));

@@ -50,8 +50,8 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
     /// <summary>Gets a client for data outside the store and for changes that take several calls.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public SwarmClient GetClient(EngineRequest request) =>
-        request.AcceptsEarlierState
-            ? RequireManager(Client).AcceptEarlierState(noLeaderSince => request.MarkEarlierState(time.GetUtcNow() - noLeaderSince))
+        request.AcceptsStaleReads
+            ? RequireManager(Client).AllowStaleReads(noLeaderSince => request.MarkResponseStale(time.GetUtcNow() - noLeaderSince))
             : RequireManager(Client);
 
     /// <summary>Reads the cluster state, including all previously acknowledged writes unless the caller accepts stale reads.</summary>
@@ -59,13 +59,13 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
     public async Task<StoreView> ReadAsync(EngineRequest request)
     {
         SwarmManager manager = Manager;
-        if (request.AcceptsEarlierState)
+        if (request.AcceptsStaleReads)
         {
             // This call waits for an election. If no leader emerges, it marks the response as stale, or fails if this manager has no state.
             await GetClient(request).Clusters.ListAsync(cancellationToken: request.Aborted);
         }
 
-        return request.HasEarlierState ? manager.Writer.Committed : await manager.ReadAsync(request.Aborted);
+        return request.IsResponseStale ? manager.Writer.Committed : await manager.ReadAsync(request.Aborted);
     }
 
     /// <summary>
@@ -108,7 +108,7 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
             Node current = statuses.TryGetValue(stored.Id, out ManagerStatus? status) ? stored.WithManagerStatus(status) : stored;
 
             // The docker CLI doesn't show the stale-read headers, so signal staleness by reporting the node's status as unknown.
-            return request.HasEarlierState ? current.WithStatus(new NodeStatus { Addr = stored.Status?.Addr ?? "" }) : current;
+            return request.IsResponseStale ? current.WithStatus(new NodeStatus { Addr = stored.Status?.Addr ?? "" }) : current;
         };
     }
 

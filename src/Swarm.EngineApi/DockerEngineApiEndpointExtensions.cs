@@ -65,6 +65,6 @@ public static class DockerEngineApiEndpointExtensions
     public static bool IsCrossSiteRequest(this HttpContext http)
     {
         ArgumentNullException.ThrowIfNull(http);
-        return SiteCheck.IsFromOtherPage(http);
+        return SiteCheck.IsCrossSiteRequest(http);
     }
 }

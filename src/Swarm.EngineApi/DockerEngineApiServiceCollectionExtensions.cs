@@ -38,7 +38,7 @@ public static class DockerEngineApiServiceCollectionExtensions
             services.AddSingleton<ClusterAccess>();
             services.AddSingleton<ClusterMembership>();
             services.AddSingleton<NodeList>();
-            services.AddSingleton<ReadNodeSpecs>();
+            services.AddSingleton<NodeSpecCache>();
             services.TryAddSingleton(static _ => new ImageResolver());
             services.AddSingleton<ClusterEvents>();
             services.AddHostedService(static s => s.GetRequiredService<ClusterEvents>());

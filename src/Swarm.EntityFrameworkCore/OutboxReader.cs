@@ -73,7 +73,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
         rows.AsNoTracking().OrderBy(static row => row.Id).Take(MaxRows).ToListAsync(stop);
 
     // A predecessor can stay in the table for any length of time, for example while its job kind is full.
-    private static async Task<bool> FollowsEarlierRowAsync(IQueryable<JobOutboxRow> table, JobOutboxRow row, CancellationToken stop)
+    private static async Task<bool> HasPredecessorRowAsync(IQueryable<JobOutboxRow> table, JobOutboxRow row, CancellationToken stop)
     {
         try
         {
@@ -98,7 +98,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
         HashSet<long> overdue = [];
         foreach (JobOutboxRow rejected in rows.Where(row => row.Error is not null && row.Id <= _maxOverdueId))
         {
-            if (!await FollowsEarlierRowAsync(table, rejected, stop))
+            if (!await HasPredecessorRowAsync(table, rejected, stop))
             {
                 overdue.Add(rejected.Id);
             }
@@ -127,7 +127,7 @@ internal sealed class OutboxReader(JobPipeline pipeline, TimeProvider time)
 
             _maxRejectedId = Math.Max(_maxRejectedId, row.Id);
             _rejection ??= $"row {row.Id} was rejected and will be retried. Delete it if the job is no longer needed: {error}";
-            string brief = ForeignText.Cut(ForeignText.Clean(error), _maxErrorLength);
+            string brief = UntrustedText.Truncate(UntrustedText.Sanitize(error), _maxErrorLength);
             if (row.Error != brief)
             {
                 await table.Where(other => other.Id == row.Id).ExecuteUpdateAsync(set => set.SetProperty(static r => r.Error, brief), stop);

@@ -10,7 +10,7 @@ namespace Swarm.FusionCache;
 internal sealed class SwarmBackplane(IFusionCache cache, IClusterBroadcast broadcast, FactoryLocks locks, FusionCacheEntryOptions ofTags)
     : IFusionCacheBackplane
 {
-    private readonly FusionCacheEntryOptions _onlyHere = ofTags
+    private readonly FusionCacheEntryOptions _localOnlyOptions = ofTags
         .Duplicate()
         .SetSkipDistributedCacheWrite(true, skipBackplaneNotifications: true);
     private IBroadcastTopic<ReadOnlyMemory<byte>>? _topic;
@@ -24,7 +24,7 @@ internal sealed class SwarmBackplane(IFusionCache cache, IClusterBroadcast broad
         _topic = broadcast.GetBinaryTopic($"fusion-cache/{options.ChannelName}");
         _subscription = _topic.Subscribe(
             (data, _) => ReceiveAsync(data, options),
-            token => cache.ClearAsync(allowFailSafe: true, _onlyHere, token).AsTask()
+            token => cache.ClearAsync(allowFailSafe: true, _localOnlyOptions, token).AsTask()
         );
     }
 

@@ -12,7 +12,7 @@ namespace Swarm.Gateway;
 public sealed class SwarmGatewayOptions
 {
     private const int MinHeaderSize = 1024;
-    private const int LargestHeaderSize = 1024 * 1024;
+    private const int MaxAllowedHeaderSize = 1024 * 1024;
 
     /// <summary>Gets or sets the HTTP listen address, as <c>IP:PORT</c>. The default is port 80 on all interfaces.</summary>
     public string Http { get; set; } = "[::]:80";
@@ -55,7 +55,7 @@ public sealed class SwarmGatewayOptions
     /// <value>Between zero and 1 day. The default is 5 seconds.</value>
     public TimeSpan StopTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    internal int PossibleConnections => Math.Min(MaxConnections, OpenFiles.ForGateway);
+    internal int EffectiveMaxConnections => Math.Min(MaxConnections, FileDescriptorBudget.ForGateway);
 
     internal IPEndPoint HttpEndPoint => ParseAddress(Http, nameof(Http));
 
@@ -74,7 +74,7 @@ public sealed class SwarmGatewayOptions
             $"--gateway-max-connections must be at least 1 (in C#: SwarmGatewayOptions.{nameof(MaxConnections)})"
         );
         LabelValues.Require(
-            MaxHeaderSize is >= MinHeaderSize and <= LargestHeaderSize,
+            MaxHeaderSize is >= MinHeaderSize and <= MaxAllowedHeaderSize,
             $"--gateway-max-header-size must be from 1KiB to 1MiB (in C#: SwarmGatewayOptions.{nameof(MaxHeaderSize)})"
         );
         LabelValues.Require(

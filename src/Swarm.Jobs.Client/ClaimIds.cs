@@ -94,5 +94,5 @@ public static class ClaimIds
     }
 
     /// <summary>Determines whether a string is a valid key, job id, group or lock name.</summary>
-    public static bool IsValidKey(string text) => ForeignText.IsPrintable(text, ClaimLimits.MaxKeyLength);
+    public static bool IsValidKey(string text) => UntrustedText.IsPrintable(text, ClaimLimits.MaxKeyLength);
 }

@@ -63,7 +63,7 @@ public static class ClaimLimits
     public const int MaxWork = 2_000;
 
     /// <summary>The maximum number of leases per node. A host that keeps restarting accumulates leases until they expire.</summary>
-    public const int MaxLeasesOfNode = 16;
+    public const int MaxLeasesPerNode = 16;
 
     /// <summary>The maximum number of concurrent jobs per queue on one host.</summary>
     public const int MaxConcurrency = 10_000;
@@ -81,7 +81,7 @@ public static class ClaimLimits
     public const int MaxLocks = 100_000;
 
     /// <summary>The number of process crashes after which a job fails or other work is quarantined.</summary>
-    public const int MaxDeaths = 3;
+    public const int MaxCrashes = 3;
 
     /// <summary>The number of previous graceful shutdowns that a node remembers.</summary>
     public const int MaxStoppedProcesses = 8;

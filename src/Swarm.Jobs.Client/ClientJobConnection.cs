@@ -40,7 +40,7 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         ClaimResult result = await response.Task;
         return result.Code == 0
             ? result
-            : throw new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), ForeignText.Clean(result.Error))
+            : throw new SwarmException(RpcErrors.ToErrorCode((StatusCode)result.Code), UntrustedText.Sanitize(result.Error))
             {
                 Reason = result.Reason.Length == 0 ? null : result.Reason,
             };

@@ -195,7 +195,7 @@ internal sealed partial class JobManager
     private static SwarmException UnknownJob(string id) =>
         new(
             SwarmErrorCode.NotFound,
-            $"the job '{ForeignText.Clean(id)}' does not exist. It was never enqueued, was deleted, or is older than the history. "
+            $"the job '{UntrustedText.Sanitize(id)}' does not exist. It was never enqueued, was deleted, or is older than the history. "
                 + "Use the ID that EnqueueAsync returned, which has the form 'kind:key'"
         )
         {

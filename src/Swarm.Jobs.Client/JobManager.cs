@@ -133,7 +133,7 @@ internal sealed partial class JobManager(JobConnection connection) : IJobManager
         IReadOnlyList<Claim> failed = await connection.ListAsync(request, cancellationToken);
         if (failed.Count == 0 && !(await ListKindsAsync(cancellationToken)).Exists(known => known.Work == request.Work))
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"the job kind '{ForeignText.Clean(kind)}' does not exist. Check its name")
+            throw new SwarmException(SwarmErrorCode.NotFound, $"the job kind '{UntrustedText.Sanitize(kind)}' does not exist. Check its name")
             {
                 Reason = ClaimReasons.WorkNotFound,
             };

@@ -85,7 +85,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
     protected virtual string CheckId(string id)
     {
         ArgumentNullException.ThrowIfNull(id);
-        return ForeignText.IsPrintable(id, ClaimLimits.MaxScheduleIdLength)
+        return UntrustedText.IsPrintable(id, ClaimLimits.MaxScheduleIdLength)
             ? id
             : throw new ArgumentException(
                 $"The ID must consist of 1 to {ClaimLimits.MaxScheduleIdLength} printable characters.",

@@ -37,10 +37,10 @@ internal sealed class WorkManager(SwarmClient client) : IWorkManager
                     IsQueuePaused = status.IsQueuePaused,
                     Schedule = status.Schedule,
                     Schedules = status.Schedules,
-                    Problem = ForeignText.Clean(
+                    Problem = UntrustedText.Sanitize(
                         string.Join("; ", response.Problems.Where(p => p.Work == status.Work).Select(static p => p.Message))
                     ),
-                    ScheduleProblem = ForeignText.Clean(status.ScheduleProblem),
+                    ScheduleProblem = UntrustedText.Sanitize(status.ScheduleProblem),
                 }
             );
         }

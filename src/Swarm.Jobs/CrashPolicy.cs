@@ -9,7 +9,7 @@ namespace Swarm.Jobs;
 internal static class CrashPolicy
 {
     /// <summary>The number of lost hosts after which a suspect is isolated, so that the next crash identifies the culprit.</summary>
-    public const int IsolateAfter = ClaimLimits.MaxDeaths - 1;
+    public const int IsolateAfter = ClaimLimits.MaxCrashes - 1;
 
     private const uint MaxDoublings = 4;
     private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;

@@ -21,7 +21,7 @@ public sealed class JobsFeature : ManagerFeature
     private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;
     private const AllowedCallers Readers = Nodes | AllowedCallers.Client | AllowedCallers.ReadOnlyClient;
 
-    private Func<string, bool> _isOfOnlyNode = static _ => false;
+    private Func<string, bool> _isSingleNodeLease = static _ => false;
 
     /// <inheritdoc/>
     public override string Name => "jobs";
@@ -68,7 +68,7 @@ public sealed class JobsFeature : ManagerFeature
         };
 
     /// <inheritdoc/>
-    public override IReadOnlyList<string> VitalMethods =>
+    public override IReadOnlyList<string> CriticalMethods =>
         ["/swarm.ext.v1.Claims/Renew", "/swarm.ext.v1.Claims/Follow", "/swarm.ext.v1.Claims/Write"];
 
     /// <inheritdoc/>
@@ -81,8 +81,8 @@ public sealed class JobsFeature : ManagerFeature
     /// <summary>Unlimited, because loading or deleting millions of jobs takes thousands of turns.</summary>
     public override int MaxBusyTurns => int.MaxValue;
 
-    /// <inheritdoc cref="LeaseRenewals.IsOfOnlyNode"/>
-    internal bool IsLeaseOfOnlyNode(string leaseId) => _isOfOnlyNode(leaseId);
+    /// <inheritdoc cref="LeaseRenewals.IsSingleNodeLease"/>
+    internal bool IsSingleNodeLease(string leaseId) => _isSingleNodeLease(leaseId);
 
     /// <inheritdoc/>
     public override async Task CheckJoinAsync(CallInvoker cluster, CallOptions options, long? memoryLimit)
@@ -164,7 +164,7 @@ public sealed class JobsFeature : ManagerFeature
     public override RestoreMerge Merge(Resource stored, Resource restored) => ClaimRestore.Merge(stored, restored);
 
     /// <inheritdoc/>
-    public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.RaiseNumbers(tx, backup);
+    public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.AdvanceCounters(tx, backup);
 
     /// <inheritdoc/>
     public override FeatureWarmup? CreateWarmup(FeatureCaller caller)
@@ -180,9 +180,9 @@ public sealed class JobsFeature : ManagerFeature
         IMailboxFactory mailboxes = context.Mailboxes;
 
         // A flood of claims must not delay a renewal, so the leases have their own mailbox.
-        var leases = new LeaseRenewals(context, mailboxes.CreateVital("leases"), context.ConfirmLeadershipAsync, logger);
-        var service = new ClaimService(context, leases, mailboxes.CreateVital("claims"), context.ReadAsync, logger);
-        _isOfOnlyNode = leases.IsOfOnlyNode;
+        var leases = new LeaseRenewals(context, mailboxes.CreateDedicated("leases"), context.ConfirmLeadershipAsync, logger);
+        var service = new ClaimService(context, leases, mailboxes.CreateDedicated("claims"), context.ReadAsync, logger);
+        _isSingleNodeLease = leases.IsSingleNodeLease;
         context.AddBackgroundWork(leases.Start, leases.DisposeAsync);
         context.AddBackgroundWork(service.Start, service.DisposeAsync);
         context.AddService(Api.Ext.Claims.BindService(service));

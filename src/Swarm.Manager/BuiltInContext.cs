@@ -34,5 +34,5 @@ internal sealed record BuiltInContext : ManagerContext
     public ServiceCatalog LeaderServices { get; } = new();
 
     /// <summary>Gets the gRPC services that every manager serves locally.</summary>
-    public ServiceCatalog OwnServices { get; } = new();
+    public ServiceCatalog PerManagerServices { get; } = new();
 }

@@ -47,7 +47,7 @@ internal abstract class BuiltInFeature : ManagerFeature
     /// Gets whether this feature made every change to a service since the given version. If so, updates based on that version are still
     /// accepted.
     /// </summary>
-    public virtual bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) => false;
+    public virtual bool MadeAllChangesSince(IStoreReader state, Service service, ulong since) => false;
 
     /// <summary>Finds a service's slots that have clients or work. Idle slots are removed first when scaling down.</summary>
     public virtual IEnumerable<ulong> FindBusySlots(IStoreReader state, Service service) => [];

@@ -40,7 +40,7 @@ internal sealed class ExtensionFaults(ILogger logger)
     public void Report(string extension, Exception error, TimeSpan retryDelay, string? subject = null)
     {
         string cause = $"{(subject is null ? "" : subject + ": ")}{Describe(error)}";
-        cause = ForeignText.Clean(ForeignText.Cut(cause, MaxMessageLength));
+        cause = UntrustedText.Sanitize(UntrustedText.Truncate(cause, MaxMessageLength));
         ImmutableInterlocked.Update(ref _problems, problems => problems.SetItem(extension, $"{extension} is failing: {cause}"));
         ManagerLog.ExtensionFailed(logger, extension, GoDuration.Format(retryDelay), cause, error);
     }

@@ -83,7 +83,7 @@ public sealed class FeatureContext
             ManagerLog.MethodHasNoRoles(_manager.CreateLogger<SwarmManager>(), _feature.Name, method);
         }
 
-        (forwardToLeader ? _manager.LeaderServices : _manager.OwnServices).Add(binder.Build());
+        (forwardToLeader ? _manager.LeaderServices : _manager.PerManagerServices).Add(binder.Build());
     }
 
     /// <summary>Adds background work that starts and stops with the manager, whether or not it is the leader.</summary>
@@ -276,7 +276,7 @@ public sealed class FeatureContext
         }
     }
 
-    private string Describe(string problem) => $"{_title}: {ForeignText.Clean(ForeignText.Cut(problem, MaxProblemLength))}";
+    private string Describe(string problem) => $"{_title}: {UntrustedText.Sanitize(UntrustedText.Truncate(problem, MaxProblemLength))}";
 
     internal void ReportFailure(string operation, Exception error)
     {

@@ -36,7 +36,7 @@ internal sealed class FeatureRoles
                 _roles.Add(method, callers | AllowedCallers.Manager);
             }
 
-            if (feature.VitalMethods.Concat(feature.IdempotentMethods).Except(feature.Roles.Keys).FirstOrDefault() is { } unknown)
+            if (feature.CriticalMethods.Concat(feature.IdempotentMethods).Except(feature.Roles.Keys).FirstOrDefault() is { } unknown)
             {
                 throw new ArgumentException($"Feature '{feature.Name}' lists '{unknown}' as critical or idempotent. Add it to Roles too.");
             }

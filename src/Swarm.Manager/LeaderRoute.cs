@@ -32,8 +32,8 @@ public sealed class LeaderRoute : IAsyncDisposable
     {
         State = state;
         _connection = connection;
-        StreamsEnd = _streams.Token;
-        CallsEnd = _calls.Token;
+        StreamsCanceled = _streams.Token;
+        CallsCanceled = _calls.Token;
     }
 
     internal LeaderState State { get; }
@@ -56,13 +56,13 @@ public sealed class LeaderRoute : IAsyncDisposable
     internal CallInvoker Invoker => _connection!.Invoker;
 
     /// <summary>Canceled when the leader changes and streams must be reopened.</summary>
-    internal CancellationToken StreamsEnd { get; }
+    internal CancellationToken StreamsCanceled { get; }
 
     /// <summary>Canceled when calls should stop waiting for the former leader to respond.</summary>
-    internal CancellationToken CallsEnd { get; }
+    internal CancellationToken CallsCanceled { get; }
 
     /// <summary>Cancels all streams after a leader change.</summary>
-    internal void End() => _streams.Cancel();
+    internal void CancelStreams() => _streams.Cancel();
 
     /// <summary>Cancels all in-flight calls and closes the connection.</summary>
     public async ValueTask DisposeAsync()

@@ -38,8 +38,8 @@ internal record ManagerContext(
 {
     public Mailbox CreateMailbox(string name) => Mailboxes.Create(name);
 
-    /// <inheritdoc cref="IMailboxFactory.CreateVital"/>
-    public Mailbox CreateVitalMailbox(string name) => Mailboxes.CreateVital(name);
+    /// <inheritdoc cref="IMailboxFactory.CreateDedicated"/>
+    public Mailbox CreateDedicatedMailbox(string name) => Mailboxes.CreateDedicated(name);
 
     public ILogger CreateLogger<T>() => Loggers.CreateLogger<T>();
 

@@ -35,7 +35,7 @@ public abstract class ManagerFeature
     /// Their handlers share dedicated threads with Raft, so they must never block. Register the feature on calling workers too. A manager
     /// that does not list a method rejects such calls with <c>Unimplemented</c>.
     /// </remarks>
-    public virtual IReadOnlyList<string> VitalMethods => [];
+    public virtual IReadOnlyList<string> CriticalMethods => [];
 
     /// <summary>Gets the unary methods in <see cref="Roles"/> that a follower may resend to a new leader. Default: none.</summary>
     /// <remarks>Methods named <c>Get…</c> or <c>List…</c> are always treated as idempotent.</remarks>

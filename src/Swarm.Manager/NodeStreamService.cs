@@ -25,8 +25,8 @@ internal sealed class NodeStreamService(NodeRequestsService nodeRequests, Networ
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         CancellationToken ended = end.Token;
-        var requestPart = new StreamPart<FollowNodeRequestsRequest, NodeRequest>(m => responses.WriteAsync(new() { Request = m }));
-        var networkPart = new StreamPart<FollowNetworksRequest, EncodedNetworkChanges>(m => responses.WriteAsync(new() { Networks = m }));
+        var requestPart = new Substream<FollowNodeRequestsRequest, NodeRequest>(m => responses.WriteAsync(new() { Request = m }));
+        var networkPart = new Substream<FollowNetworksRequest, EncodedNetworkChanges>(m => responses.WriteAsync(new() { Networks = m }));
         Task? followsRequests = null;
         Task? followsNetworks = null;
         Exception? cause = null;

@@ -30,7 +30,7 @@ internal sealed class ReservedKinds
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (ManagerFeature feature in features)
         {
-            if (!ForeignText.IsPrintable(feature.Name ?? "", MaxNameLength) || !names.Add(feature.Name!))
+            if (!UntrustedText.IsPrintable(feature.Name ?? "", MaxNameLength) || !names.Add(feature.Name!))
             {
                 throw new ArgumentException(
                     $"{feature.GetType().Name} is named '{feature.Name}'. Use a unique name of 1 to {MaxNameLength} characters."
@@ -102,7 +102,7 @@ internal sealed class ReservedKinds
             .Where(rules => Has(rules, OwnerLabel) && !IsInstalled(rules) && state.ResourcesByKind(rules.Name).Any())
             .DistinctBy(static rules => rules.Labels[OwnerLabel])
             .Select(static rules => $"feature '{rules.Labels[OwnerLabel]}' (kind {rules.Name})");
-        return ForeignText.Clean(string.Join(", ", missing.Take(MaxNamedFeatures)));
+        return UntrustedText.Sanitize(string.Join(", ", missing.Take(MaxNamedFeatures)));
     }
 
     /// <summary>Stores a kind with its current rules and returns it, or returns null if the feature doesn't own the kind.</summary>
@@ -163,7 +163,7 @@ internal sealed class ReservedKinds
             rules.Labels[BackupLabel] = "true";
         }
 
-        if (!ForeignText.IsPrintable(kind, MaxNameLength) || !_kinds.TryAdd(kind, (feature, rules)))
+        if (!UntrustedText.IsPrintable(kind, MaxNameLength) || !_kinds.TryAdd(kind, (feature, rules)))
         {
             throw new ArgumentException(
                 $"Feature '{feature.Name}' declares the kind '{kind}', which is taken or invalid. "

@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// </summary>
 public sealed class SuspectNodes
 {
-    private const int MinManagersForALoss = 3;
+    private const int MinManagersToTolerateLoss = 3;
     private const int MaxBuildLength = 63;
 
     private readonly IStoreReader _state;
@@ -55,7 +55,7 @@ public sealed class SuspectNodes
         return ReplicaCrashes.Of(replica) is { Phase: SuspectPhase.Cleared }
             || (
                 replica.ObservedState().IsTerminal()
-                    ? !replica.Status.HasEndedWithHost()
+                    ? !replica.Status.HasExitedWithHost()
                     : replica.DesiredState > TaskState.Complete && !NodeReturn.WasLost(replica)
             );
     }
@@ -111,7 +111,7 @@ public sealed class SuspectNodes
     {
         ArgumentNullException.ThrowIfNull(nodeId);
         ArgumentNullException.ThrowIfNull(alsoAtRisk);
-        return IsAffordable(nodeId, hasOtherNodes, IsQuorumLossPermanent ? _present.Except(_withProbation).Except(alsoAtRisk) : _present);
+        return IsLossTolerable(nodeId, hasOtherNodes, IsQuorumLossPermanent ? _present.Except(_withProbation).Except(alsoAtRisk) : _present);
     }
 
     /// <summary>Gets whether <see cref="CanLose"/> may become true once current probations and manager promotions are over.</summary>
@@ -120,7 +120,7 @@ public sealed class SuspectNodes
     public bool CanLoseLater(string nodeId, bool hasOtherNodes)
     {
         ArgumentNullException.ThrowIfNull(nodeId);
-        return IsAffordable(nodeId, hasOtherNodes, _present) || (_managers.Count > 1 && _state.All<Node>().Any(IsReplacementManager));
+        return IsLossTolerable(nodeId, hasOtherNodes, _present) || (_managers.Count > 1 && _state.All<Node>().Any(IsReplacementManager));
     }
 
     internal bool AllowsTrial(string nodeId) => !_closedToTrials.Contains(nodeId);
@@ -138,7 +138,7 @@ public sealed class SuspectNodes
         && !node.SeemsLost()
         && !node.HasAnnouncedStop();
 
-    private bool IsAffordable(string nodeId, bool hasOtherNodes, IEnumerable<string> reliable)
+    private bool IsLossTolerable(string nodeId, bool hasOtherNodes, IEnumerable<string> reliable)
     {
         if (
             _state.Get<Node>(nodeId) is { Role: NodeRole.Worker, Spec.DesiredRole: NodeRole.Worker }
@@ -150,7 +150,7 @@ public sealed class SuspectNodes
 
         // Waiting doesn't make a small cluster safer once all its managers are present. Ephemeral managers are the exception: a pair waits
         // for a third, and a lone manager defers to its workers.
-        return _managers.Count < MinManagersForALoss
+        return _managers.Count < MinManagersToTolerateLoss
             && _present.Count == _managers.Count
             && (!IsQuorumLossPermanent || (_managers.Count == 1 && !hasOtherNodes));
     }

@@ -88,8 +88,8 @@ public sealed class SwarmManager : IAsyncDisposable
         loggers ??= NullLoggerFactory.Instance;
         _faults = new ExtensionFaults(loggers.CreateLogger<SwarmManager>());
         _pluginRetries = new PluginRetries(_faults, () => Writer!.Wake());
-        Mailbox store = options.StoreMailbox(mailboxes.CreateVital("store"));
-        _clock = new ClockCheck(consensus, store.Time, mailboxes.CreateVital("clock-check"), loggers.CreateLogger<SwarmManager>());
+        Mailbox store = options.StoreMailbox(mailboxes.CreateDedicated("store"));
+        _clock = new ClockCheck(consensus, store.Time, mailboxes.CreateDedicated("clock-check"), loggers.CreateLogger<SwarmManager>());
         _parts.Add(_clock.Start, _clock.DisposeAsync);
 
         ManagerContext context = CreateContext(options, nodeId, store, mailboxes, ids, seed, loggers);
@@ -105,7 +105,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _networks = AddNetworks(features);
         AddFeatures(features);
         _stateCheck = AddStateCheck(features);
-        AddLeaderParts(features, bootstrap);
+        AddLeaderComponents(features, bootstrap);
         ServiceCatalog services = CollectServices(features);
         LocalServices = services;
         RemoteServices = _group.ToRemoteServices(services);
@@ -249,7 +249,7 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <param name="id">The node or client ID in the certificate.</param>
     /// <param name="certificatePem">The PEM-encoded certificate.</param>
     /// <returns>True if it is the most recent certificate, unless it is an expired client certificate.</returns>
-    public bool IsLastCertificate(string id, ByteString certificatePem)
+    public bool IsLatestCertificate(string id, ByteString certificatePem)
     {
         ArgumentNullException.ThrowIfNull(id);
         ArgumentNullException.ThrowIfNull(certificatePem);
@@ -305,7 +305,7 @@ public sealed class SwarmManager : IAsyncDisposable
 
         _started = true;
         _parts.Start();
-        _health.SetCheck(HealthService.Raft, () => _group.IsWorking);
+        _health.SetCheck(HealthService.Raft, () => _group.IsOperational);
         _health.SetCheck(HealthService.Vote, () => !_group.IsRepairing);
         bool wasRepairing = _group.IsRepairing;
         Task following = _mailbox.RunAsync(WaitForClusterAsync);
@@ -403,7 +403,7 @@ public sealed class SwarmManager : IAsyncDisposable
         new(
             manager.Writer,
             manager.Options.Dispatcher,
-            manager.CreateVitalMailbox("dispatcher"),
+            manager.CreateDedicatedMailbox("dispatcher"),
             manager.NodeId,
             manager.Options.AdvertiseAddress,
             manager.Ids,
@@ -411,7 +411,7 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.CreateLogger<DispatcherService>()
         );
 
-    private static void AddLeaderParts(BuiltInContext manager, ClusterBootstrap? bootstrap)
+    private static void AddLeaderComponents(BuiltInContext manager, ClusterBootstrap? bootstrap)
     {
         SwarmManagerOptions options = manager.Options;
         ILogger logger = manager.CreateLogger<SwarmManager>();
@@ -549,7 +549,7 @@ public sealed class SwarmManager : IAsyncDisposable
         manager.Parts.Add(() => StartDispatcher(manager.NodeId), _dispatcher.DisposeAsync);
         manager.LeaderServices.Add("docker.swarmkit.v1.Dispatcher", () => Dispatcher.BindService(_dispatcher));
         manager.LeaderServices.Add("swarm.ext.v1.Departure", () => Ext.Departure.BindService(new NodeShutdownService(_dispatcher)));
-        manager.OwnServices.Add(_dispatcher.UseGroup(_group));
+        manager.PerManagerServices.Add(_dispatcher.UseGroup(_group));
     }
 
     private StateCheck AddStateCheck(BuiltInContext manager)
@@ -562,7 +562,7 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.CreateLogger<SwarmManager>()
         );
         manager.Parts.Add(check.Start, check.DisposeAsync);
-        manager.OwnServices.Add("swarm.ext.v1.StateHashes", () => Ext.StateHashes.BindService(check));
+        manager.PerManagerServices.Add("swarm.ext.v1.StateHashes", () => Ext.StateHashes.BindService(check));
         return check;
     }
 
@@ -575,7 +575,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Mailbox mailbox = manager.CreateMailbox("networks");
         var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, mailbox, logger);
         manager.Parts.Add(networks);
-        manager.OwnServices.Add("swarm.ext.v1.ClusterAddresses", () =>
+        manager.PerManagerServices.Add("swarm.ext.v1.ClusterAddresses", () =>
             Ext.ClusterAddresses.BindService(new ClusterAddressesService(Writer))
         );
         manager.LeaderServices.Add("swarm.ext.v1.Networks", networks.Bind);
@@ -597,18 +597,18 @@ public sealed class SwarmManager : IAsyncDisposable
             NetworksService.Feature,
             RaftTransport.LinkFeature,
         ];
-        manager.OwnServices.Add("docker.swarmkit.v1.Health", () => Api.Health.BindService(_health));
-        manager.OwnServices.Add("swarm.ext.v1.Peer", () =>
+        manager.PerManagerServices.Add("docker.swarmkit.v1.Health", () => Api.Health.BindService(_health));
+        manager.PerManagerServices.Add("swarm.ext.v1.Peer", () =>
             Ext.Peer.BindService(new PeerService(Version, capabilities) { NodeId = manager.NodeId, Time = manager.Time })
         );
         if (manager.Options.ForceNewCluster is { } forceNewCluster)
         {
-            manager.OwnServices.Add(Ext.Recovery.BindService(new RecoveryService(manager, _group, forceNewCluster)));
+            manager.PerManagerServices.Add(Ext.Recovery.BindService(new RecoveryService(manager, _group, forceNewCluster)));
         }
 
         return ServiceCatalog.Combine(
             _group.ForwardToLeader(SecuredServices.Create(this, manager.LeaderServices)),
-            SecuredServices.Create(this, manager.OwnServices)
+            SecuredServices.Create(this, manager.PerManagerServices)
         );
     }
 

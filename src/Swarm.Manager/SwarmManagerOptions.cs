@@ -42,7 +42,7 @@ public sealed class SwarmManagerOptions
     /// </summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IExternalAuthority? ExternalAuthority { get; set; }
+    public IExternalCaClient? ExternalCaClient { get; set; }
 
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();

@@ -36,13 +36,13 @@ public class SwarmNode : IAsyncDisposable
 
         Context = new NodeContext(options, dependencies);
         Telemetry = new NodeTelemetry(this, dependencies.Meters);
-        Life = new NodeLifeRunner(Context, Telemetry.TaskStarts);
-        StatusReader = new NodeStatusReader(Context, Life);
+        Lifecycle = new NodeLifecycleRunner(Context, Telemetry.TaskStarts);
+        StatusReader = new NodeStatusReader(Context, Lifecycle);
         Telemetry.Observe();
         dependencies.Manager.ForceNewCluster = () => Context.Mailbox.Post(RecoverAsync);
         if (dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
-            mailboxes.UnhandledException += Life.OnUnhandledException;
+            mailboxes.UnhandledException += Lifecycle.OnUnhandledException;
         }
     }
 
@@ -69,14 +69,14 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>Gets the local manager, or null if this node is a worker or its manager is not running.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual SwarmManager? Manager => Life.Manager;
+    public virtual SwarmManager? Manager => Lifecycle.Manager;
 
     /// <summary>
     /// Gets a control API client for use by the application and its tasks. A manager handles the calls in-process. A worker sends them to
     /// any manager, where they fail with PermissionDenied unless the <see cref="WorkerClients.Label"/> cluster setting allows them. Nodes
     /// that use <see cref="SwarmNodeOptions.Peers"/> do not need that setting.
     /// </summary>
-    public virtual SwarmClient Client => Life.Client;
+    public virtual SwarmClient Client => Lifecycle.Client;
 
     /// <summary>
     /// Gets the IP address or host name, without a port, that other nodes use to reach this node. It comes from the options or the call
@@ -94,7 +94,7 @@ public class SwarmNode : IAsyncDisposable
     public virtual bool StopsTasksOnShutdown
     {
         get => Context.StopsTasks;
-        set => Life.SetStopsTasks(value);
+        set => Lifecycle.SetStopsTasks(value);
     }
 
     /// <summary>Gets a status that a feature can read from its own health check without recursing.</summary>
@@ -107,7 +107,7 @@ public class SwarmNode : IAsyncDisposable
 
     internal NodeContext Context => field ?? throw NotOverridden();
 
-    internal NodeLifeRunner Life => field ?? throw NotOverridden();
+    internal NodeLifecycleRunner Lifecycle => field ?? throw NotOverridden();
 
     private NodeTelemetry Telemetry => field ?? throw NotOverridden();
 
@@ -137,20 +137,20 @@ public class SwarmNode : IAsyncDisposable
             }
 
             _isStarted = true;
-            Life.Load.Start();
+            Lifecycle.Load.Start();
             using Activity? activity = NodeTelemetry.Activities.StartActivity("swarm.node.start");
 
             // Keep the background loops started here from adding spans to the startup trace forever.
             Activity.Current = null;
             try
             {
-                await Life.EnterAsync(Life.ConfiguredEntry, cancellationToken);
+                await Lifecycle.EnterAsync(Lifecycle.ConfiguredEntry, cancellationToken);
                 activity?.SetTag("swarm.node.id", NodeId).SetTag("swarm.cluster.id", ClusterId);
             }
             catch (SwarmException e) when (Context.Options.Cluster.IsOptional)
             {
                 activity?.SetStatus(ActivityStatusCode.Error, e.Message);
-                HostingLog.OutsideCluster(Context.Logger, Life.State, e.Message);
+                HostingLog.OutsideCluster(Context.Logger, Lifecycle.State, e.Message);
             }
             catch (Exception e)
             {
@@ -220,22 +220,22 @@ public class SwarmNode : IAsyncDisposable
     ) =>
         Context.Mailbox.RunAsync(async () =>
         {
-            if (Life.State != SwarmNodeState.Manager || !Context.Dependencies.ManagerState.HasKeys)
+            if (Lifecycle.State != SwarmNodeState.Manager || !Context.Dependencies.ManagerState.HasKeys)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
-                    $"only a manager with a log on disk can force a new cluster. This node's state is {Life.State}"
+                    $"only a manager with a log on disk can force a new cluster. This node's state is {Lifecycle.State}"
                 );
             }
 
-            UsedAddresses previous = Context.Addresses;
+            EffectiveAddresses previous = Context.Addresses;
             SwarmNodeOptions options = Context.CreateOptions(configure ?? (static _ => { }));
             bool isEntering = false;
-            Context.SaveAddresses(UsedAddresses.Of(options));
+            Context.SaveAddresses(EffectiveAddresses.Of(options));
             try
             {
-                await Life.PauseAsync();
-                if (!Life.CanEnter)
+                await Lifecycle.PauseAsync();
+                if (!Lifecycle.CanEnter)
                 {
                     throw new OperationCanceledException("another call stopped or restarted the node");
                 }
@@ -245,7 +245,7 @@ public class SwarmNode : IAsyncDisposable
                 Context.ForcesNewCluster = true;
                 await EnterInMailboxAsync(EntryKind.None, cancellationToken);
             }
-            catch when (!isEntering || Life.State != SwarmNodeState.Locked)
+            catch when (!isEntering || Lifecycle.State != SwarmNodeState.Locked)
             {
                 // Roll back so that later startups don't use an address that may not work. A locked node still needs the new address,
                 // though. A node stopped during startup still reports the Manager state.
@@ -337,7 +337,7 @@ public class SwarmNode : IAsyncDisposable
     /// continues to run.
     /// </exception>
     public virtual Task LeaveAsync(bool force = false, CancellationToken cancellationToken = default) =>
-        Context.Mailbox.RunAsync(() => Life.LeaveAsync(force, cancellationToken));
+        Context.Mailbox.RunAsync(() => Lifecycle.LeaveAsync(force, cancellationToken));
 
     /// <summary>
     /// Stops the node permanently, canceling any startup in progress. Its tasks also stop if <see cref="StopsTasksOnShutdown"/> is true. A
@@ -369,10 +369,10 @@ public class SwarmNode : IAsyncDisposable
         await StopAsync();
         if (Context.Dependencies.Mailboxes is ThreadPoolMailboxFactory mailboxes)
         {
-            mailboxes.UnhandledException -= Life.OnUnhandledException;
+            mailboxes.UnhandledException -= Lifecycle.OnUnhandledException;
         }
 
-        Life.Dispose();
+        Lifecycle.Dispose();
         Telemetry.Dispose();
     }
 
@@ -384,7 +384,7 @@ public class SwarmNode : IAsyncDisposable
     internal void Attach(HostFeature[] features)
     {
         _features = features;
-        Life.OnPromoted = () => Array.ForEach(features, static feature => feature.OnPromoted());
+        Lifecycle.OnPromoted = () => Array.ForEach(features, static feature => feature.OnPromoted());
     }
 
     private static NotSupportedException NotOverridden() =>
@@ -399,7 +399,7 @@ public class SwarmNode : IAsyncDisposable
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException)
         {
-            HostingLog.OutsideCluster(Context.Logger, Life.State, e.Message);
+            HostingLog.OutsideCluster(Context.Logger, Lifecycle.State, e.Message);
         }
     }
 
@@ -413,13 +413,13 @@ public class SwarmNode : IAsyncDisposable
                 );
             }
 
-            if (!Life.CanEnter || Life.State != required)
+            if (!Lifecycle.CanEnter || Lifecycle.State != required)
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     required == SwarmNodeState.Locked
-                        ? $"this node is not locked. Its state is {Life.State}"
-                        : $"this node must first leave its cluster. Its state is {Life.State}"
+                        ? $"this node is not locked. Its state is {Lifecycle.State}"
+                        : $"this node must first leave its cluster. Its state is {Lifecycle.State}"
                 );
             }
 
@@ -429,10 +429,10 @@ public class SwarmNode : IAsyncDisposable
 
     private async Task EnterInMailboxAsync(EntryKind kind, CancellationToken cancellationToken)
     {
-        await Life.EnterAsync(kind, cancellationToken);
+        await Lifecycle.EnterAsync(kind, cancellationToken);
         if (Manager is not null)
         {
-            Life.OnPromoted?.Invoke();
+            Lifecycle.OnPromoted?.Invoke();
         }
     }
 
@@ -442,11 +442,11 @@ public class SwarmNode : IAsyncDisposable
         activity?.SetTag("swarm.node.id", NodeId);
         try
         {
-            await Life.StopAsync(endTasks);
+            await Lifecycle.StopAsync(endTasks);
         }
         finally
         {
-            Life.Load.Stop();
+            Lifecycle.Load.Stop();
             await Context.Dependencies.Tasks.DisposeAsync();
         }
     }

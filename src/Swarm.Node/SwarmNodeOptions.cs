@@ -125,7 +125,7 @@ public sealed class SwarmNodeOptions
     internal string NodeName => string.IsNullOrEmpty(Hostname) ? Dns.GetHostName() : Hostname;
 
     /// <summary>Gets the number of managers that the leader maintains, or null if automatic role changes are disabled.</summary>
-    internal int? WantedManagers =>
+    internal int? DesiredManagers =>
         Cluster.Managers switch
         {
             null when Peers.Count > 0 => DefaultManagers,
@@ -250,7 +250,7 @@ public sealed class SwarmNodeOptions
             "--reserved-for (in C#: SwarmNodeOptions.Placement.ReservedFor) must be at most 63 characters and contain only letters, "
                 + "digits, '-' and '_'."
         );
-        _ = NodeResourceText.Parse(Placement.GenericResources);
+        _ = GenericResourceParser.Parse(Placement.GenericResources);
         AddressPoolRules.Validate(NewCluster.AddressPools, NewCluster.SubnetSize);
         DataPath.ValidatePort(NewCluster.DataPathPort);
         int socketBytes = System.Text.Encoding.UTF8.GetByteCount(Addresses.ControlSocket ?? "");

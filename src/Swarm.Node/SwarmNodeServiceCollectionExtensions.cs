@@ -55,11 +55,11 @@ public static class SwarmNodeServiceCollectionExtensions
             services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
             services.TryAddSingleton<CertificateIssuer>(_ => new OperatingSystemCertificateIssuer());
             services.AddSingleton(static s => new DeferredLoggerFactory(s.GetRequiredService<ILoggerFactory>()));
-            services.AddSingleton(s => new LimitedLoggerFactory(
+            services.AddSingleton(s => new RateLimitedLoggerFactory(
                 s.GetRequiredService<DeferredLoggerFactory>(),
                 s.GetRequiredService<TimeProvider>()
             ));
-            services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<LimitedLoggerFactory>()));
+            services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<RateLimitedLoggerFactory>()));
             services.TryAddSingleton(static s =>
                 NodeStateDirectory.OpenWhenFree(
                     s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value,
@@ -77,7 +77,7 @@ public static class SwarmNodeServiceCollectionExtensions
             services.TryAddSingleton<ITaskStateStore>(s => new FileTaskStateStore(
                 s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
                 s.GetRequiredService<IMailboxFactory>(),
-                s.GetRequiredService<LimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()
+                s.GetRequiredService<RateLimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()
             ));
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
@@ -120,7 +120,7 @@ public static class SwarmNodeServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(configuration);
         ArgumentNullException.ThrowIfNull(featureSections);
-        if (!featureSections.All(NodeConfiguration.IsFreeSection))
+        if (!featureSections.All(NodeConfiguration.IsUnusedSection))
         {
             throw new ArgumentException("A feature section needs a top-level name that the node does not use.", nameof(featureSections));
         }
@@ -176,7 +176,7 @@ public static class SwarmNodeServiceCollectionExtensions
             Ids = ids,
             // Seed from the ID generator so that tests that replace it also get deterministic delays.
             Seed = BitConverter.ToUInt64(SHA256.HashData(Encoding.UTF8.GetBytes(ids.NewId()))),
-            Loggers = services.GetRequiredService<LimitedLoggerFactory>(),
+            Loggers = services.GetRequiredService<RateLimitedLoggerFactory>(),
             Executors = executors,
             ManagerState = services.GetService<ManagerStateDirectory>()
                 ?? new ManagerStateDirectory((identity as NodeStateDirectory)?.Path ?? options.StateDirectory)
@@ -191,7 +191,7 @@ public static class SwarmNodeServiceCollectionExtensions
             Meters = services.GetService<IMeterFactory>(),
             Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
-            HasVitalSession = hasFeatures,
+            UsesLinkForSession = hasFeatures,
             LacksVolume =
                 hasFeatures
                 && options is { Peers.Count: 0, Storage.IsEphemeral: null }
@@ -208,7 +208,7 @@ public static class SwarmNodeServiceCollectionExtensions
     // Reserve the rest of the shutdown timeout for stopping the node's components.
     private static TimeSpan GetHandoverTimeout(IServiceProvider services)
     {
-        TimeSpan limit = (StopTimes.Of(services).Timeout * 2 / 3) ?? SwarmNodeDependencies.DefaultHandoverTimeout;
+        TimeSpan limit = (ShutdownBudget.Of(services).Timeout * 2 / 3) ?? SwarmNodeDependencies.DefaultHandoverTimeout;
         return limit < MaxHandoverTimeout ? limit : MaxHandoverTimeout;
     }
 
@@ -246,7 +246,7 @@ public static class SwarmNodeServiceCollectionExtensions
 
         // When the host's shutdown timeout expires, the process exits and anything still running is killed. Stop tasks at 90% of the
         // timeout to leave time to report to the manager.
-        if (StopTimes.Of(services).Timeout * 0.9 is { } limit && limit < agent.DrainTimeout)
+        if (ShutdownBudget.Of(services).Timeout * 0.9 is { } limit && limit < agent.DrainTimeout)
         {
             agent.DrainTimeout = limit;
         }

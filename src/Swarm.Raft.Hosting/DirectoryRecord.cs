@@ -32,7 +32,7 @@ internal sealed record DirectoryRecord(ulong Directory)
     /// Gets whether this member saw an existing group before starting. If so, it never bootstraps another, even if that group stops
     /// responding.
     /// </summary>
-    internal bool KnowsGroup { get; init; }
+    internal bool HasSeenGroup { get; init; }
 
     /// <summary>Returns whether this directory belongs to an initial member.</summary>
     internal bool IsFirst(ulong configuredId) => IsFirst(configuredId, Directory);
@@ -86,10 +86,10 @@ internal sealed record DirectoryRecord(ulong Directory)
     {
         IBlockFileSystem files = options.FileSystem;
         string path = Path.Combine(options.Directory, FileName);
-        string reason = $"{damage.File}: {damage.Finding}";
-        var old = new OldLog(files, options.Directory, subdirectory: "");
+        string reason = $"{damage.File}: {damage.Detail}";
+        var old = new LogArchive(files, options.Directory, subdirectory: "");
         old.Copy(path);
-        if (damage.File != path && KnowsItsId(files, options.Directory))
+        if (damage.File != path && HasStoredId(files, options.Directory))
         {
             old.Replace(options, identity, reason);
             return old.Path;
@@ -103,7 +103,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         return old.Path;
     }
 
-    private static bool KnowsItsId(IBlockFileSystem files, string directory)
+    private static bool HasStoredId(IBlockFileSystem files, string directory)
     {
         try
         {
@@ -188,7 +188,7 @@ internal sealed record DirectoryRecord(ulong Directory)
             var from = new LittleEndianReader(content.AsMemory(0, read));
             ReadOnlyMemory<byte> encoded = from.ReadBytes();
             uint sum = from.ReadUInt32();
-            from.End();
+            from.EnsureConsumed();
             return sum == Crc32C.Append(Crc32C.Start, encoded.Span) ? Decode(encoded) : throw new FormatException(
                 "its checksum does not match"
             );
@@ -229,7 +229,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         to.Write(Directory);
         to.Write(History);
         to.Write(Id);
-        to.Write(KnowsGroup);
+        to.Write(HasSeenGroup);
         to.Write(First.Count);
         foreach ((ulong id, FirstMember member) in First)
         {
@@ -256,7 +256,7 @@ internal sealed record DirectoryRecord(ulong Directory)
         {
             History = from.ReadUInt64(),
             Id = from.ReadUInt64(),
-            KnowsGroup = from.ReadByte() != 0,
+            HasSeenGroup = from.ReadByte() != 0,
         };
         var first = ImmutableSortedDictionary.CreateBuilder<ulong, FirstMember>();
         for (int i = from.ReadCount(20); i > 0; i--)
@@ -265,7 +265,7 @@ internal sealed record DirectoryRecord(ulong Directory)
             first[id] = new FirstMember(from.ReadUInt64(), Encoding.UTF8.GetString(from.ReadBytes().Span));
         }
 
-        from.End();
+        from.EnsureConsumed();
         return record with { First = first.ToImmutable() };
     }
 }

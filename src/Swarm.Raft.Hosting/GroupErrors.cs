@@ -7,7 +7,7 @@ namespace Swarm.Raft.Hosting;
 internal static class GroupErrors
 {
     /// <summary>Returns recovery advice for an error that stopped a member.</summary>
-    internal static string GetAdvice(Exception failure, bool isInApply, string directory)
+    internal static string GetRecoveryAdvice(Exception failure, bool isInApply, string directory)
     {
         if (failure is RaftStateException)
         {
@@ -25,7 +25,7 @@ internal static class GroupErrors
     }
 
     /// <summary>Explains why a member with an empty directory has not started yet, and what to do.</summary>
-    internal static string DescribeStart(RaftGroupOptions options, MemberStart start)
+    internal static string DescribeStartupWait(RaftGroupOptions options, MemberBootstrap start)
     {
         string add = $"AddMemberAsync({options.Id}, \"{options.Members.GetValueOrDefault(options.Id)}\")";
         MemberReport[] group = [.. start.Reports.Values.Where(static r => r.Record.Id != 0)];
@@ -39,7 +39,7 @@ internal static class GroupErrors
             return $"It will join a group when {add} is called on another member.";
         }
 
-        if (group.Length == 0 && (start.Record.KnowsGroup || start.Reports.Values.Any(static r => r.Record.KnowsGroup)))
+        if (group.Length == 0 && (start.Record.HasSeenGroup || start.Reports.Values.Any(static r => r.Record.HasSeenGroup)))
         {
             return "A group with existing data responded earlier but is no longer responding. Start its members. "
                 + "If its data has been lost, stop all members, delete their directories, and restart them.";

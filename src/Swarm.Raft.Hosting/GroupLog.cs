@@ -45,7 +45,7 @@ internal static partial class GroupLog
         Level = LogLevel.Warning,
         Message = "Member {Member} of the Raft group {Group} has an empty directory. {Reason}"
     )]
-    public static partial void MemberWaits(ILogger logger, ulong member, string group, string reason);
+    public static partial void MemberWaiting(ILogger logger, ulong member, string group, string reason);
 
     [LoggerMessage(
         EventId = 808,
@@ -64,7 +64,7 @@ internal static partial class GroupLog
         Message = "Raft group {Group}: {File} is corrupt: {Finding}. This member will not vote until it has restored the log from the "
             + "other members. The old files are in {OldLog}. Check the disk, and delete them once the group is healthy"
     )]
-    public static partial void LogDamaged(ILogger logger, string group, string file, string finding, string oldLog);
+    public static partial void LogCorrupted(ILogger logger, string group, string file, string finding, string oldLog);
 
     [LoggerMessage(EventId = 817, Level = LogLevel.Error, Message = "Raft group {Group}: a leadership callback threw an exception")]
     public static partial void CallbackFailed(ILogger logger, string group, Exception error);

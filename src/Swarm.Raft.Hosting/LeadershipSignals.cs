@@ -15,7 +15,7 @@ internal sealed class LeadershipSignals(Func<(ulong Leader, ulong Term, bool IsL
     private (ulong Leader, ulong Term, bool IsLeading) _state;
     private (RaftLeadership Leadership, CancellationTokenSource Source)? _held;
     private bool _isNotifying;
-    private bool _hasNews;
+    private bool _hasPendingChange;
 
     /// <summary>Gets a task that completes at the next change. Get it before checking the state.</summary>
     internal Task Changed => Volatile.Read(ref _changed).Task;
@@ -56,7 +56,7 @@ internal sealed class LeadershipSignals(Func<(ulong Leader, ulong Term, bool IsL
         }
 
         WakeWaiters();
-        _hasNews = true;
+        _hasPendingChange = true;
         if (!_isNotifying)
         {
             _isNotifying = true;
@@ -95,18 +95,18 @@ internal sealed class LeadershipSignals(Func<(ulong Leader, ulong Term, bool IsL
 
     private void NotifyAll()
     {
-        while (TakeNews())
+        while (TakePendingChange())
         {
             notify();
         }
     }
 
-    private bool TakeNews()
+    private bool TakePendingChange()
     {
         lock (_gate)
         {
-            _isNotifying = _hasNews;
-            _hasNews = false;
+            _isNotifying = _hasPendingChange;
+            _hasPendingChange = false;
             return _isNotifying;
         }
     }

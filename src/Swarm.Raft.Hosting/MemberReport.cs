@@ -64,7 +64,7 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
             members[i] = new ReportedMember(id, (votes & 1) != 0, Encoding.UTF8.GetString(from.ReadBytes().Span), (votes & 2) != 0);
         }
 
-        from.End();
+        from.EnsureConsumed();
         return report with { Members = members };
     }
 

@@ -36,7 +36,7 @@ public partial class RaftGroup
                     targets.ExceptWith(calls.Keys);
                     foreach (string address in targets)
                     {
-                        calls.Add(address, AskAsync(address, new byte[] { Ask }, stop));
+                        calls.Add(address, RequestReportAsync(address, new byte[] { Ask }, stop));
                     }
                 }
 
@@ -45,7 +45,7 @@ public partial class RaftGroup
                     _ = PublishAddressAsync();
                 }
 
-                await Task.Delay(LookInterval, stop);
+                await Task.Delay(PollInterval, stop);
             }
         }
         catch (Exception e) when (stop.IsCancellationRequested || e is RaftException)

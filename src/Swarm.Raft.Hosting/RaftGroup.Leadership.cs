@@ -49,7 +49,7 @@ public partial class RaftGroup
         {
             cancellationToken.ThrowIfCancellationRequested();
             Task changed = Signals.Changed;
-            ThrowIfOutOfGroup();
+            ThrowIfNotMember();
             if (Leadership is { } leadership)
             {
                 return leadership;
@@ -89,7 +89,7 @@ public partial class RaftGroup
 
         try
         {
-            await RepeatTransferAsync(node, memberId, limit.Token);
+            await RetryTransferAsync(node, memberId, limit.Token);
         }
         catch (RaftException) when (Failure is { } failure)
         {
@@ -109,12 +109,12 @@ public partial class RaftGroup
         }
     }
 
-    private async Task RepeatTransferAsync(RaftNode node, ulong target, CancellationToken stop)
+    private async Task RetryTransferAsync(RaftNode node, ulong target, CancellationToken stop)
     {
         while (true)
         {
             Task changed = Signals.Changed;
-            ThrowIfOutOfGroup();
+            ThrowIfNotMember();
             ulong leader = Leader;
             bool isRequested = target == 0 ? leader != 0 && leader != Id : leader == target;
             if (isRequested && (leader != Id || IsLeader))
@@ -143,7 +143,7 @@ public partial class RaftGroup
         }
     }
 
-    private void ThrowIfOutOfGroup()
+    private void ThrowIfNotMember()
     {
         if (Failure is { } failure)
         {

@@ -97,7 +97,7 @@ public partial class RaftGroup
         else if (addresses.IsRemoved(id) && Options.Members.TryGetValue(id, out string? address))
         {
             ulong newId = addresses.Members.FirstOrDefault(m => m.Value == address).Key;
-            if (MemberStart.IsReplacement(newId))
+            if (MemberBootstrap.IsReplacement(newId))
             {
                 throw new ArgumentException(
                     $"member {id} lost its directory and rejoined as member {newId}. To remove it, remove member {newId}.",

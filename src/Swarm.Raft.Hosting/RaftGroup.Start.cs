@@ -9,22 +9,22 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Hosting;
 
 /// <summary>
-/// Performs the network and disk I/O for <see cref="MemberStart"/>, and reports when a majority of the data directories has been lost.
+/// Performs the network and disk I/O for <see cref="MemberBootstrap"/>, and reports when a majority of the data directories has been lost.
 /// </summary>
 public partial class RaftGroup
 {
     private const byte Ask = 0;
     private const byte Invite = 1;
     private const byte Replace = 2;
-    private const int MaxSilentLooks = 5;
+    private const int MaxUnansweredPolls = 5;
     private const int RoundsBeforeAlone = 14;
     private const int LocalRoundsBeforeAlone = 8;
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
     private readonly Lock _starting = new();
     private readonly CancellationTokenSource _stop = new();
     private RaftInitialState _initial = new();
     private Task _background = Task.CompletedTask;
-    private MemberStart? _start;
+    private MemberBootstrap? _start;
     private int _savedVersion;
     private volatile string? _lostQuorum;
 
@@ -60,11 +60,11 @@ public partial class RaftGroup
         // A different seed for each member prevents repeated split votes.
         Options.Node.Core.Id = Options.Node.Core.Seed = Id;
         _transport!.Identify(Id, _start!.Record.History);
-        var workQueues = RaftWorkQueues.OfThreads(Id);
+        var workQueues = RaftWorkQueues.CreateDedicated(Id);
         _node = new RaftNode(
             Options.Node,
             _initial,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing),
                 StateMachine = Machine,
@@ -100,7 +100,7 @@ public partial class RaftGroup
         {
             if (_node is null)
             {
-                await AskUntilDecidedAsync(stop);
+                await PollUntilDecidedAsync(stop);
 
                 // Make sure that the record is saved: another thread may still be writing it after an invitation, or may have failed to.
                 Update(static _ => { });
@@ -109,7 +109,7 @@ public partial class RaftGroup
 
             for (int silent = 0; ; silent = Leader == 0 ? silent + 1 : 0)
             {
-                await Task.Delay(LookInterval, stop);
+                await Task.Delay(PollInterval, stop);
                 await ReplaceLostMemberAsync(stop);
                 await FindLostQuorumAsync(silent, stop);
             }
@@ -129,12 +129,12 @@ public partial class RaftGroup
         }
     }
 
-    private async Task AskUntilDecidedAsync(CancellationToken stop)
+    private async Task PollUntilDecidedAsync(CancellationToken stop)
     {
         // An existing group can't contact a member that isn't listening, so silence proves nothing until then.
         while (_transport!.ListenProblem is not null)
         {
-            await Task.Delay(LookInterval, stop);
+            await Task.Delay(PollInterval, stop);
         }
 
         // An existing group's leader tries to connect every second, but if this machine was down, TCP can take up to 4 s to retransmit the
@@ -145,43 +145,43 @@ public partial class RaftGroup
         string reported = "";
         for (int round = 1; !_start!.IsDecided; round++)
         {
-            ConcurrentDictionary<string, MemberReport> reports = await AskAllAsync(stop);
+            ConcurrentDictionary<string, MemberReport> reports = await RequestAllReportsAsync(stop);
             if (round == roundsBeforeAlone)
             {
                 Update(static start => start.StartAlone());
             }
 
-            if (!_start.IsDecided && round % MaxSilentLooks == 0)
+            if (!_start.IsDecided && round % MaxUnansweredPolls == 0)
             {
                 await FindLostQuorumAsync(reports, stop);
             }
 
-            if (round % MaxSilentLooks == 0)
+            if (round % MaxUnansweredPolls == 0)
             {
                 string reason = DescribeStart();
                 if (reason != reported)
                 {
                     reported = reason;
-                    GroupLog.MemberWaits(_logger, Options.Id, Name, reason);
+                    GroupLog.MemberWaiting(_logger, Options.Id, Name, reason);
                 }
             }
 
             await Task.Delay(
-                _start.IsDecided ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Min(50 * round, LookInterval.TotalMilliseconds)),
+                _start.IsDecided ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Min(50 * round, PollInterval.TotalMilliseconds)),
                 stop
             );
         }
     }
 
     /// <summary>Asks all known members for their reports, and returns them by address.</summary>
-    private async Task<ConcurrentDictionary<string, MemberReport>> AskAllAsync(CancellationToken stop)
+    private async Task<ConcurrentDictionary<string, MemberReport>> RequestAllReportsAsync(CancellationToken stop)
     {
         var reports = new ConcurrentDictionary<string, MemberReport>();
         (string[] peers, int version) = GetPeers();
         await Task.WhenAll(
             peers.Select(async address =>
             {
-                MemberReport? report = await AskAsync(address, new byte[] { Ask }, stop);
+                MemberReport? report = await RequestReportAsync(address, new byte[] { Ask }, stop);
                 if (report is not null)
                 {
                     reports[address] = report;
@@ -194,7 +194,7 @@ public partial class RaftGroup
     }
 
     /// <summary>Updates the startup state and persists it before other members can see it.</summary>
-    private void Update(Action<MemberStart> change)
+    private void Update(Action<MemberBootstrap> change)
     {
         lock (_starting)
         {
@@ -212,17 +212,17 @@ public partial class RaftGroup
         {
             string? own = Options.Members.GetValueOrDefault(Options.Id);
             return (
-                [.. _start!.Peers.Concat(_transport!.Callers).Concat(Members.Values).Where(a => a.Length > 0 && a != own).Distinct()],
+                [.. _start!.Peers.Concat(_transport!.InboundAddresses).Concat(Members.Values).Where(a => a.Length > 0 && a != own).Distinct()],
                 _start.Version
             );
         }
     }
 
-    private async Task<MemberReport?> AskAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
+    private async Task<MemberReport?> RequestReportAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         try
         {
-            return await _transport!.AskAsync(address, request, stop) is { } response ? MemberReport.Decode(response) : null;
+            return await _transport!.RequestReportAsync(address, request, stop) is { } response ? MemberReport.Decode(response) : null;
         }
         catch (FormatException)
         {
@@ -292,7 +292,7 @@ public partial class RaftGroup
         BinaryPrimitives.WriteUInt64LittleEndian(request.AsSpan(1), _start!.Record.History);
         BinaryPrimitives.WriteUInt64LittleEndian(request.AsSpan(9), id);
         MemberReport? report;
-        while ((report = await AskAsync(address, request, stop)) is null)
+        while ((report = await RequestReportAsync(address, request, stop)) is null)
         {
             // The new member is not running yet.
             await Task.Delay(RetryDelay, stop);
@@ -309,7 +309,7 @@ public partial class RaftGroup
         }
     }
 
-    private ulong[] FindLostMembers(ReplaceRequest request) => MemberStart.FindPredecessors(request, Members, _node!.Members);
+    private ulong[] FindLostMembers(ReplaceRequest request) => MemberBootstrap.FindPredecessors(request, Members, _node!.Members);
 
     /// <summary>If this member lost its directory, asks the group to replace the old member.</summary>
     private async Task ReplaceLostMemberAsync(CancellationToken stop)
@@ -328,7 +328,7 @@ public partial class RaftGroup
         byte[] request = [Replace, .. replacement.Encode()];
         foreach (string address in GetPeers().Peers)
         {
-            if (await AskAsync(address, request, stop) is { Leader: not 0 })
+            if (await RequestReportAsync(address, request, stop) is { Leader: not 0 })
             {
                 return;
             }
@@ -341,9 +341,9 @@ public partial class RaftGroup
         {
             _lostQuorum = null;
         }
-        else if (silent >= MaxSilentLooks)
+        else if (silent >= MaxUnansweredPolls)
         {
-            await FindLostQuorumAsync(await AskAllAsync(stop), stop);
+            await FindLostQuorumAsync(await RequestAllReportsAsync(stop), stop);
         }
     }
 
@@ -367,7 +367,7 @@ public partial class RaftGroup
     {
         lock (_starting)
         {
-            return _transport?.ListenProblem ?? GroupErrors.DescribeStart(Options, _start!);
+            return _transport?.ListenProblem ?? GroupErrors.DescribeStartupWait(Options, _start!);
         }
     }
 

@@ -92,9 +92,9 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             RaftDiskOptions.Embedded(directory),
             new LogIdentity(Name, Options.Id),
             hasOthers: Options.Members.Count > 1 || Options.Join,
-            (damage, oldLog) => GroupLog.LogDamaged(_logger, Name, damage.File, damage.Finding, oldLog)
+            (damage, oldLog) => GroupLog.LogCorrupted(_logger, Name, damage.File, damage.Detail, oldLog)
         );
-        foreach (string loss in found.Losses)
+        foreach (string loss in found.DataLossWarnings)
         {
             GroupLog.DataRemoved(_logger, Name, loss);
         }
@@ -105,7 +105,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             record = ForceNewGroup(directory, record);
         }
 
-        _start = new MemberStart(Options.Id, Options.Members, Options.Join, record, NextRandom);
+        _start = new MemberBootstrap(Options.Id, Options.Members, Options.Join, record, NextRandom);
         if (record is null || _start.Version != _savedVersion)
         {
             SaveStart();
@@ -273,7 +273,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     }
 
     private string GetAdvice(Exception failure) =>
-        GroupErrors.GetAdvice(failure, isInApply: Machine.Failure is not null, Options.Directory);
+        GroupErrors.GetRecoveryAdvice(failure, isInApply: Machine.Failure is not null, Options.Directory);
 
     private string DescribeFailure(Exception failure) =>
         $"Member {Id} of the Raft group '{Name}' has stopped: {failure.Message.TrimEnd('.')}. {GetAdvice(failure)}";

@@ -127,8 +127,8 @@ public sealed class RaftGroupOptions
             Id = Id,
             Listen = Listen ?? Members.GetValueOrDefault(Id),
             Address = Members.GetValueOrDefault(Id),
-            Certificate = Tls.UsedCertificate,
-            Authority = Tls.UsedAuthority,
+            Certificate = Tls.EffectiveCertificate,
+            CaCertificate = Tls.EffectiveCaCertificate,
         };
 
     internal static void Check(List<string> errors, bool fine, string name, string rule)

@@ -10,7 +10,7 @@ namespace Swarm.Raft.Hosting;
 public sealed class RaftTlsOptions
 {
     private X509Certificate2? _loadedCertificate;
-    private X509Certificate2? _loadedAuthority;
+    private X509Certificate2? _loadedCaCertificate;
 
     /// <summary>
     /// Gets or sets this member's certificate, including its private key. The default is null. Without a certificate, TLS is disabled and
@@ -22,7 +22,7 @@ public sealed class RaftTlsOptions
     /// Gets or sets the certificate of the CA that issued the member certificates. Required with <see cref="Certificate"/>. Anyone with a
     /// certificate from this CA can connect as any member, so use a dedicated CA for each group.
     /// </summary>
-    public X509Certificate2? Authority { get; set; }
+    public X509Certificate2? CaCertificate { get; set; }
 
     /// <summary>
     /// Gets or sets the path to this member's PEM or PFX certificate, as an alternative to <see cref="Certificate"/> for use in
@@ -40,19 +40,19 @@ public sealed class RaftTlsOptions
     public string? CertificatePassword { get; set; }
 
     /// <summary>
-    /// Gets or sets the path to the PEM or DER CA certificate, as an alternative to <see cref="Authority"/> for use in configuration. The
+    /// Gets or sets the path to the PEM or DER CA certificate, as an alternative to <see cref="CaCertificate"/> for use in configuration. The
     /// default is null.
     /// </summary>
-    public string? AuthorityPath { get; set; }
+    public string? CaCertificatePath { get; set; }
 
-    internal X509Certificate2? UsedCertificate => Certificate ?? _loadedCertificate;
+    internal X509Certificate2? EffectiveCertificate => Certificate ?? _loadedCertificate;
 
-    internal X509Certificate2? UsedAuthority => Authority ?? _loadedAuthority;
+    internal X509Certificate2? EffectiveCaCertificate => CaCertificate ?? _loadedCaCertificate;
 
     internal void LoadFiles(List<string> errors)
     {
         _loadedCertificate = null;
-        _loadedAuthority = null;
+        _loadedCaCertificate = null;
 
         // Treat an empty path as an error, so that a blank environment variable cannot silently disable TLS.
         if (CertificatePath is { } certificate)
@@ -77,16 +77,16 @@ public sealed class RaftTlsOptions
             );
         }
 
-        if (AuthorityPath is { } authority)
+        if (CaCertificatePath is { } authority)
         {
             RaftGroupOptions.Check(
                 errors,
-                Authority is null,
-                $"Tls.{nameof(AuthorityPath)}",
-                $"and {nameof(Authority)} are both set. Remove one of them"
+                CaCertificate is null,
+                $"Tls.{nameof(CaCertificatePath)}",
+                $"and {nameof(CaCertificate)} are both set. Remove one of them"
             );
-            RaftGroupOptions.Try(errors, $"Tls.{nameof(AuthorityPath)} '{authority}'", () =>
-                _loadedAuthority = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(ApplicationFolders.Resolve(authority)))
+            RaftGroupOptions.Try(errors, $"Tls.{nameof(CaCertificatePath)} '{authority}'", () =>
+                _loadedCaCertificate = X509CertificateLoader.LoadCertificate(File.ReadAllBytes(ApplicationFolders.Resolve(authority)))
             );
         }
     }

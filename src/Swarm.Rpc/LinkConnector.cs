@@ -23,31 +23,31 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
     private readonly GrpcConnector _http2 = new(trust, options);
 
     /// <summary>Gets the full names of the feature methods that also use a link. The default is an empty list.</summary>
-    public IReadOnlyList<string> VitalFeatureMethods { get; init; } = [];
+    public IReadOnlyList<string> CriticalFeatureMethods { get; init; } = [];
 
     /// <inheritdoc/>
     public IRpcConnection Connect(string address, string serverName)
     {
         EndPoint endPoint = RpcAddress.Parse(address);
         return endPoint is IPEndPoint or DnsEndPoint
-            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2) { VitalFeatureMethods = VitalFeatureMethods }
+            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2) { CriticalFeatureMethods = CriticalFeatureMethods }
             : _http2.Connect(address, serverName);
     }
 
-    private sealed record Dialed(ClientLink Link, LinkDialer Dialer, TlsDialer Tls, IPeerCredentials? Credentials, long Time);
+    private sealed record DialedLink(ClientLink Link, LinkDialer Dialer, TlsDialer Tls, IPeerCredentials? Credentials, long Time);
 
     private sealed class Connection : IRpcConnection
     {
         private static readonly TimeSpan RejectionTime = TimeSpan.FromMinutes(1);
 
         private readonly Lock _gate = new();
-        private readonly List<Dialed> _retired = [];
+        private readonly List<DialedLink> _retired = [];
         private readonly RpcTrust _trust;
         private readonly RpcClientOptions _options;
-        private readonly Func<Dialed> _dial;
+        private readonly Func<DialedLink> _dial;
         private readonly Func<IRpcConnection> _connectHttp2;
         private IRpcConnection? _http2;
-        private Dialed? _current;
+        private DialedLink? _current;
         private int _generation;
         private bool _isDisposed;
 
@@ -67,16 +67,16 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
             _connectHttp2 = () => http2.Connect(address, serverName);
             _dial = () =>
             {
-                var link = new ClientLink(mailboxes.CreateVital("link"), GetHttp2);
+                var link = new ClientLink(mailboxes.CreateDedicated("link"), GetHttp2);
                 var tls = new TlsDialer(endPoint, address, serverName, trust, options);
                 var dialer = new LinkDialer(link, endPoint, tls, options.ConnectTimeout);
-                var dialed = new Dialed(link, dialer, tls, trust.Current, options.Time.GetTimestamp());
+                var dialed = new DialedLink(link, dialer, tls, trust.Current, options.Time.GetTimestamp());
                 dialer.Start();
                 return dialed;
             };
         }
 
-        public required IReadOnlyList<string> VitalFeatureMethods { get; init; }
+        public required IReadOnlyList<string> CriticalFeatureMethods { get; init; }
 
         public CallInvoker Invoker { get; }
 
@@ -111,14 +111,14 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
         }
 
         private CallInvoker Select(IMethod method, object? request) =>
-            VitalMethods.Contains(method.FullName, VitalFeatureMethods) && !IsTooLarge(request) && FindLink(method.Type) is { } link
+            CriticalMethods.Contains(method.FullName, CriticalFeatureMethods) && !IsTooLarge(request) && FindLink(method.Type) is { } link
                 ? new PacketCallInvoker(link.Begin, _options.MaxSendSize, passesObjects: false)
                 : GetHttp2();
 
         private bool IsTooLarge(object? request) =>
             _trust.Current is NodeCredentials { Role: NodeRole.Worker }
             && request is IMessage message
-            && message.CalculateSize() > LinkFrames.MaxRequestSizeOfWorker;
+            && message.CalculateSize() > LinkFrames.MaxWorkerRequestSize;
 
         private ClientLink? FindLink(MethodType type)
         {

@@ -27,7 +27,7 @@ public static class RpcErrors
     // Embedded in the message rather than a trailer, because a server that rejects a call before reading the request sends only the status.
     private const string RemovedNodeTag = "removed-node";
 
-    private static readonly string[] LibraryTexts = ["Error starting gRPC call", "Error reading next message"];
+    private static readonly string[] GrpcLibraryMessages = ["Error starting gRPC call", "Error reading next message"];
 
     /// <summary>Maps an error code to a gRPC status code.</summary>
     /// <returns>The gRPC status code.</returns>
@@ -125,7 +125,7 @@ public static class RpcErrors
         }
 
         string[] reason = error.Trailers.GetValue(ReasonTrailer)?.Split(',') ?? [];
-        return new SwarmException(code, ForeignText.Clean(GetMessage(error.Status)), error)
+        return new SwarmException(code, UntrustedText.Sanitize(GetMessage(error.Status)), error)
         {
             Reason = reason.Length > 0 ? Uri.UnescapeDataString(reason[0]) : null,
             Arguments = [.. reason.Skip(1).Select(static part => Uri.UnescapeDataString(part))],
@@ -207,7 +207,7 @@ public static class RpcErrors
     {
         if (
             GetRootCause(status.DebugException) is not { } cause
-            || !LibraryTexts.Any(start => status.Detail.StartsWith(start, StringComparison.Ordinal))
+            || !GrpcLibraryMessages.Any(start => status.Detail.StartsWith(start, StringComparison.Ordinal))
         )
         {
             return status.Detail.Length > 0 ? status.Detail : status.StatusCode.ToString();

@@ -12,11 +12,11 @@ public static partial class RpcLog
 {
     /// <summary>Logs the address that an API is listening on.</summary>
     [LoggerMessage(EventId = 401, Level = LogLevel.Information, Message = "{Api} is listening on {Address}")]
-    public static partial void RemoteListens(ILogger logger, string api, System.Net.IPEndPoint? address);
+    public static partial void RemoteListening(ILogger logger, string api, System.Net.IPEndPoint? address);
 
     /// <summary>Logs the control socket path.</summary>
     [LoggerMessage(EventId = 402, Level = LogLevel.Information, Message = "control socket is {Path}")]
-    public static partial void ControlListens(ILogger logger, string path);
+    public static partial void ControlListening(ILogger logger, string path);
 
     /// <summary>Logs why a caller's certificate was rejected.</summary>
     [LoggerMessage(EventId = 403, Level = LogLevel.Warning, Message = "rejected a client certificate ({Subject}): {Problem}")]
@@ -27,10 +27,10 @@ public static partial class RpcLog
 
     /// <summary>Logs why a control socket connection was closed.</summary>
     [LoggerMessage(EventId = 405, Level = LogLevel.Debug, Message = "closed a connection on the control socket: {Problem}")]
-    public static partial void ConnectionEnded(ILogger logger, string problem);
+    public static partial void ConnectionClosed(ILogger logger, string problem);
 
     [LoggerMessage(EventId = 406, Level = LogLevel.Information, Message = "cannot {Step} {Address}: {Problem}")]
-    internal static partial void EnrolStepFailed(ILogger logger, string step, string address, string problem);
+    internal static partial void EnrollStepFailed(ILogger logger, string step, string address, string problem);
 
     /// <summary>Logs that a connection exceeded the limit.</summary>
     [LoggerMessage(

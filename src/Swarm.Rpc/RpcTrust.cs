@@ -49,7 +49,7 @@ public sealed class RpcTrust
     public static RpcTrust RootOnly(ByteString rootPem) => new(rootPem, null);
 
     /// <summary>Creates a policy for a joining node that has neither a certificate nor the root yet.</summary>
-    internal static RpcTrust Later(PendingRoot root) => new(null, null) { Pending = root };
+    internal static RpcTrust Deferred(PendingRoot root) => new(null, null) { Pending = root };
 
     /// <summary>Creates a mutual TLS policy for a client that is not a node.</summary>
     /// <param name="credentials">The client's certificate, private key and trusted root.</param>

@@ -65,7 +65,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         var access = new EngineAccess(options, clock);
         var puller = new ImagePuller(access, options, clock, _logger);
         Images = new EngineImages(access, puller);
-        var ended = new EndedTasks((container, token) => _services!.StopIfRunningAsync(container, token), _logger);
+        var ended = new FinishedTaskGuard((container, token) => _services!.StopIfRunningAsync(container, token), _logger);
         var networks = new EngineNetworks(access, clock, _logger);
         _services = new DockerServices(
             options,
@@ -78,7 +78,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             networks,
             new EngineNetworkSync(networks, () => _networksNodeId ?? _options.NodeId, clock, _logger)
             {
-                EndFormerWorkAsync = EndFormerWorkAsync,
+                CleanUpFormerContainersAsync = CleanUpFormerContainersAsync,
             },
             OnTaskRemoved
         )
@@ -86,7 +86,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             Logger = _logger,
             Egress = new EgressNetworks(access, networks, () => _nodeIds, id => IsKnown(id, []), clock, _logger),
             BootId = access.Endpoint.Scheme == "unix" ? options.BootId ?? ReadBootId() : "",
-            EndFormerWorkAsync = EndFormerWorkAsync,
+            CleanUpFormerContainersAsync = CleanUpFormerContainersAsync,
             OnControllerClosed = OnControllerClosed,
         };
     }
@@ -194,7 +194,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies)
     {
         if (task.Spec.RuntimeCase == TaskSpec.RuntimeOneofCase.Attachment)
         {
@@ -210,7 +210,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
         if (task.Status?.State.IsTerminal() == true)
         {
-            _services.Ended.Add(task.Id);
+            _services.FinishedTasks.Add(task.Id);
         }
 
         _services.Egress.Track(task, dependencies);
@@ -233,7 +233,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
-            DockerLog.EngineAwaited(_logger, e.Message);
+            DockerLog.WaitingForEngine(_logger, e.Message);
             _services.Events.Start();
         }
     }
@@ -251,7 +251,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         await _services.NetworkSync.DisposeAsync();
         await _services.Egress.DisposeAsync();
         await _services.Events.DisposeAsync();
-        await _services.Ended.DisposeAsync();
+        await _services.FinishedTasks.DisposeAsync();
         _services.Networks.Dispose();
         _services.Puller.Dispose();
         _services.Access.Dispose();
@@ -299,7 +299,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     private void OnTaskRemoved(string taskId)
     {
         OnControllerClosed(taskId);
-        _services.Ended.Remove(taskId);
+        _services.FinishedTasks.Remove(taskId);
     }
 
     private Task OnEventsConnectedAsync(CancellationToken cancellationToken)
@@ -312,12 +312,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     {
         _services.NetworkSync.Request();
         await ReconcilePendingAsync(cancellationToken);
-        foreach (string nodeId in _services.Ended.HasTasks ? _nodeIds : [])
+        foreach (string nodeId in _services.FinishedTasks.HasTasks ? _nodeIds : [])
         {
             // Catch up on containers that were restarted while the event stream was disconnected.
             foreach ((string container, string taskId) in await ListOwnAsync(nodeId, "running", cancellationToken))
             {
-                _services.Ended.Check(container, taskId);
+                _services.FinishedTasks.Check(container, taskId);
             }
         }
     }
@@ -401,7 +401,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                     : RemoveFormerAsync(container, cancellationToken)
             );
             _services.Files.Delete(nodeId, taskId);
-            _services.Ended.Remove(taskId);
+            _services.FinishedTasks.Remove(taskId);
             DockerLog.UnknownRemoved(_logger, taskId);
         }
         catch (Exception e) when (e is DockerApiException or TaskControllerException)
@@ -452,7 +452,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
     // Removes orphaned containers that this node started under a former ID, for example before losing its disk. They keep running until the
     // new cluster assigns work to the node.
-    private async Task EndFormerWorkAsync(CancellationToken cancellationToken)
+    private async Task CleanUpFormerContainersAsync(CancellationToken cancellationToken)
     {
         string driver = _services.NetworkSync.Driver;
         string[] ids = _nodeIds;

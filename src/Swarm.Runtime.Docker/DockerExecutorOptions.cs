@@ -151,7 +151,7 @@ public sealed class DockerExecutorOptions
             "must be a version such as 1.41, and at least 1.24"
         );
         Check(
-            ToolsImage is { Length: > 0 } && Core.Internal.ImageReference.FindProblem(ToolsImage) is null,
+            ToolsImage is { Length: > 0 } && Core.Internal.ImageReference.FindError(ToolsImage) is null,
             nameof(ToolsImage),
             "must be an image name"
         );

@@ -11,7 +11,7 @@ internal static partial class DockerLog
         Level = LogLevel.Warning,
         Message = "{Error}. Old task containers will be removed when the engine is reachable again."
     )]
-    public static partial void EngineAwaited(ILogger logger, string error);
+    public static partial void WaitingForEngine(ILogger logger, string error);
 
     [LoggerMessage(
         EventId = 602,
@@ -31,7 +31,7 @@ internal static partial class DockerLog
     public static partial void EventsStopped(ILogger logger, Uri endpoint, string error);
 
     [LoggerMessage(EventId = 605, Level = LogLevel.Information, Message = "The Docker Engine at {Endpoint} is reachable again")]
-    public static partial void EngineBack(ILogger logger, Uri endpoint);
+    public static partial void EngineReconnected(ILogger logger, Uri endpoint);
 
     [LoggerMessage(EventId = 606, Level = LogLevel.Warning, Message = "Image {Image}: {Error}. Using the existing image on this node.")]
     public static partial void LocalImageUsed(ILogger logger, string image, string error);
@@ -44,14 +44,14 @@ internal static partial class DockerLog
         Level = LogLevel.Warning,
         Message = "Task {TaskId}: stopped its container, which was restarted after the task had finished"
     )]
-    public static partial void EndedStopped(ILogger logger, string taskId);
+    public static partial void FinishedContainerStopped(ILogger logger, string taskId);
 
     [LoggerMessage(
         EventId = 609,
         Level = LogLevel.Error,
         Message = "Task {TaskId}: its container was restarted after the task had finished and could not be stopped: {Error}"
     )]
-    public static partial void EndedNotStopped(ILogger logger, string taskId, string error);
+    public static partial void FinishedContainerNotStopped(ILogger logger, string taskId, string error);
 
     [LoggerMessage(
         EventId = 610,
@@ -103,7 +103,7 @@ internal static partial class DockerLog
         Level = LogLevel.Warning,
         Message = "Container {Container} lost its connection to network {Network} and has been reconnected."
     )]
-    public static partial void ContainerConnectedAgain(ILogger logger, string container, string network);
+    public static partial void ContainerReconnected(ILogger logger, string container, string network);
 
     [LoggerMessage(
         EventId = 617,

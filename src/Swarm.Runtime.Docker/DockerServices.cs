@@ -22,7 +22,7 @@ internal sealed record DockerServices(
     ImagePuller Puller,
     TaskFiles Files,
     TimeProvider Time,
-    EndedTasks Ended,
+    FinishedTaskGuard FinishedTasks,
     EngineNetworks Networks,
     EngineNetworkSync NetworkSync,
     Action<string> OnTaskRemoved
@@ -44,7 +44,7 @@ internal sealed record DockerServices(
     /// Removes containers that this node started under a former ID. Call it before creating a container, since they may hold the same
     /// volumes, ports or addresses.
     /// </summary>
-    public Func<CancellationToken, Task> EndFormerWorkAsync { get; init; } = static _ => Task.CompletedTask;
+    public Func<CancellationToken, Task> CleanUpFormerContainersAsync { get; init; } = static _ => Task.CompletedTask;
 
     /// <summary>Limits the number of containers that start at the same time.</summary>
     public SemaphoreSlim Starts { get; } = new(Options.MaxConcurrentStarts);
@@ -62,7 +62,7 @@ internal sealed record DockerServices(
     public DiskEviction Eviction { get; } = new();
 
     /// <summary>Decides whether a task that exited early keeps its anonymous volumes.</summary>
-    public EarlyEnds EarlyEnds { get; } = new();
+    public EarlyExitTracker EarlyExits { get; } = new();
 
     /// <summary>The engine host's current boot ID, or an empty string if unknown.</summary>
     public string BootId { get; init; } = "";
@@ -178,7 +178,7 @@ internal sealed record DockerServices(
             return;
         }
 
-        List<MountPoint> kept = found is null ? [] : await ContainerVolumes.FindUnnamedWithFilesAsync(found, Access, cancellationToken);
+        List<MountPoint> kept = found is null ? [] : await ContainerVolumes.FindAnonymousWithFilesAsync(found, Access, cancellationToken);
         await RemoveAsync(container, cancellationToken, keepVolumes: kept.Count > 0);
         if (kept.Count == 0)
         {
@@ -219,7 +219,7 @@ internal sealed record DockerServices(
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
-            if (EngineTexts.IsRemovalInProgress(EngineAccess.GetMessage(e)))
+            if (EngineMessages.IsRemovalInProgress(EngineAccess.GetMessage(e)))
             {
                 // An earlier call that was canceled is still removing the container.
                 return false;

@@ -117,7 +117,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies)
     {
         CheckId(task);
 
@@ -133,7 +133,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         {
             if (!known.Contains(id) && await TryRemoveTaskAsync(id, cancellationToken) is { } error)
             {
-                ProcessLog.UnknownNotEnded(_services.Logger, id, error.Message);
+                ProcessLog.UnknownNotStopped(_services.Logger, id, error.Message);
                 left ??= error;
             }
         }
@@ -248,8 +248,8 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         string path = Path.Combine(stateDirectory, "lock");
         try
         {
-            TaskDirectory.CreatePassThrough(stateDirectory);
-            TaskDirectory.CreatePassThrough(tasksDirectory);
+            TaskDirectory.CreateTraverseOnly(stateDirectory);
+            TaskDirectory.CreateTraverseOnly(tasksDirectory);
 
             // Make the file owner-only: other users can traverse this directory, and anyone who can open the file could lock it.
             return new FileStream(

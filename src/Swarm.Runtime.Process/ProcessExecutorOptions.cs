@@ -39,7 +39,7 @@ public sealed class ProcessExecutorOptions
     /// Gets the names of the only environment variables that tasks inherit from this process. The defaults are LANG, LC_ALL, TZ, TMPDIR and
     /// DOTNET_ROOT.
     /// </summary>
-    public IList<string> PassedVariables { get; } = ["LANG", "LC_ALL", "TZ", "TMPDIR", "DOTNET_ROOT"];
+    public IList<string> InheritedVariables { get; } = ["LANG", "LC_ALL", "TZ", "TMPDIR", "DOTNET_ROOT"];
 
     /// <summary>
     /// Gets or sets how long a process has to exit after the stop signal, unless its specification overrides it. Must not be negative. The

@@ -25,10 +25,10 @@ internal static partial class ProcessLog
         Level = LogLevel.Error,
         Message = "Task {TaskId}: no longer assigned to this node, but could not be stopped: {Error}"
     )]
-    public static partial void UnknownNotEnded(ILogger logger, string taskId, string error);
+    public static partial void UnknownNotStopped(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 505, Level = LogLevel.Error, Message = "Task {TaskId}: {Error}")]
-    public static partial void NotEnded(ILogger logger, string taskId, string error);
+    public static partial void NotStopped(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 506, Level = LogLevel.Warning, Message = "Task {TaskId}: failed to remove cgroup {Cgroup}")]
     public static partial void CgroupNotRemoved(ILogger logger, string taskId, string? cgroup);
@@ -47,8 +47,8 @@ internal static partial class ProcessLog
         Level = LogLevel.Warning,
         Message = "Task {TaskId}: cannot read its output or its port file{Now}: {Error}"
     )]
-    public static partial void OutputNotTaken(ILogger logger, string taskId, string now, string error);
+    public static partial void OutputNotCollected(ILogger logger, string taskId, string now, string error);
 
     [LoggerMessage(EventId = 511, Level = LogLevel.Warning, Message = "Task {TaskId}: cannot read its output")]
-    public static partial void OutputDefect(ILogger logger, string taskId, Exception error);
+    public static partial void OutputReadFailed(ILogger logger, string taskId, Exception error);
 }

@@ -61,7 +61,7 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
         CallAsync(async run =>
         {
             await run.CheckStartedAsync();
-            await run.WaitEndAsync(Timeout.InfiniteTimeSpan, cancellationToken);
+            await run.WaitForExitAsync(Timeout.InfiniteTimeSpan, cancellationToken);
             run.ThrowIfFailed();
         });
 

@@ -53,7 +53,7 @@ public abstract class ExecutorBase : IExecutor
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(dependencies);
         return CanRun(task)
-            ? NewController(task, dependencies)
+            ? CreateControllerCore(task, dependencies)
             : throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 $"task {task.Id} requires runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'"
@@ -72,7 +72,7 @@ public abstract class ExecutorBase : IExecutor
     /// <param name="task">A task that this executor can run. Do not modify it.</param>
     /// <param name="dependencies">The secrets and configs assigned to this node.</param>
     /// <returns>The controller, which the caller must dispose.</returns>
-    protected abstract ITaskController NewController(ClusterTask task, ITaskDependencies dependencies);
+    protected abstract ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies);
 
     /// <summary>Validates that a task ID is safe to use in a directory or container name.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>

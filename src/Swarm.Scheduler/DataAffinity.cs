@@ -33,7 +33,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         NodeInfo? preferred = null;
         foreach (string source in LocalVolumes.GetSources(_task.Spec))
         {
-            bool mustStay = LocalVolumes.MustStay(service, source);
+            bool mustStay = LocalVolumes.IsPinned(service, source);
             if (FindLocation(service, source) is not { } location)
             {
                 // Replicas that share a volume name must not all follow the first replica to its node.
@@ -58,7 +58,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             required = node;
         }
 
-        foreach (string source in LocalVolumes.GetFollowed(service, _task.Spec))
+        foreach (string source in LocalVolumes.GetColocatedSources(service, _task.Spec))
         {
             if (DataLocationRecords.FindWritten(_task, source, context.Services, context.Get<Resource>) is not { } location)
             {
@@ -94,7 +94,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             return former;
         }
 
-        NodeInfo[] later = [.. nodes.Nodes.Where(n => !IsDown(n) && DataLocationRecords.HasJoinedAgainAs(location, n.Node))];
+        NodeInfo[] later = [.. nodes.Nodes.Where(n => !IsDown(n) && DataLocationRecords.HasRejoinedAs(location, n.Node))];
         NodeInfo? sameName = Array.Find(later, n => n.Node.Description.Hostname == location.Hostname);
         NodeInfo? only = later.Length == 1 ? later[0] : null;
         return sameName ?? only ?? former;
@@ -106,7 +106,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
     private PlacementFailure? Check(DataLocation location, NodeInfo? node, NodeInfo? required)
     {
-        string name = ForeignText.Clean(node?.Node.Description?.Hostname ?? location.Hostname);
+        string name = UntrustedText.Sanitize(node?.Node.Description?.Hostname ?? location.Hostname);
 
         // Name the node early, because "docker service ps" truncates the message to 30 characters.
         string data = $"its data is on {name} (volume {location.Volume})";

@@ -148,7 +148,7 @@ public sealed class PlacementQueue
         ILookup<Type, (IFilterPlugin Plugin, QueueingHint Hint)> hints = _placer.Plugins.ObjectHints;
         if (hints.Count > 0 && (now ?? old)?.GetType() is { } type && hints.Contains(type))
         {
-            FindHelpedGroups(hints[type], old, now);
+            FindUnblockedGroups(hints[type], old, now);
         }
     }
 
@@ -194,7 +194,7 @@ public sealed class PlacementQueue
         _onlyNodes.Clear();
         _holds.Review(_changed.Keys, trySkip);
         _holds.RetryBlocked();
-        FindHelpedGroups(trySkip);
+        FindUnblockedGroups(trySkip);
         while (_pending.FirstDue is { } group)
         {
             if (!RunOrSkip(group, now, commit, trySkip))
@@ -265,9 +265,9 @@ public sealed class PlacementQueue
     }
 
     // Kept separate so that ObjectChanged does not allocate a closure on every call for this rare path.
-    private void FindHelpedGroups(IEnumerable<(IFilterPlugin Plugin, QueueingHint Hint)> hints, IStoreObject? old, IStoreObject? now)
+    private void FindUnblockedGroups(IEnumerable<(IFilterPlugin Plugin, QueueingHint Hint)> hints, IStoreObject? old, IStoreObject? now)
     {
-        bool CanHelp(TaskGroup group) => hints.Any(h => _placer.Plugins.CanHelp(h.Plugin, h.Hint, group, old, now));
+        bool CanHelp(TaskGroup group) => hints.Any(h => _placer.Plugins.CanUnblock(h.Plugin, h.Hint, group, old, now));
         ExceptionDispatchInfo? error = null;
         foreach (TaskGroup group in _pending.Waiting.All.ToList())
         {
@@ -300,7 +300,7 @@ public sealed class PlacementQueue
     /// A preassigned task is retried after any change to its node. Other tasks are retried if the change affects a filter that rejected
     /// them and the node is now suitable.
     /// </remarks>
-    private void FindHelpedGroups(Func<ClusterTask, Exception, bool>? trySkip)
+    private void FindUnblockedGroups(Func<ClusterTask, Exception, bool>? trySkip)
     {
         if (_changed.Count == 0)
         {
@@ -423,7 +423,7 @@ public sealed class PlacementQueue
         PlacementDecision decision = _placer.Check(group.First!);
         if (decision.Failure is null && commit(decision) == PlacementResult.Applied)
         {
-            _placer.Book(decision, now);
+            _placer.RecordPlacement(decision, now);
         }
 
         return decision.Failure;

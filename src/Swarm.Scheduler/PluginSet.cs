@@ -10,11 +10,11 @@ namespace Swarm.Scheduler;
 /// <summary>An immutable set of placement plugins, grouped by role.</summary>
 internal sealed class PluginSet
 {
-    private const int Described = 1;
+    private const int DescribedFilterIndex = 1;
     private const int MaxReasonLength = 500;
 
     // Sentinel rejection reason for a filter that threw. Never displayed.
-    private const string Threw = "\0";
+    private const string ThrewSentinel = "\0";
 
     private readonly Action<string, ClusterTask, Exception>? _onError;
     private readonly IFilterPlugin[] _filters;
@@ -60,7 +60,7 @@ internal sealed class PluginSet
         }
         catch (Exception e) when (TryReport(_filters[filter], context.Task, e))
         {
-            return Threw;
+            return ThrewSentinel;
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class PluginSet
             }
         }
 
-        filter = Described;
+        filter = DescribedFilterIndex;
         return isUnknown ? "" : null;
     }
 
@@ -109,11 +109,11 @@ internal sealed class PluginSet
     }
 
     /// <summary>Evaluates a hint. A handled exception counts as true, because a needless retry is harmless.</summary>
-    public bool CanHelp(IFilterPlugin plugin, QueueingHint hint, TaskGroup group, IStoreObject? old, IStoreObject? now)
+    public bool CanUnblock(IFilterPlugin plugin, QueueingHint hint, TaskGroup group, IStoreObject? old, IStoreObject? now)
     {
         try
         {
-            return group.CanBeRejectedBy(NameOf(plugin)) && hint.CanHelp(group.First!, old, now, IsIsolated(plugin));
+            return group.CanBeRejectedBy(NameOf(plugin)) && hint.CanUnblock(group.First!, old, now, IsIsolated(plugin));
         }
         catch (Exception e) when (TryReport(plugin, group.First!, e))
         {
@@ -161,7 +161,7 @@ internal sealed class PluginSet
         foreach ((int number, string reason, int nodes) in rejections.Counts)
         {
             IFilterPlugin filter = _filters[number];
-            if (reason == Threw)
+            if (reason == ThrewSentinel)
             {
                 counts.Add(CountError(filter, nodes));
                 remedies = NodeChangeKinds.All;
@@ -218,7 +218,7 @@ internal sealed class PluginSet
 
     // Reasons are stored in the task's status, which must fit in a log entry.
     [return: NotNullIfNotNull(nameof(reason))]
-    private static string? Truncate(string? reason) => reason is null ? null : ForeignText.Cut(reason, MaxReasonLength);
+    private static string? Truncate(string? reason) => reason is null ? null : UntrustedText.Truncate(reason, MaxReasonLength);
 
     private static string NameOf(IPlacementPlugin plugin) => PluginProperties.Of(plugin).Name;
 

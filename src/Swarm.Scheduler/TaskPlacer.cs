@@ -154,7 +154,7 @@ public sealed class TaskPlacer
         PlacementDecision decision = Decide(task, node, context);
         if (decision.Failure is null && commit(decision) == PlacementResult.Applied)
         {
-            Book(decision, now);
+            RecordPlacement(decision, now);
         }
 
         return decision.Failure;
@@ -209,7 +209,7 @@ public sealed class TaskPlacer
 
             if (result == PlacementResult.Applied)
             {
-                Book(decision, now);
+                RecordPlacement(decision, now);
             }
 
             if (getNext() is not { } next)
@@ -245,7 +245,7 @@ public sealed class TaskPlacer
             : PlacementDecision.None(task, failure);
     }
 
-    internal void Book(PlacementDecision decision, DateTimeOffset now)
+    internal void RecordPlacement(PlacementDecision decision, DateTimeOffset now)
     {
         if (!Nodes.ContainsTask(decision.Task.Id))
         {

@@ -13,10 +13,10 @@ internal static partial class ServiceDiscoveryLog
         Level = LogLevel.Warning,
         Message = "failed to watch the cluster for changes ({Kind}). Using the last known endpoints: {Reason}"
     )]
-    public static partial void ClusterNotFollowed(ILogger logger, string kind, string reason);
+    public static partial void WatchFailed(ILogger logger, string kind, string reason);
 
     [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "resumed watching the cluster for changes ({Kind})")]
-    public static partial void ClusterFollowed(ILogger logger, string kind);
+    public static partial void WatchResumed(ILogger logger, string kind);
 
     [LoggerMessage(
         EventId = 1003,

@@ -43,7 +43,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         options.Validate();
         _startTimeout = options.StartTimeout;
         _time = time ?? TimeProvider.System;
-        _tables = new ClusterTables(OwnAddresses.Read(), [.. options.Networks]);
+        _tables = new ClusterTables(LocalAddresses.Read(), [.. options.Networks]);
         _logger = logger ?? NullLogger<SwarmEndpoints>.Instance;
         _follower = new EndpointFollower(client, Apply, _time, _logger);
     }
@@ -61,7 +61,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         lock (_lock)
         {
             IReadOnlyList<SwarmEndpoint> endpoints = _tables.Find(query, out string? serviceId);
-            found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId)) { IsBalanced = _tables.AreBalancers(endpoints) };
+            found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId)) { IsBalanced = _tables.AreLoadBalancers(endpoints) };
 
             // Diagnose missing endpoints only after the tables have loaded, or the logged reason could be wrong.
             problem =

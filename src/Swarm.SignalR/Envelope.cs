@@ -36,7 +36,7 @@ internal enum EnvelopeKind : byte
 /// </param>
 internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
 {
-    private const int UsualHeaderBytes = 128;
+    private const int TypicalHeaderBytes = 128;
 
     /// <summary>Gets the request or invocation ID.</summary>
     public string Id { get; init; } = "";
@@ -70,13 +70,13 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
         }
 
         var kind = (EnvelopeKind)ReadNumber(ref data);
-        string[] targets = ReadTexts(ref data);
-        string id = ReadText(ref data);
-        string[] excluded = ReadTexts(ref data);
+        string[] targets = ReadStrings(ref data);
+        string id = ReadString(ref data);
+        string[] excluded = ReadStrings(ref data);
         var payloads = new SerializedMessage[ReadCount(ref data)];
         for (int i = 0; i < payloads.Length; i++)
         {
-            payloads[i] = new SerializedMessage(ReadText(ref data), ReadBytes(ref data));
+            payloads[i] = new SerializedMessage(ReadString(ref data), ReadBytes(ref data));
         }
 
         return new Envelope(kind, targets)
@@ -90,16 +90,16 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
     /// <summary>Serializes the envelope. Strings and lists are length-prefixed.</summary>
     public ReadOnlyMemory<byte> Write(ReadOnlySpan<byte> ownId)
     {
-        var output = new ArrayBufferWriter<byte>(UsualHeaderBytes + PayloadBytes);
+        var output = new ArrayBufferWriter<byte>(TypicalHeaderBytes + PayloadBytes);
         WriteBytes(output, ownId);
         WriteNumber(output, (int)Kind);
-        WriteTexts(output, Targets);
-        WriteText(output, Id);
-        WriteTexts(output, Excluded);
+        WriteStrings(output, Targets);
+        WriteString(output, Id);
+        WriteStrings(output, Excluded);
         WriteNumber(output, Payloads.Length);
         foreach (SerializedMessage payload in Payloads)
         {
-            WriteText(output, payload.ProtocolName);
+            WriteString(output, payload.ProtocolName);
             WriteBytes(output, payload.Serialized.Span);
         }
 
@@ -127,15 +127,15 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
         return bytes;
     }
 
-    private static string ReadText(ref ReadOnlyMemory<byte> data) => Encoding.UTF8.GetString(ReadBytes(ref data).Span);
+    private static string ReadString(ref ReadOnlyMemory<byte> data) => Encoding.UTF8.GetString(ReadBytes(ref data).Span);
 
-    private static string[] ReadTexts(ref ReadOnlyMemory<byte> data)
+    private static string[] ReadStrings(ref ReadOnlyMemory<byte> data)
     {
         int count = ReadCount(ref data);
         string[] texts = count == 0 ? [] : new string[count];
         for (int i = 0; i < count; i++)
         {
-            texts[i] = ReadText(ref data);
+            texts[i] = ReadString(ref data);
         }
 
         return texts;
@@ -154,19 +154,19 @@ internal sealed record Envelope(EnvelopeKind Kind, string[] Targets)
         output.Advance(bytes.Length);
     }
 
-    private static void WriteText(ArrayBufferWriter<byte> output, string text)
+    private static void WriteString(ArrayBufferWriter<byte> output, string text)
     {
         int length = Encoding.UTF8.GetByteCount(text);
         WriteNumber(output, length);
         output.Advance(Encoding.UTF8.GetBytes(text, output.GetSpan(length)));
     }
 
-    private static void WriteTexts(ArrayBufferWriter<byte> output, string[] texts)
+    private static void WriteStrings(ArrayBufferWriter<byte> output, string[] texts)
     {
         WriteNumber(output, texts.Length);
         foreach (string text in texts)
         {
-            WriteText(output, text);
+            WriteString(output, text);
         }
     }
 }

@@ -9,7 +9,7 @@ namespace Swarm.SignalR;
 /// <summary>Tracks a hub's local connections, groups and users. This type is thread-safe.</summary>
 internal sealed class LocalClients(ILogger logger)
 {
-    private static readonly ClientSet Nobody = new(concurrencyLevel: 1, capacity: 1);
+    private static readonly ClientSet NoClients = new(concurrencyLevel: 1, capacity: 1);
 
     private readonly Lock _changes = new();
     private readonly ClientSet _all = new(StringComparer.Ordinal);
@@ -96,7 +96,7 @@ internal sealed class LocalClients(ILogger logger)
 
         void WriteAll(ClientSet? clients)
         {
-            foreach ((string id, LocalClient client) in clients ?? Nobody)
+            foreach ((string id, LocalClient client) in clients ?? NoClients)
             {
                 _ = excluded?.Contains(id) == true ? null : client.WriteAsync(message, bytes);
             }
@@ -118,10 +118,10 @@ internal sealed class LocalClients(ILogger logger)
 /// <summary>A local client connection. Relies on SignalR to keep pending writes in order.</summary>
 internal sealed class LocalClient(HubConnectionContext connection, ILogger logger)
 {
-    private const int MaxWaitingBytes = 32 * 1024 * 1024;
-    private const int BytesOfWrite = 500;
+    private const int MaxQueuedBytes = 32 * 1024 * 1024;
+    private const int WriteOverheadBytes = 500;
 
-    private long _waitingBytes;
+    private long _queuedBytes;
     private int _isClosed;
 
     public HubConnectionContext Connection => connection;
@@ -134,7 +134,7 @@ internal sealed class LocalClient(HubConnectionContext connection, ILogger logge
     {
         try
         {
-            if (Interlocked.Add(ref _waitingBytes, bytes + BytesOfWrite) <= MaxWaitingBytes && Volatile.Read(ref _isClosed) == 0)
+            if (Interlocked.Add(ref _queuedBytes, bytes + WriteOverheadBytes) <= MaxQueuedBytes && Volatile.Read(ref _isClosed) == 0)
             {
 #pragma warning disable RS0030 // The caller's context may not outlive its request.
                 await connection.WriteAsync(message).ConfigureAwait(false);
@@ -154,7 +154,7 @@ internal sealed class LocalClient(HubConnectionContext connection, ILogger logge
         }
         finally
         {
-            Interlocked.Add(ref _waitingBytes, -(bytes + BytesOfWrite));
+            Interlocked.Add(ref _queuedBytes, -(bytes + WriteOverheadBytes));
         }
     }
 }

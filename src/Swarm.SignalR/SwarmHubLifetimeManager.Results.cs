@@ -34,7 +34,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
                 await local.WriteAsync(message, cancellationToken);
             }
             else if (
-                !await AskAsync(new(EnvelopeKind.Invoke, [connectionId]) { Id = id, Payloads = Serialize(message) }, cancellationToken)
+                !await SendAndWaitForAckAsync(new(EnvelopeKind.Invoke, [connectionId]) { Id = id, Payloads = Serialize(message) }, cancellationToken)
             )
             {
                 throw new IOException($"Connection '{connectionId}' does not exist.");
@@ -170,7 +170,7 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
 
         async Task CheckAsync(string id)
         {
-            if (!await AskAsync(new(EnvelopeKind.Check, [id]) { Id = CreateId() }, CancellationToken.None))
+            if (!await SendAndWaitForAckAsync(new(EnvelopeKind.Check, [id]) { Id = CreateId() }, CancellationToken.None))
             {
                 Complete(id, null);
             }

@@ -169,14 +169,14 @@ internal sealed partial class SwarmHubLifetimeManager<THub> : HubLifetimeManager
         var change = new Envelope(kind, [connectionId, groupName]);
 
         // A connection can close at any time through no fault of the caller, so log instead of throwing.
-        if (!_clients.TryChangeGroup(change) && !await AskAsync(change with { Id = CreateId() }, cancellationToken))
+        if (!_clients.TryChangeGroup(change) && !await SendAndWaitForAckAsync(change with { Id = CreateId() }, cancellationToken))
         {
             BackplaneLog.GroupNotChanged(_logger, groupName, connectionId);
         }
     }
 
     // Returns true if a host acknowledges the request before the timeout.
-    private async Task<bool> AskAsync(Envelope request, CancellationToken cancellationToken)
+    private async Task<bool> SendAndWaitForAckAsync(Envelope request, CancellationToken cancellationToken)
     {
         var confirmed = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         using ITimer timer = _time.CreateTimer(_ => confirmed.TrySetResult(false), null, ConfirmationTimeout, Timeout.InfiniteTimeSpan);

@@ -62,10 +62,10 @@ public static class StoreDryRun
 
     private sealed class NoObserver : IControllerObserver
     {
-        public void Started() { }
+        public void OnStarted() { }
 
-        public void Ended(string controller) { }
+        public void OnCompleted(string controller) { }
 
-        public void Counted(string controller, string name) { }
+        public void OnEventCounted(string controller, string name) { }
     }
 }

@@ -50,9 +50,9 @@ internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
 {
     private long? _started;
 
-    public void Started() => _started = StoreMeter.ControllerDuration.Enabled ? time.GetTimestamp() : null;
+    public void OnStarted() => _started = StoreMeter.ControllerDuration.Enabled ? time.GetTimestamp() : null;
 
-    public void Ended(string controller)
+    public void OnCompleted(string controller)
     {
         // There is no start time if the metric had no listeners when the run began.
         if (_started is { } started)
@@ -61,7 +61,7 @@ internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
         }
     }
 
-    public void Counted(string controller, string name) =>
+    public void OnEventCounted(string controller, string name) =>
         StoreMeter.ControllerEvents.Measure(1, Label(controller), new KeyValuePair<string, object?>("event", name));
 
     private static KeyValuePair<string, object?> Label(string controller) => new("controller", controller);

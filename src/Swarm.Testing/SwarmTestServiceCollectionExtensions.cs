@@ -81,7 +81,7 @@ public static class SwarmTestServiceCollectionExtensions
         // Register the filter first so that its handler comes last in the pipeline.
         services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>());
         services.RemoveAll<IManagerDiscovery>();
-        services.PostConfigure<SwarmNodeOptions>(RunAlone);
+        services.PostConfigure<SwarmNodeOptions>(ConfigureSingleNode);
 
         // Set the clock when the node is created, because the node may start before the host.
         ServiceDescriptor node = services.Last(static s => s.ServiceType == typeof(SwarmNode));
@@ -98,7 +98,7 @@ public static class SwarmTestServiceCollectionExtensions
         return services;
     }
 
-    private static void RunAlone(SwarmNodeOptions node)
+    private static void ConfigureSingleNode(SwarmNodeOptions node)
     {
         node.Peers = [];
         node.Secret = null;

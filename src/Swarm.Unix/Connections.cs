@@ -53,7 +53,7 @@ public static unsafe partial class Connections
 
     /// <summary>Half-closes the connection, signaling end of stream to the peer while still allowing reads.</summary>
     /// <param name="connection">A <see cref="NetworkStream"/>, an <see cref="SslStream"/> or a <see cref="PipeStream"/>.</param>
-    public static Task EndOutputAsync(Stream connection)
+    public static Task HalfCloseAsync(Stream connection)
     {
         switch (connection)
         {

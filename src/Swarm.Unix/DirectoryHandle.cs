@@ -48,7 +48,7 @@ public sealed class DirectoryHandle : IDisposable
     /// <returns>A directory handle that the caller must dispose.</returns>
     /// <exception cref="UnauthorizedAccessException">The directory is owned or writable by another user.</exception>
     /// <exception cref="IOException">The directory cannot be created or opened.</exception>
-    public static DirectoryHandle OpenOwn(string path, UnixFileMode mode)
+    public static DirectoryHandle OpenPrivate(string path, UnixFileMode mode)
     {
         ArgumentNullException.ThrowIfNull(path);
         byte[] name = LibC.ToCString(path);

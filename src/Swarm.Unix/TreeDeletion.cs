@@ -45,7 +45,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
                 return true;
             }
 
-            using SafeFileHandle? top = errno == Linux.EISDIR ? OpenAndOwn(parent, name) : throw Failure(errno);
+            using SafeFileHandle? top = errno == Linux.EISDIR ? OpenAndTakeOwnership(parent, name) : throw Failure(errno);
             if (top is not null)
             {
                 ulong mount = FileStatus.Get(top).MountId;
@@ -62,7 +62,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
 
     private void DeleteSubdirectory(SafeFileHandle top, byte[] entry, ulong mount)
     {
-        using SafeFileHandle? directory = RemoveDirectory(top, entry) ? null : OpenAndOwn(top, entry);
+        using SafeFileHandle? directory = RemoveDirectory(top, entry) ? null : OpenAndTakeOwnership(top, entry);
         if (directory is null)
         {
             return;
@@ -70,7 +70,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
 
         if (FileStatus.Get(directory).MountId != mount)
         {
-            throw new IOException($"cannot delete {path}: '{TextOf(entry)}' in it is a mount point. Unmount it first.");
+            throw new IOException($"cannot delete {path}: '{DecodeName(entry)}' in it is a mount point. Unmount it first.");
         }
 
         DeleteContent(directory, inner => MoveUp(directory, inner, top));
@@ -124,7 +124,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     private void MoveUp(SafeFileHandle directory, byte[] entry, SafeFileHandle top)
     {
         // A directory can be moved only by a user who can write to it.
-        using SafeFileHandle? own = RemoveDirectory(directory, entry) ? null : OpenAndOwn(directory, entry);
+        using SafeFileHandle? own = RemoveDirectory(directory, entry) ? null : OpenAndTakeOwnership(directory, entry);
         while (own is not null)
         {
             byte[] target = LibC.ToCString($".deleted-{_moved++}");
@@ -147,7 +147,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     }
 
     // Returns null if the entry is no longer a directory.
-    private SafeFileHandle? OpenAndOwn(SafeHandle directory, byte[] entry)
+    private SafeFileHandle? OpenAndTakeOwnership(SafeHandle directory, byte[] entry)
     {
         int flags = ArchitectureConstants.Current.O_DIRECTORY | ArchitectureConstants.Current.O_NOFOLLOW;
         SafeFileHandle handle = LibC.TryOpen(directory, entry, Linux.O_RDONLY | flags);
@@ -180,7 +180,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         return handle;
     }
 
-    // Call this before OpenAndOwn: rmdir detects a mount point without modifying it, even on kernels that report no mount IDs.
+    // Call this before OpenAndTakeOwnership: rmdir detects a mount point without modifying it, even on kernels that report no mount IDs.
     private bool RemoveDirectory(SafeHandle directory, byte[] entry)
     {
         if (LibC.unlinkat(directory, in entry[0], Linux.AT_REMOVEDIR) == 0)
@@ -191,7 +191,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         int errno = Marshal.GetLastPInvokeError();
         if (errno == Linux.EBUSY)
         {
-            throw new IOException($"cannot delete {path}: '{TextOf(entry)}' is a mount point. Unmount it first.");
+            throw new IOException($"cannot delete {path}: '{DecodeName(entry)}' is a mount point. Unmount it first.");
         }
 
         if (errno is Linux.ENOENT or Linux.ENOTEMPTY or Linux.ENOTDIR)
@@ -225,7 +225,7 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
     private static int Unlink(SafeHandle directory, byte[] entry) =>
         LibC.unlinkat(directory, in entry[0], 0) == 0 ? 0 : Marshal.GetLastPInvokeError();
 
-    private static string TextOf(byte[] entry) => Encoding.UTF8.GetString(entry.AsSpan(0, entry.Length - 1));
+    private static string DecodeName(byte[] entry) => Encoding.UTF8.GetString(entry.AsSpan(0, entry.Length - 1));
 
     private IOException Failure(int errno) => LibC.Failure($"cannot delete {path}", errno);
 }

@@ -141,7 +141,7 @@ public sealed class AgentNetworkTests
         Assign(Samples.Put(FakeNetworks.CreateTask("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
-        _world.Executor.World["t1"].End(1);
+        _world.Executor.World["t1"].Exit(1);
         _world.UntilReported("t1", TaskState.Failed);
         _world.Until(() => _world.Executor.Calls.Contains("release t1"), "the release");
 
@@ -191,7 +191,7 @@ public sealed class AgentNetworkTests
     [Fact]
     public void StopAsync_DrainThatNeverEnds_TerminatesTheTaskAfterTheTimeLimit()
     {
-        _networks.Draining = static (_, cancelled) => FakeNetworks.UntilCancelledAsync(cancelled);
+        _networks.Draining = static (_, cancelled) => FakeNetworks.UntilCanceledAsync(cancelled);
         Assign(Samples.Put(FakeNetworks.CreateTask("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
@@ -231,7 +231,7 @@ public sealed class AgentNetworkTests
         Assign(Samples.Put(FakeNetworks.CreateTask("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
-        _world.Executor.World["t1"].End(0);
+        _world.Executor.World["t1"].Exit(0);
         _world.UntilReported("t1", TaskState.Complete);
         _world.For(TimeSpan.FromMinutes(1));
 
@@ -241,11 +241,11 @@ public sealed class AgentNetworkTests
     [Fact]
     public void Crash_BeforeTheRelease_NextAgentReleases()
     {
-        _networks.Releasing = FakeNetworks.UntilCancelledAsync;
+        _networks.Releasing = FakeNetworks.UntilCanceledAsync;
         Assign(Samples.Put(FakeNetworks.CreateTask("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
-        _world.Executor.World["t1"].End(0);
+        _world.Executor.World["t1"].Exit(0);
         _world.Until(() => _world.Executor.Calls.Contains("release t1"), "the release to start");
         _world.Crash();
         _world.Executor.Calls.Clear();

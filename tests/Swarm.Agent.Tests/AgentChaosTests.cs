@@ -48,7 +48,7 @@ public sealed class AgentChaosTests
         foreach (FakeManager manager in managers)
         {
             manager.Crash();
-            manager.IsUp = manager.Answers = manager.AnswersHeartbeats = true;
+            manager.IsUp = manager.RespondsToSessions = manager.AcknowledgesHeartbeats = true;
         }
 
         world.Until(() => Converged(world, managers, desired), "the node to reach the desired state", TimeSpan.FromMinutes(2));
@@ -86,15 +86,15 @@ public sealed class AgentChaosTests
                 break;
             case 6:
                 manager.IsUp = true;
-                manager.Answers = chance.Next(4) > 0;
-                manager.AnswersHeartbeats = chance.Next(4) > 0;
+                manager.RespondsToSessions = chance.Next(4) > 0;
+                manager.AcknowledgesHeartbeats = chance.Next(4) > 0;
                 break;
             case 7:
                 world.Crash();
                 world.Start();
                 break;
             case 8 when world.Executor.World.Count > 0:
-                world.Executor.World.Values.ElementAt(chance.Next(world.Executor.World.Count)).End(chance.Next(2));
+                world.Executor.World.Values.ElementAt(chance.Next(world.Executor.World.Count)).Exit(chance.Next(2));
                 break;
             default:
                 manager.Sessions.LastOrDefault()?.Assignments.LastOrDefault()?.Send(Samples.Incremental("lost", "more"));
@@ -107,7 +107,7 @@ public sealed class AgentChaosTests
     {
         foreach (FakeManager manager in managers)
         {
-            if (manager.Sessions.LastOrDefault()?.Assignments.LastOrDefault() is { IsOver: false } stream)
+            if (manager.Sessions.LastOrDefault()?.Assignments.LastOrDefault() is { IsCompleted: false } stream)
             {
                 stream.Send(manager.Assigned()!);
             }
@@ -116,7 +116,7 @@ public sealed class AgentChaosTests
 
     private static bool Converged(AgentWorld world, FakeManager[] managers, SortedDictionary<string, ClusterTask> desired)
     {
-        FakeManager? serving = managers.FirstOrDefault(static manager => manager.Sessions.LastOrDefault() is { } s && !s.Messages.IsOver);
+        FakeManager? serving = managers.FirstOrDefault(static manager => manager.Sessions.LastOrDefault() is { } s && !s.Messages.IsCompleted);
         return serving is not null
             && world.Store.Tasks.Select(static task => task.Task.Id).SequenceEqual(desired.Keys)
             && desired.Values.All(task => IsAsWanted(task, serving.Session.Last(task.Id), world.Executor.World.GetValueOrDefault(task.Id)))

@@ -23,7 +23,7 @@ public sealed class AgentRestartTests
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
         _world.UntilReported("done", TaskState.Running);
-        _world.Executor.World["done"].End(0);
+        _world.Executor.World["done"].Exit(0);
         _world.UntilReported("done", TaskState.Complete);
         _world.Crash();
         _manager.Crash();
@@ -43,7 +43,7 @@ public sealed class AgentRestartTests
         _world.UntilReported("done", TaskState.Complete);
         _world.Until(() => _world.Executor.Calls.Contains("reconcile done,t1"), "the removal of other work");
         Assert.False(_world.Executor.World["stray"].IsRunning);
-        _world.Executor.World["t1"].End(1);
+        _world.Executor.World["t1"].Exit(1);
         _world.UntilReported("t1", TaskState.Failed);
     }
 
@@ -178,7 +178,7 @@ public sealed class AgentRestartTests
         _world.Start();
         _world.Until(() => _manager.Session.Request.Description.GetProblem().Length == 0, "a session without the problem");
         Assert.Equal((true, 1), (_world.Executor.World["t1"].IsRunning, _world.Executor.World["t1"].Starts));
-        _world.Executor.World["t1"].End(1);
+        _world.Executor.World["t1"].Exit(1);
         _world.UntilReported("t1", TaskState.Failed);
     }
 }

@@ -111,7 +111,7 @@ public sealed class AgentShutdownTests
     [Fact]
     public void StopAsync_DrainOfAStubbornTask_TerminatesItInTheEnd()
     {
-        _world.Executor.IsStubborn = true;
+        _world.Executor.HangsOnShutdown = true;
         _manager.Assign(Samples.Put(Samples.Task("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);
@@ -126,7 +126,7 @@ public sealed class AgentShutdownTests
     [Fact]
     public void StopAsync_DrainWhileTasksAreAssigned_TakesNoneOfThemOn()
     {
-        _world.Executor.IsStubborn = true;
+        _world.Executor.HangsOnShutdown = true;
         _manager.Assign(Samples.Put(Samples.Task("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);

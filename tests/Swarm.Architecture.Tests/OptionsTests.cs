@@ -52,7 +52,7 @@ public sealed class OptionsTests : IDisposable
 
         Assert.Equal(
             [
-                "RaftGroupOptions:Tls:Authority", // AuthorityPath
+                "RaftGroupOptions:Tls:CaCertificate", // CaCertificatePath
                 "RaftGroupOptions:Tls:Certificate", // CertificatePath
                 "SwarmAgentOptions:GenericResources", // SwarmNodeOptions.Placement.GenericResources
             ],
@@ -86,7 +86,7 @@ public sealed class OptionsTests : IDisposable
     [InlineData("Tls:CertificatePath=missing.pem")]
     [InlineData("Tls:CertificatePath=")]
     [InlineData("Tls:CertificateKeyPath=key.pem")]
-    [InlineData("Tls:AuthorityPath=missing.pem")]
+    [InlineData("Tls:CaCertificatePath=missing.pem")]
     public async Task Option_WithAWrongText_StopsTheStart(string setting)
     {
         using IHost host = Build(
@@ -110,7 +110,7 @@ public sealed class OptionsTests : IDisposable
     [InlineData("member.pem", "key.pem", "secret")]
     public void Certificates_FromFiles_ReachTheTransport(string file, string? keyFile, string password)
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCertificateAuthority();
         using X509Certificate2 member = authority.Issue("member");
         using ECDsa key = member.GetECDsaPrivateKey()!;
         var encryption = new PbeParameters(PbeEncryptionAlgorithm.Aes128Cbc, HashAlgorithmName.SHA256, 1);
@@ -124,7 +124,7 @@ public sealed class OptionsTests : IDisposable
             "Members:1=127.0.0.1:7001",
             $"Tls:CertificatePath={At(file)}",
             $"Tls:CertificatePassword={password}",
-            $"Tls:AuthorityPath={At("ca.pem")}",
+            $"Tls:CaCertificatePath={At("ca.pem")}",
         ];
         if (keyFile is not null)
         {
@@ -139,7 +139,7 @@ public sealed class OptionsTests : IDisposable
 
         Assert.Equal("127.0.0.1:7001", transport.Address);
         Assert.Equal(member.Thumbprint, transport.Certificate?.Thumbprint);
-        Assert.Equal(authority.Certificate.Thumbprint, transport.Authority?.Thumbprint);
+        Assert.Equal(authority.Certificate.Thumbprint, transport.CaCertificate?.Thumbprint);
     }
 
     [Theory]

@@ -7,7 +7,7 @@ namespace Swarm.Architecture.Tests;
 public sealed class ReadmeTests
 {
     public static TheoryData<string> Readmes =>
-        [.. TextFiles.All.Where(f => f.EndsWith(".md", StringComparison.Ordinal)).Where(DocumentedCode.IsIn)];
+        [.. TextFiles.All.Where(f => f.EndsWith(".md", StringComparison.Ordinal)).Where(DocumentedCode.HasCodeBlock)];
 
     [Fact]
     public void Readme_OfEveryPackage_HasASample() =>
@@ -22,5 +22,5 @@ public sealed class ReadmeTests
     [Theory]
     [Level(TestLevel.Smoke)]
     [MemberData(nameof(Readmes))]
-    public void Readme_Sample_Compiles(string readme) => Assert.Equal("", DocumentedCode.Problems(readme));
+    public void Readme_Sample_Compiles(string readme) => Assert.Equal("", DocumentedCode.GetCompileErrors(readme));
 }

@@ -13,10 +13,10 @@ public sealed partial class SentenceTests
     private static readonly string[] Readers =
     [
         "SwarmKitTexts.cs",
-        "EngineTexts.cs", // a Docker Engine, for its node
+        "EngineMessages.cs", // a Docker Engine, for its node
         "ImagePull.cs", // the progress of a Docker Engine, which the Engine API forwards
         "NftClient.cs", // nft
-        "OpenFiles.cs", // Linux
+        "FileDescriptorBudget.cs", // Linux
         "CommandPosition.cs", // the names of the arguments of swarmctl
         "ObjectNames.cs",
         "EngineTls.cs", // .NET

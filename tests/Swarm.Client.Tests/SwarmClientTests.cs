@@ -306,7 +306,7 @@ public sealed class SwarmClientTests
         }
 
         Assert.Equal(["one", "two"], read);
-        Assert.Equal(["s"], lines.Asked!.Selector.ServiceIds);
+        Assert.Equal(["s"], lines.LastRequest!.Selector.ServiceIds);
     }
 
     // The tasks themselves do not have the reason. It is reported during the wait, and is a part of the error.

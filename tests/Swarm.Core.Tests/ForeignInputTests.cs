@@ -27,5 +27,5 @@ public sealed class ForeignInputTests
     }
 
     [Fact]
-    public void Text_WithCodesForTerminals_HasSpacesInstead() => Assert.Equal("a [2J b c", ForeignText.Clean("a\u001b[2J\nb\u202ec"));
+    public void Text_WithCodesForTerminals_HasSpacesInstead() => Assert.Equal("a [2J b c", UntrustedText.Sanitize("a\u001b[2J\nb\u202ec"));
 }

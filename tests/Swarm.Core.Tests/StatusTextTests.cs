@@ -12,15 +12,15 @@ public sealed class StatusTextTests
     [Theory]
     [InlineData("node-stopping", StatusReason.NodeStopping)]
     [InlineData("node-restarting", StatusReason.NodeRestarting)]
-    [InlineData("node-ended", StatusReason.NodeEnded)]
-    [InlineData("task-ended-with-machine", StatusReason.TaskEndedWithMachine)]
-    [InlineData("task-ended-with-node", StatusReason.TaskEndedWithNode)]
+    [InlineData("node-ended", StatusReason.NodeExited)]
+    [InlineData("task-ended-with-machine", StatusReason.TaskExitedWithMachine)]
+    [InlineData("task-ended-with-node", StatusReason.TaskExitedWithNode)]
     [InlineData("data-gone", StatusReason.DataGone)]
     [InlineData("image-missing", StatusReason.ImageMissing)]
     [InlineData("image-denied", StatusReason.ImageDenied)]
     [InlineData("container-unhealthy", StatusReason.ContainerUnhealthy)]
-    [InlineData("canaries-start", StatusReason.CanariesStart)]
-    [InlineData("canaries-wait", StatusReason.CanariesWait)]
+    [InlineData("canaries-start", StatusReason.CanariesStarting)]
+    [InlineData("canaries-wait", StatusReason.CanariesAwaitingPromotion)]
     [InlineData("canaries-promoted", StatusReason.CanariesPromoted)]
     [InlineData("update-from-zero", StatusReason.UpdateFromZero)]
     [InlineData("rolled-back-before-backup", StatusReason.RolledBackBeforeBackup)]
@@ -36,19 +36,19 @@ public sealed class StatusTextTests
     [Fact]
     public void Decisions_RewordedSentence_StayTheSame_AndTheSentenceAloneDecidesNothing()
     {
-        Assert.True(CreateUpdating(StatusText.Create("other words", StatusReason.CanariesWait)).HasWaitingCanaries());
-        Assert.False(CreateUpdating(StatusText.Describe(StatusReason.CanariesWait)).HasWaitingCanaries());
+        Assert.True(CreateUpdating(StatusText.Create("other words", StatusReason.CanariesAwaitingPromotion)).HasWaitingCanaries());
+        Assert.False(CreateUpdating(StatusText.Describe(StatusReason.CanariesAwaitingPromotion)).HasWaitingCanaries());
         Assert.True(CreateDisconnected(StatusText.Create("other words", StatusReason.NodeStopping)).IsLeaving());
         Assert.False(CreateDisconnected(StatusText.Describe(StatusReason.NodeStopping)).IsLeaving());
         Assert.True(
-            new ClusterTaskStatus { Message = StatusText.Create("other words", StatusReason.TaskEndedWithNode) }.HasEndedWithHost()
+            new ClusterTaskStatus { Message = StatusText.Create("other words", StatusReason.TaskExitedWithNode) }.HasExitedWithHost()
         );
-        Assert.False(new ClusterTaskStatus { Err = StatusText.Describe(StatusReason.TaskEndedWithNode) }.HasEndedWithHost());
+        Assert.False(new ClusterTaskStatus { Err = StatusText.Describe(StatusReason.TaskExitedWithNode) }.HasExitedWithHost());
     }
 
     [Theory]
     [InlineData("node is currently trying to find new manager", StatusReason.NodeReconnecting)]
-    [InlineData("heartbeat failure", StatusReason.NodeSilent)]
+    [InlineData("heartbeat failure", StatusReason.HeartbeatTimeout)]
     public void GetReason_NodeStatusOfSwarmKit_IsRecognized_AndWrittenInItsWords(string message, StatusReason reason)
     {
         Assert.Equal(reason, new NodeStatus { Message = message }.GetReason());
@@ -95,7 +95,7 @@ public sealed class StatusTextTests
         var task = new ClusterTask { Status = new ClusterTaskStatus { Message = message } };
 
         Assert.Equal("l1", MountedVolumes.GetIdentity(task, "rows"));
-        Assert.Equal([path], MountedVolumes.GetUnnamed(task));
+        Assert.Equal([path], MountedVolumes.GetAnonymous(task));
         Assert.Equal(StatusReason.DataGone, task.Status.GetReason());
     }
 

@@ -160,7 +160,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
     {
         if (_engineEnded[engine])
         {
-            await _engines[engine].StartAgainAsync();
+            await _engines[engine].RestartAsync();
             _engineEnded[engine] = false;
         }
     }

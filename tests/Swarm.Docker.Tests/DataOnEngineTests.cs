@@ -78,7 +78,7 @@ public sealed class DataOnEngineTests
 
     [Theory]
     [InlineData(null, null)]
-    [InlineData("another boot", StatusReason.TaskEndedWithMachine)]
+    [InlineData("another boot", StatusReason.TaskExitedWithMachine)]
     public async Task Container_EndsWithZeroWhileTheNodeIsOff_CompletesOnlyInTheSameBoot(string? boot, StatusReason? reason)
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();

@@ -116,7 +116,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         );
         await Cluster.Ctl.ShowsAsync("waits", waits.Status.Err);
 
-        await Cluster.Engines[0].StartAgainAsync(Cancel);
+        await Cluster.Engines[0].RestartAsync(Cancel);
         await Cluster.UntilRunningAsync(service, 1);
         await RemoveAsync(service);
     }

@@ -49,7 +49,7 @@ public sealed class EngineFailureRolloutTests
         );
         await on.WaitUntilAsync("all nodes are READY", state => state.All<Node>().All(n => n.Status.State == NodeStatus.Types.State.Ready));
         Assert.NotEqual(UpdateState.Completed, State(on.Cluster.State));
-        await Task.WhenAll(on.Engines[0].StartAgainAsync(Cancel), on.Engines[1].StartAgainAsync(Cancel));
+        await Task.WhenAll(on.Engines[0].RestartAsync(Cancel), on.Engines[1].RestartAsync(Cancel));
 
         await on.WaitUntilAsync("the rollout has ended", state => State(state) == UpdateState.Completed && New(state).Length == Replicas);
         await on.UntilContainersMatchAsync();

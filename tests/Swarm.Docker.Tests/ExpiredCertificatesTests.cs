@@ -24,7 +24,7 @@ public sealed class ExpiredCertificatesTests
         (await cluster.CreateSleeperAsync("web", 2)).Succeeded();
         await cluster.WaitForReplicasAsync("web", "2/2");
         string[] ids = await ReadIdsAsync(cluster);
-        await cluster.DisposeAsyncButKeepFiles();
+        await cluster.StopAndKeepFilesAsync();
 
         _daysLater = DaysOff;
         NodeProcess manager = cluster.StartManager();

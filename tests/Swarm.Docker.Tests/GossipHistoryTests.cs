@@ -58,7 +58,7 @@ public sealed class GossipHistoryTests
         }
 
         group.Loss = group.Next(15);
-        group.Damage = group.Next(30);
+        group.Corruption = group.Next(30);
         for (int step = 0; step < 40; step++)
         {
             (byte[] message, bool isStream) = recorded[group.Next(recorded.Count)];
@@ -67,7 +67,7 @@ public sealed class GossipHistoryTests
         }
 
         group.Loss = 0;
-        group.Damage = 0;
+        group.Corruption = 0;
         for (int second = 0; group.FindDifference().Length > 0; second++)
         {
             Assert.True(second < 1200, $"seed {seed}:\n{group}");

@@ -49,7 +49,7 @@ public sealed class PrivateEngineTests
 
         await engine.StopAsync(Cancel);
         await Assert.ThrowsAnyAsync<Exception>(() => client.System.PingAsync(Cancel));
-        await engine.StartAgainAsync(Cancel);
+        await engine.RestartAsync(Cancel);
 
         Assert.Equal(liveRestore, (await client.Containers.InspectContainerAsync(id, Cancel)).State!.Running);
     }
@@ -62,7 +62,7 @@ public sealed class PrivateEngineTests
         var id = await RunAsync(client, "some", null);
 
         await engine.KillAsync(Cancel);
-        await engine.StartAgainAsync(Cancel);
+        await engine.RestartAsync(Cancel);
 
         Assert.Equal(id, (await client.Containers.InspectContainerAsync(id, Cancel)).ID);
     }

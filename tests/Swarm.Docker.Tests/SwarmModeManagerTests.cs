@@ -198,7 +198,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         );
         await CreateAsync("a");
 
-        await _engine.StartAgainAsync(Cancel);
+        await _engine.RestartAsync(Cancel);
         await Theirs.ManagersAreAsync(AllReachable, Log);
         Assert.Equal("a", await Theirs.SecretsAsync());
         await Theirs.CreateSecretAsync("b");

@@ -209,7 +209,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         JsonNode settings = JsonNode.Parse(await File.ReadAllTextAsync(path, Cancel))!;
         settings["log-opts"] = new JsonObject { ["max-size"] = "3m" };
         await File.WriteAllTextAsync(path, settings.ToJsonString(), Cancel);
-        await on.Engine.StartAgainAsync(Cancel);
+        await on.Engine.RestartAsync(Cancel);
         await on.RestartExecutorAsync();
 
         Assert.Equal("3m", await GetLimitAsync("task4", null));
@@ -235,7 +235,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         string id = Assert.Single(await on.ContainersAsync());
 
         await on.Engine.StopAsync(Cancel);
-        await on.Engine.StartAgainAsync(Cancel);
+        await on.Engine.RestartAsync(Cancel);
 
         // Calls share an attempt to connect. So the first call can get the error of an attempt that began before the engine listened.
         await Record.ExceptionAsync(async () => await ((IContainerStatusSource)task).GetContainerStatusAsync(Cancel));
@@ -255,7 +255,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
 
         await on.Engine.KillAsync(Cancel);
         Assert.False(wait.IsCompleted);
-        await on.Engine.StartAgainAsync(Cancel);
+        await on.Engine.RestartAsync(Cancel);
 
         await Assert.ThrowsAsync<TaskExitException>(() => wait);
     }

@@ -23,7 +23,7 @@ public static partial class DocumentedCode
         global using System.Threading.Tasks;
         """;
 
-    private const string CaughtConsole = """
+    private const string CapturedConsole = """
         public static class Console
         {
             private static readonly StringWriter Printed = new();
@@ -44,7 +44,7 @@ public static partial class DocumentedCode
 
     /// <summary>Returns whether a document contains a C# code block.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
-    public static bool IsIn(string document) => Block().IsMatch(Read(document));
+    public static bool HasCodeBlock(string document) => Block().IsMatch(Read(document));
 
     /// <summary>Gets the first C# code block in a document.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
@@ -52,7 +52,7 @@ public static partial class DocumentedCode
 
     /// <summary>Compiles every C# code block in a document and returns the errors, or an empty string if there are none.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
-    public static string Problems(string document) =>
+    public static string GetCompileErrors(string document) =>
         string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m))));
 
     /// <summary>Runs a C# code block.</summary>
@@ -75,7 +75,7 @@ public static partial class DocumentedCode
         }
 
         using var image = new MemoryStream();
-        string problems = string.Join('\n', Emit(image, source, CaughtConsole));
+        string problems = string.Join('\n', Emit(image, source, CapturedConsole));
         Assembly program = problems.Length == 0 ? Assembly.Load(image.ToArray()) : throw new InvalidOperationException(problems);
         MethodInfo main = program.GetType("Program")!.GetMethod("Main", BindingFlags.Static | BindingFlags.NonPublic)!;
         await (Task)main.Invoke(null, [(string[])["--Logging:LogLevel:Default=Warning"]])!;

@@ -51,7 +51,7 @@ public sealed partial class DocumentedShell : IDisposable
             set -eu
             trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
             cd '{Directory}'
-            {Localised(commands)}
+            {Localize(commands)}
             """
         );
         return await Tool.RunLongProgramAsync("bash", env, file);
@@ -59,7 +59,7 @@ public sealed partial class DocumentedShell : IDisposable
 
     public void Dispose() => System.IO.Directory.Delete(Directory, recursive: true);
 
-    private string Localised(string commands) =>
+    private string Localize(string commands) =>
         commands.Replace("/tmp/", Directory + "/", StringComparison.Ordinal).Replace("127.0.0.1:4242", _address, StringComparison.Ordinal);
 
     [GeneratedRegex(@"```sh\n([\s\S]*?)```")]

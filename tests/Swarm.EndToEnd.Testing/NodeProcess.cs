@@ -64,8 +64,8 @@ public sealed partial class NodeProcess : IAsyncDisposable
 
         var process = new Process { StartInfo = start };
         var node = new NodeProcess(process);
-        process.OutputDataReceived += (_, e) => node.Keep(e.Data);
-        process.ErrorDataReceived += (_, e) => node.Keep(e.Data);
+        process.OutputDataReceived += (_, e) => node.CaptureLine(e.Data);
+        process.ErrorDataReceived += (_, e) => node.CaptureLine(e.Data);
         run(() => process.Start());
         process.StandardInput.Close();
         process.BeginOutputReadLine();
@@ -136,11 +136,11 @@ public sealed partial class NodeProcess : IAsyncDisposable
             _process.Kill(entireProcessTree: true);
         }
 
-        await File.WriteAllLinesAsync(KeptLogs.PathOf($"{Path.GetFileName(_process.StartInfo.FileName)}-{Pid}"), _lines);
+        await File.WriteAllLinesAsync(TestLogFiles.PathOf($"{Path.GetFileName(_process.StartInfo.FileName)}-{Pid}"), _lines);
         _process.Dispose();
     }
 
-    private void Keep(string? line)
+    private void CaptureLine(string? line)
     {
         if (line is not null && _lines.Count < 5000)
         {

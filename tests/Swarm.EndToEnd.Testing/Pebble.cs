@@ -12,7 +12,7 @@ public sealed class Pebble : IAsyncDisposable
     private readonly int _management = TestPorts.Take();
     private readonly int _dnsManagement = TestPorts.Take();
     private readonly NodeProcess _dns;
-    private readonly NodeProcess _authority;
+    private readonly NodeProcess _ca;
 
     /// <summary>Starts both servers. Call <see cref="WaitAsync"/> before using them.</summary>
     /// <param name="directory">The directory for configuration and certificate files.</param>
@@ -24,7 +24,7 @@ public sealed class Pebble : IAsyncDisposable
     {
         _directory = directory;
         _inNetwork = inNetwork ?? (static command => command);
-        using var root = new TestAuthority();
+        using var root = new TestCertificateAuthority();
         using X509Certificate2 server = root.Issue("127.0.0.1");
         File.WriteAllText(TlsRoot, root.Certificate.ExportCertificatePem());
         File.WriteAllText(
@@ -56,7 +56,7 @@ public sealed class Pebble : IAsyncDisposable
             "-management",
             $"127.0.0.1:{_dnsManagement}"
         );
-        _authority = Start(
+        _ca = Start(
             "env",
             "PEBBLE_VA_NOSLEEP=1",
             "PEBBLE_WFE_NONCEREJECT=30",
@@ -78,7 +78,7 @@ public sealed class Pebble : IAsyncDisposable
     /// <summary>Gets the path to the root certificate that issued certificates chain to.</summary>
     public string IssuingRoot => PathOf("issuing-root.pem");
 
-    public string Output => _authority.Output;
+    public string Output => _ca.Output;
 
     /// <summary>Waits until both servers respond.</summary>
     public Task WaitAsync() =>
@@ -99,7 +99,7 @@ public sealed class Pebble : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _authority.DisposeAsync();
+        await _ca.DisposeAsync();
         await _dns.DisposeAsync();
     }
 

@@ -35,7 +35,7 @@ public sealed class ProcessCluster : IAsyncDisposable
 
     public static int FreePort() => TestPorts.Take();
 
-    public static int FirstOfFreePorts(int count) => TestPorts.TakeConsecutive(count);
+    public static int FreePortRange(int count) => TestPorts.TakeConsecutive(count);
 
     /// <summary>Starts a manager and workers, and waits until all nodes are READY.</summary>
     /// <param name="workers">The number of workers. They are numbered from node-2, as the manager is node-1.</param>
@@ -150,7 +150,7 @@ public sealed class ProcessCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await DisposeAsyncButKeepFiles();
+        await StopAndKeepFilesAsync();
         TaskProcess.KillAllUnder(Directory);
         if (System.IO.Directory.Exists(Directory))
         {
@@ -159,7 +159,7 @@ public sealed class ProcessCluster : IAsyncDisposable
     }
 
     /// <summary>Stops all nodes and keeps their files.</summary>
-    public async Task DisposeAsyncButKeepFiles()
+    public async Task StopAndKeepFilesAsync()
     {
         foreach (NodeProcess node in _nodes.AsEnumerable().Reverse())
         {

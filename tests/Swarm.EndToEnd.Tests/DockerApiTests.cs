@@ -74,17 +74,17 @@ public sealed class DockerApiTests : IDisposable
     [Fact]
     public async Task Certificates_OnlyClientsOfTheAuthorityCanConnect()
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCertificateAuthority();
         string certificates = await WriteCertificatesAsync(authority);
         int port = ProcessCluster.FreePort();
         await using NodeProcess node = Start("--idle", "--docker-api", $"tcp://127.0.0.1:{port}", "--docker-api-certs", certificates);
 
-        using X509Certificate2 client = authority.Issue("localhost", TestAuthority.ClientUsage);
+        using X509Certificate2 client = authority.Issue("localhost", TestCertificateAuthority.ClientUsage);
         using HttpClient http = ConnectWithTls(port, client);
         Assert.Equal("inactive", await ReadStateAsync(http, node));
-        using var other = new TestAuthority();
-        using X509Certificate2 stranger = other.Issue("localhost", TestAuthority.ClientUsage);
-        using X509Certificate2 server = authority.Issue("localhost", TestAuthority.ServerUsage);
+        using var other = new TestCertificateAuthority();
+        using X509Certificate2 stranger = other.Issue("localhost", TestCertificateAuthority.ClientUsage);
+        using X509Certificate2 server = authority.Issue("localhost", TestCertificateAuthority.ServerUsage);
         foreach (X509Certificate2? rejected in (X509Certificate2?[])[null, stranger, server])
         {
             using HttpClient rejectedHttp = ConnectWithTls(port, rejected);
@@ -140,7 +140,7 @@ public sealed class DockerApiTests : IDisposable
     [InlineData(true, "a certificate in ca.pem is corrupt")]
     public async Task Certificates_AuthorityHasNoUsableKey_IsOneClearError(bool hasCertificate, string words)
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCertificateAuthority();
         string certificates = await WriteCertificatesAsync(authority);
         byte[] content = [.. authority.Certificate.RawData];
         content[content.AsSpan().IndexOf(authority.Certificate.GetPublicKey()) + 10] ^= 1;
@@ -260,10 +260,10 @@ public sealed class DockerApiTests : IDisposable
             .. options,
         ]);
 
-    private async Task<string> WriteCertificatesAsync(TestAuthority authority)
+    private async Task<string> WriteCertificatesAsync(TestCertificateAuthority authority)
     {
         string certificates = Directory.CreateDirectory(Path.Combine(_home, "certs")).FullName;
-        using X509Certificate2 server = authority.Issue("localhost", TestAuthority.ServerUsage);
+        using X509Certificate2 server = authority.Issue("localhost", TestCertificateAuthority.ServerUsage);
         await File.WriteAllTextAsync(Path.Combine(certificates, "ca.pem"), authority.Certificate.ExportCertificatePem(), Cancellation);
         await File.WriteAllTextAsync(Path.Combine(certificates, "cert.pem"), server.ExportCertificatePem(), Cancellation);
         await File.WriteAllTextAsync(

@@ -80,7 +80,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
     {
         await using ProcessCluster other = await ProcessCluster.StartAsync(workers: 1);
         string state = other.StateOf("node-2");
-        await other.DisposeAsyncButKeepFiles();
+        await other.StopAndKeepFilesAsync();
         string before = await File.ReadAllTextAsync(Path.Combine(state, "certificates", "swarm-node.crt"));
 
         await using NodeProcess node = NodeProcess.Start(

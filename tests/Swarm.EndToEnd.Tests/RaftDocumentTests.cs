@@ -131,7 +131,7 @@ public sealed class RaftDocumentTests
 
     [Fact]
     public async Task KeyOfTheLog_IsReplacedWhileTheMemberRuns() =>
-        Assert.Equal("key in use: 2", (await DocumentedCode.RunAsync(Document, "storage.RotateSoon()")).Trim());
+        Assert.Equal("key in use: 2", (await DocumentedCode.RunAsync(Document, "storage.BeginRotation()")).Trim());
 
     [Fact]
     public async Task SimulatedDisk_LosesPowerAndFillsUp_KeepsWhatWasPromised() =>

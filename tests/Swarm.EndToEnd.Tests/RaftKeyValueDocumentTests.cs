@@ -17,7 +17,7 @@ public sealed partial class RaftKeyValueDocumentTests
         );
 
         ToolResult done = (
-            await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{ProcessCluster.FirstOfFreePorts(6)}")
+            await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, walk), null, $"{ProcessCluster.FreePortRange(6)}")
         ).Succeeded();
 
         Assert.Contains("returns the color red", done.Output, StringComparison.Ordinal);

@@ -36,7 +36,7 @@ internal sealed class RaftMembers : IAsyncDisposable
                 );
             }
 
-            RaftWorkQueues queues = RaftWorkQueues.OfThreads(id);
+            RaftWorkQueues queues = RaftWorkQueues.CreateDedicated(id);
             var options = new RaftNodeOptions
             {
                 Core = new RaftOptions
@@ -53,7 +53,7 @@ internal sealed class RaftMembers : IAsyncDisposable
                     new RaftNode(
                         options,
                         initial,
-                        new RaftNodeParts
+                        new RaftNodeDependencies
                         {
                             Storage = storage,
                             StateMachine = new Nothing(),

@@ -28,7 +28,7 @@ public sealed class TestNodeTests
                         await using var shop = new Shop();
                         using HttpClient http = shop.CreateClient();
 
-                        Assert.False(shop.Get<SwarmNode>().Life.Load.IsRunning);
+                        Assert.False(shop.Get<SwarmNode>().Lifecycle.Load.IsRunning);
                         Assert.True(shop.Get<SwarmNode>().Status.IsReady);
                         Assert.Equal("Healthy", await http.GetStringAsync(new Uri("/health", UriKind.Relative)));
                         Task<JobResult> mail = shop.Jobs.EnqueueAndWaitAsync(new Mail(number), new() { UniqueKey = "same" });

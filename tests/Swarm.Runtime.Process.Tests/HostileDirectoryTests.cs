@@ -22,7 +22,7 @@ public sealed class HostileDirectoryTests : IDisposable
     [Fact]
     public void CreateWriteAndDelete_TaskSwapsDirectoriesForLinks_NothingOutsideIsTouched()
     {
-        File.SetUnixFileMode(_root, TaskDirectory.PassThrough);
+        File.SetUnixFileMode(_root, TaskDirectory.TraverseOnly);
         string outside = Path.Combine(_root, "outside");
         string[] files = [.. Enumerable.Range(0, 10).Select(i => Path.Combine(outside, $"{i}"))];
         Directory.CreateDirectory(outside);

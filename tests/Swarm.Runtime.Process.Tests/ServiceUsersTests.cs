@@ -72,8 +72,8 @@ public sealed class ServiceUsersTests : IDisposable
         uint expected = Create().Reserve(Task("t1", "web")).Id;
         if (!LibC.IsRoot)
         {
-            Assert.False(ProcessTable.HasProcessOf(expected));
-            Assert.True(ProcessTable.HasProcessOf(LibC.geteuid()));
+            Assert.False(ProcessTable.HasProcessOwnedBy(expected));
+            Assert.True(ProcessTable.HasProcessOwnedBy(LibC.geteuid()));
             return;
         }
 

@@ -78,7 +78,7 @@ public sealed class TaskPlacerTests
         for (int i = 0; i < 5; i++)
         {
             ClusterTask ended = Failed("a", "f" + i);
-            ended.Status.Message = StatusText.Create("any words", StatusReason.TaskEndedWithNode);
+            ended.Status.Message = StatusText.Create("any words", StatusReason.TaskExitedWithNode);
             nodes.AddOrUpdateTask(ended, Make.Now);
         }
 

@@ -70,7 +70,7 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "this executor runs no tasks");
 
     private static NodeImage Create(string name) =>

@@ -7,11 +7,11 @@ namespace Swarm.Tests.Clients;
 /// <summary>A fake service that sends a fixed resource usage report and then keeps the stream open.</summary>
 internal sealed class FakeUsage(UsageReport report) : Usage.UsageBase
 {
-    public ReadUsageRequest? Asked { get; private set; }
+    public ReadUsageRequest? LastRequest { get; private set; }
 
     public override async Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context)
     {
-        Asked = request;
+        LastRequest = request;
         await responseStream.WriteAsync(report);
         await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, context.CancellationToken);
     }

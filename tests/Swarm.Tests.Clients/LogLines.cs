@@ -7,10 +7,10 @@ namespace Swarm.Tests.Clients;
 /// <summary>A fake log service that returns fixed lines and records the last request.</summary>
 internal sealed class LogLines(params LogMessage[] lines) : Logs.LogsBase
 {
-    public SubscribeLogsRequest? Asked { get; private set; }
+    public SubscribeLogsRequest? LastRequest { get; private set; }
 
     /// <summary>Gets or sets an action that runs after a client has subscribed and before the lines are sent.</summary>
-    public Func<System.Threading.Tasks.Task>? Meanwhile { get; set; }
+    public Func<System.Threading.Tasks.Task>? OnSubscribed { get; set; }
 
     public override async Task SubscribeLogs(
         SubscribeLogsRequest request,
@@ -18,8 +18,8 @@ internal sealed class LogLines(params LogMessage[] lines) : Logs.LogsBase
         ServerCallContext context
     )
     {
-        Asked = request;
-        if (Meanwhile is { } meanwhile)
+        LastRequest = request;
+        if (OnSubscribed is { } meanwhile)
         {
             await meanwhile();
         }

@@ -73,7 +73,7 @@ internal static class TestObjects
     }
 
     /// <summary>Marks a task as replaced and sets its creation time.</summary>
-    public static ClusterTask Ended(ClusterTask task, int secondsAgo)
+    public static ClusterTask Replaced(ClusterTask task, int secondsAgo)
     {
         task.DesiredState = TaskState.Shutdown;
         return Created(task, secondsAgo);

@@ -19,7 +19,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     private readonly Lock _gate = new();
     private readonly SortedDictionary<string, int> _effects = new(StringComparer.Ordinal);
     private int _started;
-    private int _ended;
+    private int _finished;
 
     /// <summary>
     /// Asserts that the scenario passes for every seed. If a single seed is selected explicitly, prints its full history.
@@ -33,14 +33,14 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
         where TKind : struct, Enum
     {
         ulong[] seeds = TestSeeds.Of(fast, all, failedBefore);
-        if (TestSeeds.AreChosen && seeds is [ulong seed])
+        if (TestSeeds.AreExplicit && seeds is [ulong seed])
         {
             Replay(create(seed));
             return;
         }
 
         var reports = new List<string>();
-        var scenarios = new SimulatedScenarios(seeds, create, TestSeeds.AreChosen ? Console.WriteLine : reports.Add);
+        var scenarios = new SimulatedScenarios(seeds, create, TestSeeds.AreExplicit ? Console.WriteLine : reports.Add);
         ConcurrentQueue<ulong> failed = scenarios.Run();
 
         Assert.True(failed.IsEmpty, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
@@ -100,7 +100,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
                 Report($"seed {scenario.Seed}: {error}");
             }
 
-            int ended = Interlocked.Increment(ref _ended);
+            int ended = Interlocked.Increment(ref _finished);
             if (ended * Reports / count > (ended - 1) * Reports / count && count > Reports)
             {
                 Report($"{ended} of {count} seeds after {_time.Elapsed:hh\\:mm\\:ss}, {_failed.Count} failed");

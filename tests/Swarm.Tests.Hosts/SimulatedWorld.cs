@@ -47,7 +47,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
                 Policy = this,
                 Issuer = Issuer,
                 FindHost = (caller, name) => name == "127.0.0.1" ? caller : FindMachine(name)?.Name,
-                PassesObjects = passesObjects,
+                SkipSerialization = passesObjects,
                 ConnectRoundTrips = 3,
             }
         );
@@ -182,10 +182,10 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     }
 
     /// <summary>Starts all machines that are off.</summary>
-    public void TurnOn() => Machines.FindAll(static m => m.IsOff).ForEach(machine => Start(machine));
+    public void PowerOnAll() => Machines.FindAll(static m => m.IsOff).ForEach(machine => Start(machine));
 
     /// <summary>Adds a network host that is not a cluster node.</summary>
-    public InMemoryHost AddComputer(string name, Mailbox mailbox) => _connections.AddHost(name, mailbox);
+    public InMemoryHost AddExternalHost(string name, Mailbox mailbox) => _connections.AddHost(name, mailbox);
 
     public void RunFor(double seconds) => RunFor(TimeSpan.FromSeconds(seconds));
 
@@ -234,7 +234,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     {
         if (!holds)
         {
-            throw new BrokenRuleException(problem);
+            throw new InvariantViolationException(problem);
         }
     }
 
@@ -273,7 +273,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
     protected T Pick<T>(params T[] choices) => choices[Random.Next(choices.Length)];
 
     /// <summary>Closes connections left open by a silent crash, which would otherwise keep the old application in memory.</summary>
-    protected void EndOldConnections(TMachine machine) => _connections.Crash(machine.Name);
+    protected void CloseStaleConnections(TMachine machine) => _connections.Crash(machine.Name);
 
     /// <summary>Starts a process on a machine and returns the dependencies for running a node in it.</summary>
     /// <param name="executors">The executor factory, or null if the application registers the executors.</param>
@@ -292,9 +292,9 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         machine.Meters.Dispose();
         machine.Meters = new SimulatedMeters();
         OnBoot(machine);
-        var transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateVital("network")), host.Create("services"))
+        var transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateDedicated("network")), host.Create("services"))
         {
-            VitalServices = host.CreateVital("links"),
+            CriticalServices = host.CreateDedicated("links"),
         };
         return new SwarmNodeDependencies
         {

@@ -15,7 +15,7 @@ namespace Swarm.Tests;
 /// <param name="applyTime">How long the node takes to apply a message.</param>
 internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) : INodeNetworks
 {
-    private readonly NetworkFollower _follower = new(time, TimeSpan.FromSeconds(1));
+    private readonly NetworkStateWatcher _follower = new(time, TimeSpan.FromSeconds(1));
     private readonly Dictionary<string, TaskCompletionSource> _drains = new(StringComparer.Ordinal);
     private SortedDictionary<string, NetworkTaskState> _tasks = new(StringComparer.Ordinal);
     private SortedDictionary<string, NetworkTaskState>? _newState;

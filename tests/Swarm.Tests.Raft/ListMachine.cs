@@ -7,11 +7,11 @@ namespace Swarm.Tests;
 /// <summary>A state machine that appends each entry to a list and returns its one-based position.</summary>
 internal sealed class ListMachine : IRaftStateMachine, IRaftObserver
 {
-    public List<string> Said { get; } = [];
+    public List<string> AppliedCommands { get; } = [];
 
-    public List<(ulong Term, ulong Last)> Began { get; } = [];
+    public List<(ulong Term, ulong Last)> StartedTerms { get; } = [];
 
-    public List<ulong> Ended { get; } = [];
+    public List<ulong> EndedTerms { get; } = [];
 
     public List<Exception> Failures { get; } = [];
 
@@ -30,14 +30,14 @@ internal sealed class ListMachine : IRaftStateMachine, IRaftObserver
             return null;
         }
 
-        string said = Encoding.UTF8.GetString(entry.Data.Span);
-        if (said == "throw")
+        string command = Encoding.UTF8.GetString(entry.Data.Span);
+        if (command == "throw")
         {
             throw new InvalidOperationException("the state machine cannot apply this entry");
         }
 
-        Said.Add(said);
-        return Said.Count;
+        AppliedCommands.Add(command);
+        return AppliedCommands.Count;
     }
 
     public void MembersChanged(in LogEntry entry, ConfState members)
@@ -46,35 +46,35 @@ internal sealed class ListMachine : IRaftStateMachine, IRaftObserver
         OnMembersChanged?.Invoke();
     }
 
-    public void Snapshot(Action<IRaftSnapshotSource> captured) => captured(new Source([.. Said]));
+    public void Snapshot(Action<IRaftSnapshotSource> captured) => captured(new Source([.. AppliedCommands]));
 
     public void Restore(SnapshotMetadata snapshot, Stream content)
     {
         using var reader = new StreamReader(content);
-        Said.Clear();
+        AppliedCommands.Clear();
         while (reader.ReadLine() is { } line)
         {
-            Said.Add(line);
+            AppliedCommands.Add(line);
         }
 
         Members = snapshot.Configuration;
         Restored++;
     }
 
-    public void StartedLeading(ulong term, ulong lastIndex) => Began.Add((term, lastIndex));
+    public void StartedLeading(ulong term, ulong lastIndex) => StartedTerms.Add((term, lastIndex));
 
-    public void StoppedLeading(ulong term) => Ended.Add(term);
+    public void StoppedLeading(ulong term) => EndedTerms.Add(term);
 
     public void LeaderChanged(ulong leader, ulong term) => Leader = leader;
 
     public void Failed(Exception reason) => Failures.Add(reason);
 
-    private sealed class Source(string[] said) : IRaftSnapshotSource
+    private sealed class Source(string[] command) : IRaftSnapshotSource
     {
         public void WriteTo(Stream content, CancellationToken cancellationToken)
         {
             using var writer = new StreamWriter(content, leaveOpen: true);
-            foreach (string line in said)
+            foreach (string line in command)
             {
                 writer.WriteLine(line);
             }

@@ -80,7 +80,7 @@ internal sealed class MemoryStorage : IRaftStorage, IMemberStorage
     public void Compact(ulong keepFrom)
     {
         ThrowIfFailing();
-        SnapshotMetadata newest = _own ?? _snapshot;
+        SnapshotMetadata newest = _localSnapshot ?? _snapshot;
         if (newest.Index > _snapshot.Index)
         {
             _snapshot = newest;
@@ -93,7 +93,7 @@ internal sealed class MemoryStorage : IRaftStorage, IMemberStorage
         }
     }
 
-    private SnapshotMetadata? _own;
+    private SnapshotMetadata? _localSnapshot;
 
     /// <summary>
     /// Commits a snapshot. One that matches no log entry came from the leader and must not be used for recovery until it is installed.
@@ -104,7 +104,7 @@ internal sealed class MemoryStorage : IRaftStorage, IMemberStorage
         _snapshots[(snapshot.Index, snapshot.Term)] = content;
         if (_entries.Any(entry => entry.Index == snapshot.Index && entry.Term == snapshot.Term))
         {
-            _own = snapshot;
+            _localSnapshot = snapshot;
         }
     }
 

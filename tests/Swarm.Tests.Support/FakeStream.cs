@@ -13,7 +13,7 @@ internal sealed class FakeStream<T> : IAsyncStreamReader<T>
     public T Current { get; private set; } = default!;
 
     /// <summary>Whether the stream was canceled by the client or completed by the test.</summary>
-    internal bool IsOver => _end is not null;
+    internal bool IsCompleted => _end is not null;
 
     public Task<bool> MoveNext(CancellationToken cancellationToken)
     {

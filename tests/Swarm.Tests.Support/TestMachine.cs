@@ -63,9 +63,9 @@ internal static class TestMachine
     }
 
     /// <summary>Describes the first unmet prerequisite, or returns null if all are met.</summary>
-    public static string? FindLack(IEnumerable<string> needs) => needs.Select(FindLack).FirstOrDefault(static lack => lack is not null);
+    public static string? FindMissingPrerequisite(IEnumerable<string> needs) => needs.Select(FindMissingPrerequisite).FirstOrDefault(static lack => lack is not null);
 
-    private static string? FindLack(string need)
+    private static string? FindMissingPrerequisite(string need)
     {
         const string Install = "As root, ./test.sh --smoke and --all install what eng/lib/need.sh lists for their level.";
         switch (need)
@@ -73,7 +73,7 @@ internal static class TestMachine
             case Linux:
                 return OperatingSystem.IsLinux() ? null : "This test needs Linux.";
             case Root:
-                return MayCreateNamespaces() ? null : "This test needs root. Use sudo. A container also needs the option --privileged.";
+                return CanCreateNamespaces() ? null : "This test needs root. Use sudo. A container also needs the option --privileged.";
             case Ipvs:
                 return File.Exists("/proc/net/ip_vs")
                     ? null
@@ -88,7 +88,7 @@ internal static class TestMachine
         }
     }
 
-    private static bool MayCreateNamespaces()
+    private static bool CanCreateNamespaces()
     {
         string capabilities = File.ReadLines("/proc/self/status")
             .First(static line => line.StartsWith("CapEff:", StringComparison.Ordinal));

@@ -18,7 +18,7 @@ internal static class TestSeeds
     public static bool AreRandom => Setting == "random";
 
     /// <summary>Gets whether SWARM_SEEDS names a seed or a range.</summary>
-    public static bool AreChosen => Setting is not ("" or "quick" or "random");
+    public static bool AreExplicit => Setting is not ("" or "quick" or "random");
 
     /// <summary>Gets whether this is the quick run of a plain <c>./test.sh</c>, which samples seeds and leaves out slow tests.</summary>
     public static bool IsQuickRun => Setting == "quick";
@@ -29,7 +29,7 @@ internal static class TestSeeds
     /// <param name="failedBefore">Regression seeds that have exposed bugs. The quick run may skip them.</param>
     public static ulong[] Of(int fast, int all, params ulong[] failedBefore)
     {
-        if (AreChosen)
+        if (AreExplicit)
         {
             return ParseRange(Setting);
         }

@@ -7,7 +7,7 @@ namespace Swarm.Unix.Tests;
 public sealed class ConnectionsTests
 {
     [Fact]
-    public async Task EndOutputAsync_NamedPipe_EndsOnlyOneDirection()
+    public async Task HalfCloseAsync_NamedPipe_EndsOnlyOneDirection()
     {
         string name = $"swarm-{Environment.ProcessId}";
         PipeTransmissionMode mode = OperatingSystem.IsWindows() ? PipeTransmissionMode.Message : PipeTransmissionMode.Byte;
@@ -17,7 +17,7 @@ public sealed class ConnectionsTests
         byte[] buffer = new byte[8];
         Task<int> response = client.ReadAsync(new byte[8]).AsTask();
 
-        await Connections.EndOutputAsync(client);
+        await Connections.HalfCloseAsync(client);
 
         Assert.Equal(0, await server.ReadAsync(buffer).AsTask().WaitAsync(TestLimits.Hang));
         await server.WriteAsync("abc"u8.ToArray());

@@ -48,12 +48,12 @@ public sealed class DirectoryHandleTests : IDisposable
     }
 
     [Fact]
-    public void OpenOwn_OthersCanWrite_IsRejected()
+    public void OpenPrivate_OthersCanWrite_IsRejected()
     {
         string path = Path.Combine(_root, "shared");
-        using DirectoryHandle shared = DirectoryHandle.OpenOwn(path, OwnerOnly);
+        using DirectoryHandle shared = DirectoryHandle.OpenPrivate(path, OwnerOnly);
         shared.SetMode(OwnerOnly | UnixFileMode.OtherWrite);
-        Assert.Throws<UnauthorizedAccessException>(() => DirectoryHandle.OpenOwn(path, OwnerOnly));
+        Assert.Throws<UnauthorizedAccessException>(() => DirectoryHandle.OpenPrivate(path, OwnerOnly));
     }
 
     [Fact]

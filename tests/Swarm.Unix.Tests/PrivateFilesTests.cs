@@ -25,7 +25,7 @@ public sealed class PrivateFilesTests : IDisposable
         }
 
         Assert.Equal("secret", File.ReadAllText(At("key")));
-        Assert.True(FileRights.IsPrivate(At("key")));
+        Assert.True(TestFilePermissions.IsPrivate(At("key")));
     }
 
     [Fact]
@@ -34,7 +34,7 @@ public sealed class PrivateFilesTests : IDisposable
         PrivateFiles.CreateDirectory(At("app/state"));
         PrivateFiles.CreateDirectory(At("app/state"));
 
-        Assert.True(FileRights.IsPrivate(At("app/state")));
+        Assert.True(TestFilePermissions.IsPrivate(At("app/state")));
     }
 
     [Fact]
@@ -57,9 +57,9 @@ public sealed class PrivateFilesTests : IDisposable
             File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.OtherRead);
         }
 
-        Assert.False(FileRights.IsPrivate(path));
+        Assert.False(TestFilePermissions.IsPrivate(path));
         PrivateFiles.Restrict(path);
-        Assert.True(FileRights.IsPrivate(path));
+        Assert.True(TestFilePermissions.IsPrivate(path));
     }
 
     [Fact]

@@ -71,7 +71,7 @@ internal sealed class LoadedManager : IAsyncDisposable
         }
     }
 
-    public void TakeSnapshot() => _node.Life.Consensus!.Node.TakeSnapshot();
+    public void TakeSnapshot() => _node.Lifecycle.Consensus!.Node.TakeSnapshot();
 
     public async ValueTask DisposeAsync()
     {

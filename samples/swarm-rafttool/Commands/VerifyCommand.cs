@@ -48,14 +48,14 @@ internal static class VerifyCommand
         var unreadable = new SortedDictionary<ulong, string>();
         foreach (LogEntry entry in entries)
         {
-            if (Problem(entry) is { } problem)
+            if (FindFormatError(entry) is { } problem)
             {
                 unreadable.Add(entry.Index, $"entry {entry.Index} of type {entry.Type} has an invalid format: {problem}");
             }
         }
 
         List<string> wrong = [.. unreadable.Values];
-        if (manager.Recovery.DamagedSnapshot is { } damage)
+        if (manager.Recovery.CorruptSnapshot is { } damage)
         {
             wrong.Add(damage.Message);
         }
@@ -93,7 +93,7 @@ internal static class VerifyCommand
             ? "none, nothing is encrypted"
             : $"{keys.KeyIds.Count} data key{(keys.IsRotating ? "s (key rotation is in progress)" : "")}, {(keys.IsLocked ? "locked" : "not locked")}";
 
-    private static string? Problem(LogEntry entry)
+    private static string? FindFormatError(LogEntry entry)
     {
         try
         {

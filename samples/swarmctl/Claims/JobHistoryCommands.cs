@@ -224,7 +224,7 @@ internal static class JobHistoryCommands
                 run.PrintList(
                     flags,
                     all,
-                    static s => ForeignText.Clean(s.Id),
+                    static s => UntrustedText.Sanitize(s.Id),
                     () =>
                         TextTable.Of(
                             all,
@@ -258,7 +258,7 @@ internal static class JobHistoryCommands
             ? new GetJobRequest { Work = ToWork(kind), Key = key }
             : throw new SwarmException(SwarmErrorCode.NotFound, $"'{id}' is not a job ID. Use the form KIND:KEY, such as sendmail:order-7");
 
-    private static string GetId(string work, string key) => ForeignText.Clean(JobId.Create(ClaimIds.GetName(work), key));
+    private static string GetId(string work, string key) => UntrustedText.Sanitize(JobId.Create(ClaimIds.GetName(work), key));
 
     private static string ToWork(string kind) =>
         kind.Length == 0 || kind.Contains('/', StringComparison.Ordinal) ? kind.ToLowerInvariant() : ClaimIds.OfWork(WorkKind.Job, kind);
@@ -298,7 +298,7 @@ internal static class JobHistoryCommands
         token.Length == 0
             ? Task.CompletedTask
             : cli.Error.WriteLineAsync(
-                $"For the next page, add: --page '{ForeignText.Clean(token).Replace("'", "'\\''", StringComparison.Ordinal)}'"
+                $"For the next page, add: --page '{UntrustedText.Sanitize(token).Replace("'", "'\\''", StringComparison.Ordinal)}'"
             );
 
     private static TextTable RunTable(string work, JobRun[] runs) =>
@@ -352,7 +352,7 @@ internal static class JobHistoryCommands
             string[] texts = [attempt.Error, details.StackTraces.GetValueOrDefault(attempt.StackTraceId, "")];
             foreach (string text in texts.Where(static text => text.Length > 0))
             {
-                output.WriteLine(ForeignText.CleanLines(text));
+                output.WriteLine(UntrustedText.SanitizeLines(text));
             }
         }
     }

@@ -63,7 +63,7 @@ internal static class WorkCommands
             WorkSummary[] byId = Names.Sort(await run.Client.Work.ListAsync(run.Cancellation), static w => w.Id);
             WorkSummary[] all = [.. byId.OrderBy(static w => w.Kind != WorkKind.Job)];
             Struct[] messages = [.. all.Select(ToMessage)];
-            run.PrintList(flags, messages, static m => ForeignText.Clean(m.Fields["id"].StringValue), () => WorkTable(all));
+            run.PrintList(flags, messages, static m => UntrustedText.Sanitize(m.Fields["id"].StringValue), () => WorkTable(all));
         });
     }
 
@@ -98,7 +98,7 @@ internal static class WorkCommands
                 : await ListByStateAsync(run, found, requested);
             Claim[] shown = [.. claims.Take(rows == 0 ? claims.Count : rows)];
             Names names = await run.ReadNamesAsync();
-            run.PrintList(flags, shown, c => ForeignText.Clean(GetKey(found, c)), () => ClaimTable(found, shown, names, run.Now));
+            run.PrintList(flags, shown, c => UntrustedText.Sanitize(GetKey(found, c)), () => ClaimTable(found, shown, names, run.Now));
             if (shown.Length < claims.Count)
             {
                 await cli.Error.WriteLineAsync(
@@ -395,14 +395,14 @@ internal static class WorkCommands
                 ("Failures", static c => Format(c.Failures)),
                 ("Error", static c => c.Error)
             )
-            .AddColumn("Not Before", claims.Select(GetEndOfDelay), claims.Any(static c => c.DelayMs > 0))
+            .AddColumn("Not Before", claims.Select(FormatDelayEnd), claims.Any(static c => c.DelayMs > 0))
             .AddColumn(
                 "Waits For",
                 claims.Select(static c => WaitReasons.Describe(c.Explanation.WaitReason)),
                 claims.Any(static c => c.Explanation.WaitReason != WaitReason.None)
             );
 
-    private static string GetEndOfDelay(Claim claim) =>
+    private static string FormatDelayEnd(Claim claim) =>
         claim.DelayMs > 0 ? Human.FormatTime(DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs + claim.DelayMs).ToTimestamp()) : "";
 
     private static Struct ToMessage(WorkSummary work) =>

@@ -8,7 +8,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class CommandSuggestion
 {
     // Maps docker commands to their equivalents.
-    private static readonly Dictionary<string, string> _habits = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, string> _dockerEquivalents = new(StringComparer.Ordinal)
     {
         ["ps"] = "swarmctl task ls",
         ["info"] = "swarmctl cluster inspect",
@@ -42,7 +42,7 @@ internal static class CommandSuggestion
 
         if (
             command is RootCommand
-            && (_habits.TryGetValue(string.Join(' ', words.Take(2)), out string? habit) || _habits.TryGetValue(words[0], out habit))
+            && (_dockerEquivalents.TryGetValue(string.Join(' ', words.Take(2)), out string? habit) || _dockerEquivalents.TryGetValue(words[0], out habit))
         )
         {
             return habit;

@@ -71,7 +71,7 @@ internal static class EventsCommand
                 if (filter.Matches(run, (key, value) => _filters[key](found, value)))
                 {
                     Print(run, format, found);
-                    run.RequireReader();
+                    run.ThrowIfOutputClosed();
                 }
             }
         });

@@ -100,7 +100,7 @@ internal static class ExecCommand
             Stream to = output.Stream == LogStream.Stderr ? streams.Error : streams.Output;
             await to.WriteAsync(output.Data, cancellationToken);
             await to.FlushAsync(cancellationToken);
-            run.RequireReader();
+            run.ThrowIfOutputClosed();
         }
 
         return exec.ExitCode ?? App.Failure;

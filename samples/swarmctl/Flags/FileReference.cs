@@ -66,7 +66,7 @@ internal sealed record FileReference
     {
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         string name = colon < 0 ? text : text[..colon];
-        FlagRules.FileForm.Require(name.Length > 0 && !name.Contains('=', StringComparison.Ordinal) && colon != text.Length - 1);
+        FlagRules.FileFormat.Require(name.Length > 0 && !name.Contains('=', StringComparison.Ordinal) && colon != text.Length - 1);
         string file = text[(colon + 1)..];
         return new FileReference(name, file == name ? null : file);
     }
@@ -77,7 +77,7 @@ internal sealed record FileReference
         foreach (string field in fields)
         {
             (string key, string value) = SpecText.ParsePair(field);
-            FlagRules.FileForm.Require(value.Length > 0);
+            FlagRules.FileFormat.Require(value.Length > 0);
             file = key.ToLowerInvariant() switch
             {
                 "source" or "src" => file with { Name = value },

@@ -15,7 +15,7 @@ internal static class Flag
     // CLI-specific hints to append to the library's error messages, which never mention flags.
     private static readonly Dictionary<string, string> _advice = new(StringComparer.Ordinal)
     {
-        [FlagRules.MountForm.Id] = "; repeat the flag for another mount",
+        [FlagRules.MountFormat.Id] = "; repeat the flag for another mount",
         [SpecText.RepeatedPortField.Id] = "; repeat the flag for another port",
     };
 

@@ -8,28 +8,28 @@ namespace Swarm.Samples.Swarmctl;
 internal static class FlagRules
 {
     /// <summary>A network attachment has an invalid format.</summary>
-    public static readonly SpecRule NetworkForm = new(
+    public static readonly SpecRule NetworkFormat = new(
         "text-network",
         InvalidArgument,
         "use NAME, or NAME,alias=ALIAS, such as back,alias=database"
     );
 
     /// <summary>A short-form mount has an invalid format.</summary>
-    public static readonly SpecRule MountForm = new(
+    public static readonly SpecRule MountFormat = new(
         "text-mount",
         InvalidArgument,
         "use SOURCE:TARGET or SOURCE:TARGET:ro, such as /srv/data:/data:ro"
     );
 
     /// <summary>A tmpfs mount has an invalid format.</summary>
-    public static readonly SpecRule TmpfsForm = new(
+    public static readonly SpecRule TmpfsFormat = new(
         "text-tmpfs",
         InvalidArgument,
         "use TARGET or TARGET:OPTIONS with the options size, mode, ro and rw, such as /tmp:size=64m,mode=1777,ro"
     );
 
     /// <summary>A secret or config reference has an invalid format.</summary>
-    public static readonly SpecRule FileForm = new(
+    public static readonly SpecRule FileFormat = new(
         "text-file",
         InvalidArgument,
         "use NAME, NAME:TARGET or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440"

@@ -16,7 +16,7 @@ internal static class FlagText
     /// One or more network names or IDs, for example <c>back,alias=db,front</c>. The <c>alias</c> and <c>driver-opt</c> fields apply to the
     /// preceding network. Docker's <c>name=back,alias=db</c> syntax is also accepted.
     /// </param>
-    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.NetworkForm"/>).</exception>
+    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.NetworkFormat"/>).</exception>
     public static IReadOnlyList<NetworkAttachmentConfig> ParseNetworks(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
@@ -25,7 +25,7 @@ internal static class FlagText
         {
             bool isName = !field.Contains('=', StringComparison.Ordinal);
             (string key, string value) = isName ? new("name", field) : SpecText.ParsePair(field);
-            FlagRules.NetworkForm.Require(value.Length > 0 && (key == "name" || networks.Count > 0));
+            FlagRules.NetworkFormat.Require(value.Length > 0 && (key == "name" || networks.Count > 0));
             switch (key)
             {
                 case "name":
@@ -39,7 +39,7 @@ internal static class FlagText
                     networks[^1].DriverAttachmentOpts[option] = setting;
                     break;
                 default:
-                    throw FlagRules.NetworkForm.Rejection();
+                    throw FlagRules.NetworkFormat.Rejection();
             }
         }
 
@@ -48,13 +48,13 @@ internal static class FlagText
 
     /// <summary>Parses SOURCE:TARGET[:ro|rw].</summary>
     /// <param name="type">The mount type.</param>
-    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.MountForm"/>).</exception>
+    /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.MountFormat"/>).</exception>
     public static Mount ParseMount(MountType type, string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         string[] parts = text.Split(':');
         bool ok = parts.Length is 2 or 3 && parts[0].Length > 0 && parts[1].Length > 0 && (parts.Length == 2 || parts[2] is "ro" or "rw");
-        FlagRules.MountForm.Require(ok);
+        FlagRules.MountFormat.Require(ok);
         return new Mount
         {
             Type = type,
@@ -72,7 +72,7 @@ internal static class FlagText
         ArgumentNullException.ThrowIfNull(text);
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         string target = colon < 0 ? text : text[..colon];
-        FlagRules.TmpfsForm.Require(target.Length > 0);
+        FlagRules.TmpfsFormat.Require(target.Length > 0);
         var mount = new Mount
         {
             Type = MountType.Tmpfs,
@@ -95,7 +95,7 @@ internal static class FlagText
                     mount.Readonly = key == "ro";
                     break;
                 default:
-                    throw FlagRules.TmpfsForm.Rejection();
+                    throw FlagRules.TmpfsFormat.Rejection();
             }
         }
 

@@ -9,7 +9,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <param name="Age">How far back from the current time. Ignored if <paramref name="Time"/> is set.</param>
 internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
 {
-    private const string Form = "use a duration such as 10m, or a timestamp such as 2026-01-31T12:00:00Z";
+    private const string FormatHint = "use a duration such as 10m, or a timestamp such as 2026-01-31T12:00:00Z";
 
     /// <summary>Parses a value in the formats that <c>docker service logs</c> accepts.</summary>
     /// <param name="text">
@@ -33,7 +33,7 @@ internal sealed record LogStart(DateTimeOffset? Time, TimeSpan Age)
             text.Length >= 10
             && text[4] == '-'
             && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeLocal, out time);
-        Cli.Require(isTime, Form);
+        Cli.Require(isTime, FormatHint);
         return new LogStart(time, TimeSpan.Zero);
     }
 

@@ -11,7 +11,7 @@ namespace Swarm.Samples.Swarmctl;
 internal static class LogsCommand
 {
     // Bounds memory use with --follow. After this many lookups, lines from new tasks are printed without a slot number.
-    private const int MaxLookUps = 10_000;
+    private const int MaxLookups = 10_000;
 
     /// <summary>Creates the <c>service logs</c> command. Like Docker's, it also accepts task IDs.</summary>
     /// <param name="cli">The CLI context.</param>
@@ -101,7 +101,7 @@ internal static class LogsCommand
                 continue;
             }
 
-            if (!tasks.ContainsKey(id) && lookedUp.Count < MaxLookUps && lookedUp.Add(id))
+            if (!tasks.ContainsKey(id) && lookedUp.Count < MaxLookups && lookedUp.Add(id))
             {
                 // The task was created after the list was fetched. Its node may be new too.
                 names = await run.ReadNamesAsync();
@@ -120,7 +120,7 @@ internal static class LogsCommand
                     + (isOpen ? "" : writer.NewLine)
             );
             openLine = isOpen ? (writer, id) : null;
-            run.RequireReader();
+            run.ThrowIfOutputClosed();
         }
 
         if (openLine is { } last)

@@ -78,5 +78,5 @@ internal sealed class FieldList
     }
 
     // Sanitize text that may come from workers, preserving line breaks in values such as certificates.
-    private static string Clean(string text) => string.Join('\n', text.Split('\n').Select(ForeignText.Clean));
+    private static string Clean(string text) => string.Join('\n', text.Split('\n').Select(UntrustedText.Sanitize));
 }

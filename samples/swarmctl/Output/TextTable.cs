@@ -34,7 +34,7 @@ internal sealed class TextTable(int gap, params string[] headings)
 
     /// <summary>Adds a row.</summary>
     /// <param name="cells">One cell for each heading. Line breaks become spaces.</param>
-    public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => ForeignText.Clean(c.ReplaceLineEndings(" "))));
+    public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => UntrustedText.Sanitize(c.ReplaceLineEndings(" "))));
 
     /// <summary>Adds a column that only templates can use, for example because its values are long.</summary>
     /// <param name="cells">The values, one for each row.</param>
@@ -56,7 +56,7 @@ internal sealed class TextTable(int gap, params string[] headings)
         [
             heading,
             new string('-', heading.Length),
-            .. cells.Select(static c => ForeignText.Clean(c.ReplaceLineEndings(" "))),
+            .. cells.Select(static c => UntrustedText.Sanitize(c.ReplaceLineEndings(" "))),
         ];
         for (int i = 0; i < _rows.Count; i++)
         {

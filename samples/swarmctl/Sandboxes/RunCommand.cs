@@ -32,7 +32,7 @@ internal static class RunCommand
                 StandardOutput = streams.Output,
                 StandardError = streams.Error,
                 OutputDirectory = run.Get(output) ?? ".",
-                Progress = cli.IsLive ? new Reporter<string>(line => cli.Error.WriteLine(ForeignText.Clean(line))) : null,
+                Progress = cli.IsLive ? new Reporter<string>(line => cli.Error.WriteLine(UntrustedText.Sanitize(line))) : null,
             };
             options.MaxCollectedBytes = run.Get(maxCollected) ?? options.MaxCollectedBytes;
             try
@@ -47,7 +47,7 @@ internal static class RunCommand
             }
             catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException or ArgumentException)
             {
-                await cli.Error.WriteLineAsync("Error: " + ForeignText.Clean(e is SwarmException error ? error.Explain() : e.Message));
+                await cli.Error.WriteLineAsync("Error: " + UntrustedText.Sanitize(e is SwarmException error ? error.Explain() : e.Message));
                 return Failed;
             }
         });
@@ -86,7 +86,7 @@ internal static class RunCommand
 
         if (result.Outcome != RunOutcome.Exited)
         {
-            await run.Cli.Error.WriteLineAsync("Error: " + ForeignText.Clean(result.ToString()));
+            await run.Cli.Error.WriteLineAsync("Error: " + UntrustedText.Sanitize(result.ToString()));
         }
 
         // The run has been removed, so the skipped files are lost. Fail so that scripts notice.

@@ -40,5 +40,5 @@ internal sealed record TaskTarget(string TaskId, Sandbox? Sandbox)
     }
 
     public static Task WarnAboutSkippedAsync(Invocation run, IReadOnlyDictionary<string, string> files) =>
-        run.WarnAsync(files.Select(static file => ForeignText.Clean($"skipped '{file.Key}': {file.Value}")));
+        run.WarnAsync(files.Select(static file => UntrustedText.Sanitize($"skipped '{file.Key}': {file.Value}")));
 }

@@ -30,7 +30,7 @@ internal static class BatchJobFields
         fields.AddHeading("Batch job");
         fields.Add(" Run", BatchJobRuns.HasStarted(service) ? service.GetRun().ToString(CultureInfo.InvariantCulture) : "not started");
         fields.AddIfSet(" Started", Human.Ago(service.JobStatus?.LastExecution, now));
-        foreach (string run in ServiceStory.Of(service, tasks, [], now).Runs)
+        foreach (string run in ServiceExplanation.Of(service, tasks, [], now).Runs)
         {
             fields.Add(" History", run);
         }

@@ -36,7 +36,7 @@ internal static class ScaleCommand
             {
                 await run.Client.Services.UpdateIfChangedAsync(service, spec => SetReplicas(spec, name, replicas), run.Cancellation);
                 await run.Output.WriteLineAsync($"{name} scaled to {replicas}");
-                await ReportEndAsync(run, service);
+                await WarnIfAutoscalingDisabledAsync(run, service);
             }
 
             await wait.WaitAsync(run, [.. services.Select(static s => s.Id)]);
@@ -46,7 +46,7 @@ internal static class ScaleCommand
     /// <summary>Prints a note if a change turned off a service's autoscaling.</summary>
     /// <param name="before">The service before the change.</param>
     /// <returns>A task that completes when any note has been printed.</returns>
-    public static async Task ReportEndAsync(Invocation run, Service before)
+    public static async Task WarnIfAutoscalingDisabledAsync(Invocation run, Service before)
     {
         if (
             ScalingFlags.FindRange(before.Spec) is { } range

@@ -24,7 +24,7 @@ internal static class ServiceCommands
             "service",
             "Manage services",
             Create(cli),
-            HistoryCommands.Difference(cli),
+            HistoryCommands.Diff(cli),
             ForgetDataCommand.Build(cli),
             HistoryCommands.History(cli),
             Inspect(cli),
@@ -109,7 +109,7 @@ internal static class ServiceCommands
                     run.Cancellation
                 );
                 await WarnAboutLabelsAsync(run, updated);
-                await ScaleCommand.ReportEndAsync(run, service);
+                await ScaleCommand.WarnIfAutoscalingDisabledAsync(run, service);
                 if (!hasChanged)
                 {
                     await run.Cli.Error.WriteLineAsync(
@@ -288,7 +288,7 @@ internal static class ServiceCommands
         return cli.CreateCommand("remove", "Remove services", [ids], run => run.ForEachAsync(ids, async id =>
             {
                 Service service = await run.Client.Services.ResolveAsync(id, run.Cancellation);
-                await run.WarnAsync(await run.Client.Services.FindUnnamedVolumesAsync(service.Id, run.Cancellation));
+                await run.WarnAsync(await run.Client.Services.FindAnonymousVolumesAsync(service.Id, run.Cancellation));
                 await run.Client.Services.RemoveAsync(service.Id, run.Cancellation);
                 run.Output.WriteLine(id);
             }));

@@ -160,7 +160,7 @@ internal sealed class WaitFlags
         foreach (string id in serviceIds)
         {
             await run.WarnAsync(await run.Client.Services.FindPortProblemsAsync(id, run.Cancellation));
-            await run.WarnAsync(await run.Client.Services.FindUnnamedVolumesAsync(id, run.Cancellation));
+            await run.WarnAsync(await run.Client.Services.FindAnonymousVolumesAsync(id, run.Cancellation));
         }
     }
 

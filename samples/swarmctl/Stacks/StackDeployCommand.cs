@@ -48,7 +48,7 @@ internal static class StackDeployCommand
             if (run.Get(onlyPlan))
             {
                 WritePlan(run.Output, plan);
-                writer.WriteEnd(stack, plan);
+                writer.WriteSummary(stack, plan);
                 return;
             }
 
@@ -63,9 +63,9 @@ internal static class StackDeployCommand
                 Progress = writer,
             };
             StackDeployment deployment = await DeployAsync(run, stack, options, writer);
-            writer.WriteEnd(stack, deployment.Changes);
+            writer.WriteSummary(stack, deployment.Changes);
             await WarnAsync(run, deployment.Warnings);
-            await WarnAsync(run, FindEndedScaling(stack, deployment));
+            await WarnAsync(run, FindDisabledAutoscaling(stack, deployment));
             await wait.WaitAsync(run, [.. deployment.Services.Select(static s => s.Id)], deployment.IsUnchanged);
             if (deployment.Remaining.Count > 0)
             {
@@ -96,7 +96,7 @@ internal static class StackDeployCommand
             ServiceSpec? stored = deployed.Services.FirstOrDefault(s => s.Id == change.Id)?.Spec;
             if (change.Action == StackAction.Remove)
             {
-                await run.WarnAsync(await run.Client.Services.FindUnnamedVolumesAsync(change.Id, run.Cancellation));
+                await run.WarnAsync(await run.Client.Services.FindAnonymousVolumesAsync(change.Id, run.Cancellation));
                 continue;
             }
 
@@ -118,7 +118,7 @@ internal static class StackDeployCommand
     }
 
     // Redeploying an unchanged autoscaling range doesn't override a manually set replica count.
-    private static IEnumerable<string> FindEndedScaling(Stack stack, StackDeployment deployment) =>
+    private static IEnumerable<string> FindDisabledAutoscaling(Stack stack, StackDeployment deployment) =>
         from spec in stack.Services
         let name = spec.Annotations.Name
         let range = ScalingFlags.FindRange(spec)
@@ -152,7 +152,7 @@ internal static class StackDeployCommand
             }
         }
 
-        public void WriteEnd(Stack stack, IReadOnlyList<StackChange> changes)
+        public void WriteSummary(Stack stack, IReadOnlyList<StackChange> changes)
         {
             if (changes.All(static c => c.Action == StackAction.Keep))
             {

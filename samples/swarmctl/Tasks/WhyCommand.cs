@@ -17,10 +17,10 @@ internal static class WhyCommand
         const string Description = "Explain why a service's tasks are not running, and why previous tasks stopped";
         return cli.CreateCommand("why", Description, [id, all, format.Option], async run =>
         {
-            ServiceStory story = await run.Client.Services.ExplainAsync(run.Get(id), run.Cancellation);
-            if (!format.TryPrint(run, StoryWriter.ToStruct(story)))
+            ServiceExplanation story = await run.Client.Services.ExplainAsync(run.Get(id), run.Cancellation);
+            if (!format.TryPrint(run, ExplanationWriter.ToStruct(story)))
             {
-                new StoryWriter(run.Output, run.Now, run.Get(all)).Write(story);
+                new ExplanationWriter(run.Output, run.Now, run.Get(all)).Write(story);
             }
         });
     }
@@ -35,10 +35,10 @@ internal static class WhyCommand
         const string Description = "Explain why a task is not running, and why previous tasks in its slot stopped";
         return cli.CreateCommand("why", Description, [id, all, format.Option], async run =>
         {
-            SlotStory story = await run.Client.Tasks.ExplainAsync(run.Get(id), run.Cancellation);
-            if (!format.TryPrint(run, StoryWriter.ToStruct(story)))
+            SlotExplanation story = await run.Client.Tasks.ExplainAsync(run.Get(id), run.Cancellation);
+            if (!format.TryPrint(run, ExplanationWriter.ToStruct(story)))
             {
-                new StoryWriter(run.Output, run.Now, run.Get(all)).Write(story);
+                new ExplanationWriter(run.Output, run.Now, run.Get(all)).Write(story);
             }
         });
     }

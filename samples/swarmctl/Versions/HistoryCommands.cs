@@ -51,14 +51,14 @@ internal static class HistoryCommands
             );
             if (!flags.Symbols.OfType<Option>().Any(run.Result.IsSet))
             {
-                new StoryWriter(run.Output, run.Now, all: true).WriteScaling(history.Scaling);
+                new ExplanationWriter(run.Output, run.Now, all: true).WriteScaling(history.Scaling);
             }
         });
     }
 
     /// <summary>Creates the command that compares two revisions of a service.</summary>
     /// <param name="cli">The CLI environment.</param>
-    public static Command Difference(Cli cli)
+    public static Command Diff(Cli cli)
     {
         Argument<string> id = ObjectArguments.Id("service");
         Option<ulong?> from = Flag.Number("--from", "First revision, from 'service history' (default: the one before the last change)");

@@ -70,7 +70,7 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
 
         // Session keys are kept in memory, so users need a new login link after a restart.
         builder.Services.AddDataProtection().UseEphemeralDataProtectionProvider();
-        builder.Services.Configure<KeyManagementOptions>(static keys => keys.XmlRepository = new KeysInMemory());
+        builder.Services.Configure<KeyManagementOptions>(static keys => keys.XmlRepository = new InMemoryKeyRepository());
         builder
             .WebHost.UseKestrelCore()
             .UseKestrelHttpsConfiguration()

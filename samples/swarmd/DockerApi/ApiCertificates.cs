@@ -13,17 +13,17 @@ namespace Swarmd.DockerApi;
 internal sealed class ApiCertificates
 {
     private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
-    private readonly X509Certificate2Collection _authorities = [];
+    private readonly X509Certificate2Collection _caCertificates = [];
     private readonly X509Certificate2Collection _chain = [];
-    private readonly X509Certificate2 _own;
+    private readonly X509Certificate2 _serverCertificate;
 
     private ApiCertificates(string directory)
     {
         string certificate = Path.Combine(directory, "cert.pem");
-        _own = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, Path.Combine(directory, "key.pem")));
+        _serverCertificate = TlsKeys.Adopt(TlsKeys.LoadPemFiles(certificate, Path.Combine(directory, "key.pem")));
         _chain.ImportFromPemFile(certificate);
-        _authorities.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
-        CheckAuthorities();
+        _caCertificates.ImportFromPemFile(Path.Combine(directory, "ca.pem"));
+        ValidateCaCertificates();
     }
 
     /// <summary>Loads the certificates.</summary>
@@ -48,7 +48,7 @@ internal sealed class ApiCertificates
     /// <summary>Configures a server to require mutual TLS.</summary>
     public void Apply(HttpsConnectionAdapterOptions https)
     {
-        https.ServerCertificate = _own;
+        https.ServerCertificate = _serverCertificate;
         https.ServerCertificateChain = _chain;
         https.SslProtocols = TlsKeys.Protocols;
         https.ClientCertificateMode = ClientCertificateMode.RequireCertificate;
@@ -56,16 +56,16 @@ internal sealed class ApiCertificates
     }
 
     // Fail early on a bad ca.pem, rather than starting and rejecting every client.
-    private void CheckAuthorities()
+    private void ValidateCaCertificates()
     {
-        if (_authorities.Count == 0)
+        if (_caCertificates.Count == 0)
         {
             throw new CryptographicException("ca.pem contains no certificate");
         }
 
         try
         {
-            foreach (X509Certificate2 authority in _authorities)
+            foreach (X509Certificate2 authority in _caCertificates)
             {
                 using AsymmetricAlgorithm? key = (AsymmetricAlgorithm?)authority.GetECDsaPublicKey() ?? authority.GetRSAPublicKey();
             }
@@ -81,7 +81,7 @@ internal sealed class ApiCertificates
         using var chain = new X509Chain();
         X509ChainPolicy policy = chain.ChainPolicy;
         policy.TrustMode = X509ChainTrustMode.CustomRootTrust;
-        policy.CustomTrustStore.AddRange(_authorities);
+        policy.CustomTrustStore.AddRange(_caCertificates);
         policy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
         policy.RevocationMode = X509RevocationMode.NoCheck;
         policy.DisableCertificateDownloads = true;

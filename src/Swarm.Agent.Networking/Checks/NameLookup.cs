@@ -13,8 +13,8 @@ internal sealed class NameLookup
 {
     private const int DnsPort = 53;
     private const int ResponseBytes = 1232;
-    private const int Tries = 2;
-    private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
+    private const int MaxAttempts = 2;
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
     private readonly NetworkNamespace _task;
     private readonly IPEndPoint[] _servers;
 
@@ -40,20 +40,20 @@ internal sealed class NameLookup
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     public async Task<IReadOnlyList<IPAddress>> FindAsync(string name, CancellationToken stop)
     {
-        IReadOnlyList<IPAddress> found = await AskAsync(name, DnsRecordType.A, stop);
-        return found.Count > 0 ? found : await AskAsync(name, DnsRecordType.Aaaa, stop);
+        IReadOnlyList<IPAddress> found = await QueryAsync(name, DnsRecordType.A, stop);
+        return found.Count > 0 ? found : await QueryAsync(name, DnsRecordType.Aaaa, stop);
     }
 
-    private async Task<IReadOnlyList<IPAddress>> AskAsync(string name, DnsRecordType type, CancellationToken stop)
+    private async Task<IReadOnlyList<IPAddress>> QueryAsync(string name, DnsRecordType type, CancellationToken stop)
     {
         byte[] query = CreateQuery(name, type);
         byte[] response = new byte[ResponseBytes];
-        for (int i = 0; i < Tries; i++)
+        for (int i = 0; i < MaxAttempts; i++)
         {
             foreach (IPEndPoint server in _servers)
             {
                 using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                limit.CancelAfter(ResponseTime);
+                limit.CancelAfter(ResponseTimeout);
                 using Socket socket = _task.Run(() => new Socket(server.AddressFamily, SocketType.Dgram, ProtocolType.Udp));
                 try
                 {

@@ -42,7 +42,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         _work.ReconcileAsync(knownTaskIds, cancellationToken);
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(dependencies);

@@ -12,7 +12,7 @@ namespace Swarm.Agent.Networking;
 /// <summary>Runs checks in a task's network namespace. Thread-safe.</summary>
 internal sealed class NetworkProbe : IDisposable
 {
-    private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
     private readonly Func<NetworkCheck, NetworkCheckResult> _checkNode;
     private readonly NetworkNamespace _task;
     private readonly NameLookup _names;
@@ -64,7 +64,7 @@ internal sealed class NetworkProbe : IDisposable
     )
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(ResponseTime);
+        limit.CancelAfter(ResponseTimeout);
         using Socket socket = place is null ? Open() : place.Run(Open);
         try
         {
@@ -76,7 +76,7 @@ internal sealed class NetworkProbe : IDisposable
             return new NetworkCheckResult(
                 check,
                 "",
-                string.Create(CultureInfo.InvariantCulture, $"no response within {ResponseTime.TotalSeconds:0} s")
+                string.Create(CultureInfo.InvariantCulture, $"no response within {ResponseTimeout.TotalSeconds:0} s")
             );
         }
 

@@ -15,7 +15,7 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
     private const int ResponseMilliseconds = 1000;
 
     // On a busy machine, a single packet can be late or lost.
-    private const int Tries = 2;
+    private const int MaxAttempts = 2;
 
     // The binary search stops once it is within this many bytes.
     private const int Precision = 8;
@@ -31,12 +31,12 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
     public static PacketPath Measure(IPAddress address)
     {
         int mtu = GetLinkMtu(address);
-        if (mtu == 0 || !Arrives(address, SmallPacket))
+        if (mtu == 0 || !IsDelivered(address, SmallPacket))
         {
             return new PacketPath(mtu, 0);
         }
 
-        if (Arrives(address, mtu))
+        if (IsDelivered(address, mtu))
         {
             return new PacketPath(mtu, mtu);
         }
@@ -45,7 +45,7 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
         for (int lost = mtu; lost - arrived > Precision; )
         {
             int size = (arrived + lost) / 2;
-            if (Arrives(address, size))
+            if (IsDelivered(address, size))
             {
                 arrived = size;
             }
@@ -70,13 +70,13 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
         return links.GetLinks().FirstOrDefault(l => l.Index == link)?.Mtu ?? 0;
     }
 
-    private static bool Arrives(IPAddress address, int size)
+    private static bool IsDelivered(IPAddress address, int size)
     {
         bool isV6 = address.AddressFamily == AddressFamily.InterNetworkV6;
         byte[] data = new byte[size - (isV6 ? HeaderBytesV6 : HeaderBytes)];
         var options = new PingOptions(HopLimit, dontFragment: true);
         using var ping = new Ping();
-        for (int i = 0; i < Tries; i++)
+        for (int i = 0; i < MaxAttempts; i++)
         {
             try
             {

@@ -16,12 +16,12 @@ namespace Swarm.Agent.Networking;
 /// </summary>
 internal sealed class AttachmentAddresses : IAsyncDisposable
 {
-    private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
-    private readonly UnusedAttachments _unused = new(Grace);
+    private readonly UnusedAttachments _unused = new(GracePeriod);
     private readonly IContainerHost _host;
     private readonly Func<IReadOnlySet<string>> _used;
     private readonly TimeSpan _limit;
@@ -42,7 +42,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         _limit = limit;
         _time = time;
         _logger = logger;
-        _loop = ReturnAsync(_stop.Token);
+        _loop = ReleaseUnusedAsync(_stop.Token);
     }
 
     /// <summary>Requests an address.</summary>
@@ -78,7 +78,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,
                 limit.IsCancellationRequested || e is not RpcException rejection
-                    ? ReasonOfTimeout(taskId)
+                    ? GetTimeoutReason(taskId)
                     : RpcErrors.ToSwarmException(rejection).Message,
                 e
             );
@@ -116,7 +116,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private static string ReasonOfTimeout(string? taskId) =>
+    private static string GetTimeoutReason(string? taskId) =>
         taskId is null
             ? "no manager is responding. Check the managers with 'swarmctl node ls', then start the container again."
             : "timed out waiting for the managers to assign an address. The network may have no free addresses, or the --ip address "
@@ -149,7 +149,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         }
     }
 
-    private async Task ReturnAsync(CancellationToken stop)
+    private async Task ReleaseUnusedAsync(CancellationToken stop)
     {
         await Task.Yield();
         var clock = new MonotonicClock(_time);
@@ -172,7 +172,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
                     isDone &= await TryDetachAsync(taskId, stop);
                 }
 
-                await (isDone ? changed.WaitAsync(Grace, _time, stop) : Task.Delay(RetryDelay, _time, stop));
+                await (isDone ? changed.WaitAsync(GracePeriod, _time, stop) : Task.Delay(RetryDelay, _time, stop));
             }
             catch (TimeoutException)
             {

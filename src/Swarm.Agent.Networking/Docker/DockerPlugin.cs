@@ -27,7 +27,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private DockerNetworkDriver _driver = new(ContainerNetwork.DriverPrefix + options.Owner, new DriverState());
     private volatile Phase _phase = new Phase.Starting();
     private int _savedChanges;
-    private bool _isDescribed;
+    private bool _hasFallbackSpec;
 
     // Set by StartAsync before the engine can call the plugin.
     private IContainerHost? _host;
@@ -46,10 +46,10 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         _host = host;
         string socket = Path.Combine(options.DockerPluginDirectory, _name + ".sock");
         PluginFolder.RemoveUnused(options.DockerPluginDirectory, time.GetUtcNow() - TimeSpan.FromMinutes(1));
-        PluginFolder.RemoveUnusedDescriptions(options.DockerPluginSpecDirectory);
+        PluginFolder.RemoveUnusedFallbackSpecs(options.DockerPluginSpecDirectory);
         lock (_lock)
         {
-            DescribeAbsence();
+            UpdateFallbackSpec();
         }
 
         // Nodes in separate containers can end up with the same socket path while sharing one engine.
@@ -315,10 +315,10 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     }
 
     // The caller must hold the lock. The fallback spec file is needed only while the engine has networks that use this plugin.
-    private void DescribeAbsence()
+    private void UpdateFallbackSpec()
     {
         bool isNeeded = _driver.State.Networks.Count > 0;
-        if (isNeeded == _isDescribed)
+        if (isNeeded == _hasFallbackSpec)
         {
             return;
         }
@@ -327,11 +327,11 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         {
             if (isNeeded)
             {
-                PluginFolder.DescribeAbsence(options.DockerPluginSpecDirectory, _name, options.StateDirectory);
+                PluginFolder.WriteFallbackSpec(options.DockerPluginSpecDirectory, _name, options.StateDirectory);
             }
             else
             {
-                PluginFolder.RemoveDescription(options.DockerPluginSpecDirectory, _name);
+                PluginFolder.RemoveFallbackSpec(options.DockerPluginSpecDirectory, _name);
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -339,7 +339,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             DockerPluginLog.AbsenceNotDescribed(logger, options.DockerPluginSpecDirectory, e.Message.TrimEnd('.'));
         }
 
-        _isDescribed = isNeeded;
+        _hasFallbackSpec = isNeeded;
     }
 
     // The caller must hold the lock.
@@ -349,7 +349,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         {
             _file.Save(_driver.State);
             _savedChanges = _driver.Changes;
-            DescribeAbsence();
+            UpdateFallbackSpec();
         }
     }
 

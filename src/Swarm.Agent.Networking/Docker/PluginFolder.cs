@@ -9,7 +9,7 @@ namespace Swarm.Agent.Networking;
 /// <summary>Manages files in Docker's plugin discovery directories.</summary>
 internal static class PluginFolder
 {
-    private const string Description = ".json";
+    private const string SpecExtension = ".json";
     private const string DirectoryField = "Directory";
 
     /// <summary>
@@ -22,7 +22,7 @@ internal static class PluginFolder
     /// <param name="directory">The node's state directory. Other nodes remove the spec file once this directory is gone.</param>
     /// <exception cref="IOException">The file cannot be written.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot write the file.</exception>
-    public static void DescribeAbsence(string folder, string name, string directory)
+    public static void WriteFallbackSpec(string folder, string name, string directory)
     {
         var text = new JsonObject
         {
@@ -32,27 +32,27 @@ internal static class PluginFolder
         };
         Directory.CreateDirectory(folder);
         File.WriteAllText(Path.Combine(folder, name + ".new"), text.ToJsonString() + "\n");
-        File.Move(Path.Combine(folder, name + ".new"), Path.Combine(folder, name + Description), overwrite: true);
+        File.Move(Path.Combine(folder, name + ".new"), Path.Combine(folder, name + SpecExtension), overwrite: true);
     }
 
     /// <summary>Removes a plugin's spec file once no Docker network needs the plugin.</summary>
     /// <exception cref="IOException">The file cannot be deleted.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot delete the file.</exception>
-    public static void RemoveDescription(string folder, string name)
+    public static void RemoveFallbackSpec(string folder, string name)
     {
         if (Directory.Exists(folder))
         {
-            File.Delete(Path.Combine(folder, name + Description));
+            File.Delete(Path.Combine(folder, name + SpecExtension));
         }
     }
 
     /// <summary>Removes the spec files of nodes whose state directories no longer exist.</summary>
     /// <param name="folder">The plugin spec directory, which need not exist.</param>
-    public static void RemoveUnusedDescriptions(string folder)
+    public static void RemoveUnusedFallbackSpecs(string folder)
     {
         try
         {
-            foreach (string file in Directory.GetFiles(folder, $"{ContainerNetwork.DriverPrefix}*{Description}"))
+            foreach (string file in Directory.GetFiles(folder, $"{ContainerNetwork.DriverPrefix}*{SpecExtension}"))
             {
                 if (ReadDirectory(file) is { } directory && !Directory.Exists(directory))
                 {

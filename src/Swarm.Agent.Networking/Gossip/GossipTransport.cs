@@ -324,7 +324,7 @@ internal sealed class GossipTransport : IAsyncDisposable
                 response = ReadOnlyMemory<byte>.Empty;
             }
 
-            Machine.OnConnectionEnded(connect.Id, response, Now);
+            Machine.OnConnectionCompleted(connect.Id, response, Now);
             Execute();
         });
     }

@@ -12,10 +12,10 @@ internal sealed class HostSupport : IDisposable
     private const int NotPermitted = 1;
     private readonly Socket[] _names;
 
-    private HostSupport(HostNetworking? networking, FormerNetworks? former, string problem, params Socket[] names)
+    private HostSupport(HostNetworking? networking, OrphanedNetworks? former, string problem, params Socket[] names)
     {
         Networking = networking;
-        Former = former;
+        Orphans = former;
         Problem = problem;
         _names = names;
     }
@@ -24,7 +24,7 @@ internal sealed class HostSupport : IDisposable
     public HostNetworking? Networking { get; }
 
     /// <summary>The networks left behind by other nodes, or null on an unsupported host.</summary>
-    public FormerNetworks? Former { get; }
+    public OrphanedNetworks? Orphans { get; }
 
     /// <summary>A one-line description of the missing prerequisite and its fix, or empty if the host is supported.</summary>
     public string Problem { get; }
@@ -51,9 +51,9 @@ internal sealed class HostSupport : IDisposable
 
         // Hold our owner name so that no other node removes our networks while we run, even if it holds the range.
         Socket own = CreateName();
-        _ = TryHold(own, owner);
+        _ = TryAcquireLock(own, owner);
         Socket range = CreateName();
-        if (!TryHold(range, uplinks.ToString()))
+        if (!TryAcquireLock(range, uplinks.ToString()))
         {
             range.Dispose();
             return Missing(
@@ -66,7 +66,7 @@ internal sealed class HostSupport : IDisposable
 
         try
         {
-            return new HostSupport(new HostNetworking(options), new FormerNetworks(owner, uplinks), "", own, range);
+            return new HostSupport(new HostNetworking(options), new OrphanedNetworks(owner, uplinks), "", own, range);
         }
         catch (Exception e) when (e is NotSupportedException or IOException)
         {
@@ -75,7 +75,7 @@ internal sealed class HostSupport : IDisposable
         }
     }
 
-    /// <summary>Creates a socket for <see cref="TryHold"/> in the calling thread's network namespace.</summary>
+    /// <summary>Creates a socket for <see cref="TryAcquireLock"/> in the calling thread's network namespace.</summary>
     internal static Socket CreateName() => new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
 
     /// <summary>
@@ -83,7 +83,7 @@ internal sealed class HostSupport : IDisposable
     /// disposed or the process exits.
     /// </summary>
     /// <returns>False if another node holds the name.</returns>
-    internal static bool TryHold(Socket socket, string name)
+    internal static bool TryAcquireLock(Socket socket, string name)
     {
         try
         {

@@ -12,7 +12,7 @@ namespace Swarm.Agent.Networking;
 /// </summary>
 internal sealed class KernelWorker : IAsyncDisposable
 {
-    private static readonly NetworkingReport Nothing = new([], []);
+    private static readonly NetworkingReport EmptyReport = new([], []);
     private readonly Lock _gate = new();
     private readonly HostNetworking _networking;
     private readonly Func<HostNetworks?> _getDesired;
@@ -22,7 +22,7 @@ internal sealed class KernelWorker : IAsyncDisposable
     private readonly SemaphoreSlim _requests = new(0);
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _hasNetworks = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _completed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly HashSet<string> _failures = new(StringComparer.Ordinal);
     private TaskCompletionSource<NetworkingReport>? _next;
     private HostNetworks? _applied;
@@ -49,7 +49,7 @@ internal sealed class KernelWorker : IAsyncDisposable
     /// <summary>
     /// Removes networks left by previous nodes and returns their owners. Called before this node's first network is created.
     /// </summary>
-    public Func<IReadOnlyList<string>> ClearFormer { get; init; } = static () => [];
+    public Func<IReadOnlyList<string>> ClearOrphans { get; init; } = static () => [];
 
     /// <summary>The errors from the last pass, sorted alphabetically, or empty if the kernel matches the desired state.</summary>
     public IReadOnlyList<string> Failures
@@ -74,7 +74,7 @@ internal sealed class KernelWorker : IAsyncDisposable
         {
             if (_stop.IsCancellationRequested)
             {
-                return Task.FromResult(Nothing);
+                return Task.FromResult(EmptyReport);
             }
 
             if (_repair is null)
@@ -109,7 +109,7 @@ internal sealed class KernelWorker : IAsyncDisposable
 
         if (_repair is not null)
         {
-            await _ended.Task;
+            await _completed.Task;
             await _repair;
         }
 
@@ -135,10 +135,10 @@ internal sealed class KernelWorker : IAsyncDisposable
             {
                 lock (_gate)
                 {
-                    _next?.SetResult(Nothing);
+                    _next?.SetResult(EmptyReport);
                 }
 
-                _ended.SetResult();
+                _completed.SetResult();
                 return;
             }
         }
@@ -151,12 +151,12 @@ internal sealed class KernelWorker : IAsyncDisposable
             HostNetworks? desired = _getDesired();
             if (desired is null || ReferenceEquals(desired, _applied))
             {
-                return Nothing;
+                return EmptyReport;
             }
 
             if (desired.Networks.Count > 0 && !_hasNetworks.Task.IsCompleted)
             {
-                RemoveFormer();
+                RemoveOrphans();
             }
 
             NetworkingReport report = _networking.Apply(desired);
@@ -180,13 +180,13 @@ internal sealed class KernelWorker : IAsyncDisposable
         }
     }
 
-    private void RemoveFormer()
+    private void RemoveOrphans()
     {
         try
         {
-            foreach (string owner in ClearFormer())
+            foreach (string owner in ClearOrphans())
             {
-                NetworksLog.FormerRemoved(_logger, owner);
+                NetworksLog.OrphansRemoved(_logger, owner);
             }
         }
         catch (NetlinkException e)

@@ -23,7 +23,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     private readonly NodeState _state;
     private readonly NodeRecords _records;
     private readonly KernelWorker _worker;
-    private readonly ForeignEndpoints? _engines;
+    private readonly DockerEndpointExchange? _engines;
     private readonly SemaphoreSlim _reconciling = new(1);
     private readonly CancellationTokenSource _stop = new();
     private volatile string[] _gossipFailures = [];
@@ -38,7 +38,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public MachineNetworks(
         NodeNetworksOptions options,
         HostSupport support,
-        NetworkFollower follower,
+        NetworkStateWatcher follower,
         ILoggerFactory loggers,
         TimeProvider time,
         ILogger logger
@@ -53,7 +53,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         _worker = new KernelWorker(_networking, _state.CreateDesired, options.RepairInterval, time, logger)
         {
             OnApplied = () => Ports.Report(_networking.UnpublishedPorts),
-            ClearFormer = support.Former!.Clear,
+            ClearOrphans = support.Orphans!.Clear,
         };
         Traffic = new BalancerTraffic(_state, _worker, _networking, time);
         DockerPlugin? plugin = options.HasDockerPlugin ? new(options, loggers.CreateLogger<DockerPlugin>(), TimeProvider.System) : null;
@@ -64,12 +64,12 @@ internal sealed class MachineNetworks : IAsyncDisposable
             NetworksLog.GossipFailed(logger, e.Exception);
             _gossipFailures = [$"unexpected error in Docker Engine gossip: {e.Exception.Message}"];
         };
-        _engines = ForeignEndpoints.Create(options.DockerGossip, options.StateDirectory, OnEnginesChanged, mailboxes, loggers);
+        _engines = DockerEndpointExchange.Create(options.DockerGossip, options.StateDirectory, OnEnginesChanged, mailboxes, loggers);
         Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
         {
             OnStopping = () =>
             {
-                InformEngines();
+                PublishToEngines();
 
                 // The managers don't otherwise know yet that an unhealthy container is being stopped.
                 _ = follower.ReportStoppingTasksAsync();
@@ -102,7 +102,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public void Describe(EngineDescription engine)
     {
         engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
-        engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem ? problem : ClientAddresses.Kept;
+        engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem ? problem : ClientAddresses.Preserved;
         engine.Labels.Add(UnpublishedPortLabels.Create(_networking.UnpublishedPorts));
 
         // Port failures are reported in separate labels.
@@ -129,7 +129,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public async Task ConfigureAsync(Node node, CancellationToken cancellationToken)
     {
         await Task.Run(() => _records.Configure(node), cancellationToken);
-        InformEngines();
+        PublishToEngines();
         await ApplyAsync(cancellationToken);
     }
 
@@ -176,7 +176,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
             _reconciling.Release();
         }
 
-        InformEngines();
+        PublishToEngines();
         await ApplyAsync(cancellationToken);
     }
 
@@ -195,7 +195,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     {
         if (_state.Update(message))
         {
-            InformEngines();
+            PublishToEngines();
             await ApplyAsync(cancellationToken);
             Containers.OnChanged();
         }
@@ -228,7 +228,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
 
     private Task ApplyAsync(CancellationToken cancellationToken) => _worker.ApplyAsync().WaitAsync(cancellationToken);
 
-    private void InformEngines() => _engines?.ReadContent(_state.GetLocalContent);
+    private void PublishToEngines() => _engines?.ReadContent(_state.GetLocalContent);
 
     private void OnEnginesChanged()
     {

@@ -88,7 +88,7 @@ internal static partial class NetworksLog
         Level = LogLevel.Warning,
         Message = "Removed the networks of a previous node ({Owner}) from this machine because this node uses the same addresses"
     )]
-    public static partial void FormerRemoved(ILogger logger, string owner);
+    public static partial void OrphansRemoved(ILogger logger, string owner);
 
     [LoggerMessage(EventId = 979, Level = LogLevel.Error, Message = "Unexpected error in Docker Engine gossip")]
     public static partial void GossipFailed(ILogger logger, Exception error);

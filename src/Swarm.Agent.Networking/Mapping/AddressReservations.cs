@@ -14,7 +14,7 @@ internal sealed class AddressReservations(IReadOnlyList<IPNetwork> subnets)
     private readonly Dictionary<IPAddress, string> _owners = [];
 
     // MAC addresses and firewall marks use only the low 31 or 32 bits of an IPv6 address, so those must be unique too.
-    private readonly Dictionary<uint, string> _endings = [];
+    private readonly Dictionary<uint, string> _suffixes = [];
 
     /// <summary>Assigns addresses to an owner.</summary>
     /// <returns>The reserved addresses, at most one per subnet, in subnet order.</returns>
@@ -41,6 +41,6 @@ internal sealed class AddressReservations(IReadOnlyList<IPNetwork> subnets)
         }
 
         return address.AddressFamily == AddressFamily.InterNetwork
-            || _endings.TryAdd(BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes().AsSpan(12)) | 0x80000000, owner);
+            || _suffixes.TryAdd(BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes().AsSpan(12)) | 0x80000000, owner);
     }
 }

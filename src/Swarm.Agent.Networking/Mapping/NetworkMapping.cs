@@ -38,7 +38,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     private const int MaxMtu = 65485;
 
     // The extra overhead of encryption and IPv6 tunnels, which must still leave IPv6 its minimum MTU of 1,280 bytes.
-    private const int MaxMoreHeaders = 46;
+    private const int MaxExtraOverhead = 46;
 
     // Local tasks and endpoints reserve addresses under one owner, because an endpoint's ID can differ from its task's.
     private const string Local = "this node";
@@ -130,7 +130,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             Peers = _peers,
             Services = services,
             Names = CreateNames(services),
-            KeptAddresses = IsIngress && !IsInternal ? CreateKeptAddresses(_peers.Skip(taskPeers)) : null,
+            ClientAddressPreservation = IsIngress && !IsInternal ? CreateClientAddressPreservation(_peers.Skip(taskPeers)) : null,
 
             // No DNS on the ingress network. Unrelated services share it and must not discover each other through it.
             HasNames = !IsIngress,
@@ -168,7 +168,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             }
 
             _named.Add((task, addresses, at.Aliases));
-            if (task.ServiceId.Length > 0 && (GetsConnections(task) || IsDraining(task)))
+            if (task.ServiceId.Length > 0 && (ReceivesTraffic(task) || IsDraining(task)))
             {
                 if (!_backends.TryGetValue(task.ServiceId, out List<OverlayBackend>? backends))
                 {
@@ -176,7 +176,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
                     _backends.Add(task.ServiceId, backends);
                 }
 
-                backends.Add(new OverlayBackend(NameOf(task), addresses) { Weight = GetsConnections(task) ? 1 : 0 });
+                backends.Add(new OverlayBackend(NameOf(task), addresses) { Weight = ReceivesTraffic(task) ? 1 : 0 });
             }
         }
     }
@@ -262,7 +262,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         foreach ((NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in _named)
         {
             // A task that receives traffic is already registered under its backend name.
-            bool hasName = task.ServiceId.Length > 0 && GetsConnections(task);
+            bool hasName = task.ServiceId.Length > 0 && ReceivesTraffic(task);
             string[] own =
             [
                 .. aliases
@@ -281,12 +281,12 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     }
 
     // Include starting tasks so that their rules are in place before they receive traffic.
-    private KeptAddresses CreateKeptAddresses(IEnumerable<OverlayPeer> balancers)
+    private ClientAddressPreservation CreateClientAddressPreservation(IEnumerable<OverlayPeer> balancers)
     {
         HashSet<string> published = [.. Services.Where(static s => s.Service.Ports.Count > 0).Select(static s => s.Service.Id)];
         var tasks = _named.Where(n => published.Contains(n.Task.ServiceId)).ToList();
         IEnumerable<string> ranges = tasks.SelectMany(static t => t.Task.OtherRanges).Distinct().Order(StringComparer.Ordinal);
-        return new KeptAddresses([.. balancers.Select(static b => OverlayPlan.LinkAddressOf(b.Addresses))])
+        return new ClientAddressPreservation([.. balancers.Select(static b => OverlayPlan.LinkAddressOf(b.Addresses))])
         {
             ExceptTasks = [.. tasks.Where(static t => !t.Task.AcceptsClientAddresses).SelectMany(static t => t.Addresses)],
             ExceptClients = [.. ranges.Where(static r => IPNetwork.TryParse(r, out _)).Select(static r => IPNetwork.Parse(r))],
@@ -305,12 +305,12 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             ? requested
             : settings.LinkMtu;
         bool hasIPv6 = Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6);
-        return Math.Clamp(link - TunnelHeaders, hasIPv6 ? MinIPv6Mtu + MaxMoreHeaders : MinMtu, MaxMtu);
+        return Math.Clamp(link - TunnelHeaders, hasIPv6 ? MinIPv6Mtu + MaxExtraOverhead : MinMtu, MaxMtu);
     }
 
     private IReadOnlyList<IPAddress> AddressesOf(LocalTask task) => task.Networks.First(n => n.Id == Id).Addresses;
 
-    private bool GetsConnections(NetworkTask task) =>
+    private bool ReceivesTraffic(NetworkTask task) =>
         IsReady(task) || (task.State == NetworkTaskState.Unreachable && !_readyServices.Contains(task.ServiceId));
 
     private bool IsReady(NetworkTask task) => task.State == NetworkTaskState.Ready && !settings.StoppingTasks.Contains(task.Id);

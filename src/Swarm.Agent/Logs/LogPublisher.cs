@@ -92,7 +92,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
             if (task is not null && tasks.LogSource(read.TaskId, out Mailbox? executorMailbox) is { } source)
             {
                 // A finished task produces no more output, and following one that never ran could block forever.
-                LogSubscriptionOptions options = tasks.HasEnded(read.TaskId) ? read.Options.WithFollow(false) : read.Options;
+                LogSubscriptionOptions options = tasks.HasFinished(read.TaskId) ? read.Options.WithFollow(false) : read.Options;
                 using var guard = new CancellationGuard(e => LogReadFailed(logger, read.TaskId, e.Message), publication.End);
                 await executorMailbox!.RunAsync(async () =>
                 {
@@ -117,7 +117,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
 
         if (!publication.End.IsCancellationRequested)
         {
-            Execute(machine.ReaderEnded(read.SubscriptionId, read.TaskId, error));
+            Execute(machine.ReaderCompleted(read.SubscriptionId, read.TaskId, error));
         }
     }
 
@@ -154,7 +154,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
     {
         try
         {
-            if (!close.AtOnce)
+            if (!close.Immediately)
             {
                 await publication.Call.RequestStream.CompleteAsync();
                 await publication.Call.ResponseAsync;

@@ -40,7 +40,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         {
             if (_subscriptions.Remove(message.Id))
             {
-                _outputs.Add(new LogsOutput.Close(message.Id, AtOnce: true));
+                _outputs.Add(new LogsOutput.Close(message.Id, Immediately: true));
             }
         }
         else if (_subscriptions.TryGetValue(message.Id, out Subscription? known))
@@ -161,7 +161,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
     /// <summary>Handles a reader that has failed or reached the end of the task's output.</summary>
     /// <returns>The actions to execute, in order.</returns>
-    internal IReadOnlyList<LogsOutput> ReaderEnded(string subscriptionId, string taskId, string? error = null)
+    internal IReadOnlyList<LogsOutput> ReaderCompleted(string subscriptionId, string taskId, string? error = null)
     {
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription) && subscription.ActiveReaders.Remove(taskId))
         {
@@ -185,7 +185,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
             if (subscription.InFlight == MessageKind.Close)
             {
                 _subscriptions.Remove(subscriptionId);
-                _outputs.Add(new LogsOutput.Close(subscriptionId, AtOnce: false));
+                _outputs.Add(new LogsOutput.Close(subscriptionId, Immediately: false));
             }
             else
             {
@@ -203,7 +203,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     {
         if (_subscriptions.Remove(subscriptionId))
         {
-            _outputs.Add(new LogsOutput.Close(subscriptionId, AtOnce: true));
+            _outputs.Add(new LogsOutput.Close(subscriptionId, Immediately: true));
         }
 
         return TakeOutputs();
@@ -215,7 +215,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     {
         foreach (string id in _subscriptions.Keys)
         {
-            _outputs.Add(new LogsOutput.Close(id, AtOnce: true));
+            _outputs.Add(new LogsOutput.Close(id, Immediately: true));
         }
 
         _subscriptions.Clear();
@@ -320,7 +320,7 @@ internal abstract record LogsOutput
     /// <summary>Open the subscription's outgoing log stream.</summary>
     internal sealed record Open(string SubscriptionId) : LogsOutput;
 
-    /// <summary>Read a task's output, then call <see cref="LogsMachine.ReaderEnded"/>.</summary>
+    /// <summary>Read a task's output, then call <see cref="LogsMachine.ReaderCompleted"/>.</summary>
     internal sealed record Read(string SubscriptionId, string TaskId, LogSubscriptionOptions Options) : LogsOutput;
 
     /// <summary>Send a message, then call <see cref="LogsMachine.Sent"/>.</summary>
@@ -329,6 +329,6 @@ internal abstract record LogsOutput
     /// <summary>Resume the readers that are waiting for buffer space.</summary>
     internal sealed record Resume(string SubscriptionId) : LogsOutput;
 
-    /// <summary>Stop the subscription's readers and close its stream, gracefully unless <c>AtOnce</c> is true.</summary>
-    internal sealed record Close(string SubscriptionId, bool AtOnce) : LogsOutput;
+    /// <summary>Stop the subscription's readers and close its stream, gracefully unless <c>Immediately</c> is true.</summary>
+    internal sealed record Close(string SubscriptionId, bool Immediately) : LogsOutput;
 }

@@ -50,7 +50,7 @@ internal sealed partial class RequestFollower(
             }
 
             usage.Stop();
-            await LimitedWait.DelayAsync(delay.Next(error), mailbox.Time, connection.Closed);
+            await BoundedWait.DelayAsync(delay.Next(error), mailbox.Time, connection.Closed);
         }
     }
 

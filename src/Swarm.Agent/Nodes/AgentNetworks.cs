@@ -65,7 +65,7 @@ internal sealed partial class AgentNetworks
     /// false until cleanup finishes.
     /// </returns>
     internal Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken stopping) =>
-        LimitedWait.ForAllAsync([RemoveUnknownAsync(knownTaskIds, stopping)], _timeout, _mailbox.Time);
+        BoundedWait.ForAllAsync([RemoveUnknownAsync(knownTaskIds, stopping)], _timeout, _mailbox.Time);
 
     internal void NodeChanged(Node node) =>
         Change("apply the node's settings", (networks, token) => networks.ConfigureAsync(node, token));
@@ -123,7 +123,7 @@ internal sealed partial class AgentNetworks
         if (_networks is not null)
         {
             _networks.Change(what, call, _timeout);
-            _configured = LimitedWait.ForAllAsync([_networks.Changes], _timeout, _mailbox.Time);
+            _configured = BoundedWait.ForAllAsync([_networks.Changes], _timeout, _mailbox.Time);
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed partial class ExecutorSet(
 {
     // A multiple of the RPC timeout. On a busy machine the call may outlast the wait for a node description, in which case the next
     // description uses its result.
-    private const int DescribeTimeouts = 3;
+    private const int DescribeTimeoutFactor = 3;
 
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
@@ -37,7 +37,7 @@ internal sealed partial class ExecutorSet(
             new(executor.Executor, executorMailboxes.Next(), mailbox.Time, (what, reason) =>
                 LogFailed(logger, executor.Name, what, reason)
             ),
-            options.RpcTimeout * DescribeTimeouts
+            options.RpcTimeout * DescribeTimeoutFactor
         )),
     ];
 
@@ -134,7 +134,7 @@ internal sealed partial class ExecutorSet(
     /// false for executors that are still busy.
     /// </returns>
     internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) =>
-        LimitedWait.ForAllAsync(
+        BoundedWait.ForAllAsync(
             [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, attempt: 1, stopping))],
             options.RpcTimeout,
             mailbox.Time
@@ -144,7 +144,7 @@ internal sealed partial class ExecutorSet(
     internal bool IsReady(MonitoredExecutor executor) => !_reconciling.Contains(executor.Name);
 
     /// <summary>Passes the node's ID and name to the executors before any task resumes, because there may be no session yet.</summary>
-    internal Task ConfigureOwnNodeAsync()
+    internal Task ConfigureLocalNodeAsync()
     {
         Configure(new Node { Id = options.NodeId, Description = DescribeAgent() });
         return WhenConfiguredAsync();
@@ -233,7 +233,7 @@ internal sealed partial class ExecutorSet(
         // The executor accepts tasks between attempts, so that one stuck leftover cannot take it out of service.
         async Task RetryAsync()
         {
-            await LimitedWait.DelayAsync(ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, attempt), mailbox.Time, stopping);
+            await BoundedWait.DelayAsync(ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, attempt), mailbox.Time, stopping);
             if (!stopping.IsCancellationRequested)
             {
                 await ReconcileAsync(entry, initialIds, attempt + 1, stopping);
@@ -244,7 +244,7 @@ internal sealed partial class ExecutorSet(
     private void Change(string what, Func<IExecutor, CancellationToken, Task> call)
     {
         Array.ForEach(_entries, entry => entry.Calls.Change(what, call, options.RpcTimeout));
-        _configured = LimitedWait.ForAllAsync([.. _entries.Select(static entry => entry.Calls.Changes)], options.RpcTimeout, mailbox.Time);
+        _configured = BoundedWait.ForAllAsync([.. _entries.Select(static entry => entry.Calls.Changes)], options.RpcTimeout, mailbox.Time);
     }
 
     [LoggerMessage(

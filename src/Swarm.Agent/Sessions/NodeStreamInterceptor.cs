@@ -33,7 +33,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
         }
 
         mailbox.Post(() => call.StartRequestsAsync(first));
-        var part = (StreamPart<TResponse, TRequest>)(object)call.Requests;
+        var part = (Substream<TResponse, TRequest>)(object)call.Requests;
         return new(part, Task.FromResult(Metadata.Empty), GetStatus, GetTrailers, call.Dispose);
     }
 
@@ -47,7 +47,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
             return continuation(context);
         }
 
-        var part = (StreamPart<TResponse, TRequest>)(object)call.Networks;
+        var part = (Substream<TResponse, TRequest>)(object)call.Networks;
         return new(part, part, Task.FromResult(Metadata.Empty), GetStatus, GetTrailers, call.Dispose);
     }
 
@@ -92,9 +92,9 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
             Networks = new(message => writer.WriteAsync(new() { Networks = message }));
         }
 
-        public StreamPart<NodeRequest, FollowNodeRequestsRequest> Requests { get; }
+        public Substream<NodeRequest, FollowNodeRequestsRequest> Requests { get; }
 
-        public StreamPart<NetworkChanges, FollowNetworksRequest> Networks { get; }
+        public Substream<NetworkChanges, FollowNetworksRequest> Networks { get; }
 
         public bool HasEnded => _hasEnded;
 

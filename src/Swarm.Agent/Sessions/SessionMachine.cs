@@ -19,7 +19,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 {
     // A session that lasts this long resets the backoff. The node must reconnect quickly because the leader replaces in-process tasks after
     // a one-second absence.
-    private static readonly TimeSpan WorkingSession = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StableSessionDuration = TimeSpan.FromSeconds(1);
 
     // A new leader waits six heartbeat periods for a node. Backoff across all managers may use two, leaving the rest for unresponsive
     // managers to time out.
@@ -363,7 +363,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
         // Reset the backoff only after a stable session. A manager may accept sessions and then drop them immediately or, if overloaded,
         // stop responding.
-        TimeSpan minWorkingTime = status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession;
+        TimeSpan minWorkingTime = status == StatusCode.DeadlineExceeded ? options.MaxBackoff : StableSessionDuration;
         if (now - _openSince >= minWorkingTime)
         {
             _backoff = TimeSpan.Zero;

@@ -284,7 +284,7 @@ internal sealed partial class SessionRunner
         }
         catch (Exception e)
         {
-            LogDefect(_logger, e, part);
+            LogUnexpectedError(_logger, e, part);
             status = StatusCode.Internal;
             detail = e.Message;
         }
@@ -357,7 +357,7 @@ internal sealed partial class SessionRunner
     private static partial void LogLost(ILogger logger, SessionPart part, StatusCode status, string reason, double wait);
 
     [LoggerMessage(EventId = 107, EventName = "SessionDefect", Level = LogLevel.Error, Message = "Unexpected error in {Part}")]
-    private static partial void LogDefect(ILogger logger, Exception error, SessionPart part);
+    private static partial void LogUnexpectedError(ILogger logger, Exception error, SessionPart part);
 
     [LoggerMessage(
         EventId = 116,

@@ -118,16 +118,16 @@ internal sealed class TaskManagerMachine
     internal ClusterTaskStatus SavedStatus { get; private set; }
 
     /// <summary>True if the task's terminal state has been persisted.</summary>
-    internal bool HasEnded => IsDeleted || (_status.State.IsTerminal() && !_savePending);
+    internal bool IsTerminalStateSaved => IsDeleted || (_status.State.IsTerminal() && !_savePending);
 
     /// <summary>
     /// True if the task no longer blocks node shutdown: either its terminal state is persisted and its networks are released, or it cannot
     /// be stopped.
     /// </summary>
-    internal bool IsFinished => IsDeleted || _isAbandoned || (HasEnded && !HasConnections);
+    internal bool IsFinished => IsDeleted || _isAbandoned || (IsTerminalStateSaved && !HasConnections);
 
     /// <summary>True if the node has given up waiting for the task because its executor is unresponsive.</summary>
-    internal bool IsAbandoned => _isAbandoned && !HasEnded;
+    internal bool IsAbandoned => _isAbandoned && !IsTerminalStateSaved;
 
     /// <summary>True if the task must stop without a grace period. This cancels a <see cref="TaskStepKind.Drain"/> step.</summary>
     internal bool IsTerminating => _shutdown == ShutdownPhase.Terminating;
@@ -286,7 +286,7 @@ internal sealed class TaskManagerMachine
     /// <param name="interrupted">True if the operation was canceled because of <see cref="ShouldCancel"/>.</param>
     /// <param name="runtimeStatus">The container and port status after the operation.</param>
     /// <param name="exit">How a supervised task's program finished, if it has.</param>
-    internal void Ended(
+    internal void OperationCompleted(
         in TaskOutcome outcome,
         bool interrupted,
         TaskRuntimeStatus runtimeStatus,
@@ -299,7 +299,7 @@ internal sealed class TaskManagerMachine
             IsDraining && outcome is { Kind: TaskOutcomeKind.Temporary, Operation: TaskOperation.Shutdown or TaskOperation.Terminate };
         _unreachableSince = isUnreachable ? _unreachableSince ?? now : null;
         _isAbandoned |= now - _unreachableSince >= MaxStopRetryTime;
-        bool wasCancelled = interrupted && outcome.Kind == TaskOutcomeKind.Cancelled;
+        bool wasCancelled = interrupted && outcome.Kind == TaskOutcomeKind.Canceled;
         TaskDecision decision = wasCancelled
             ? TaskStateMachine.Next(_status.State, Desired)
             : TaskStateMachine.After(_status.State, Desired, outcome);
@@ -320,7 +320,7 @@ internal sealed class TaskManagerMachine
 
     /// <summary>Records the result of a <see cref="TaskStepKind.Release"/> step.</summary>
     /// <param name="succeeded">True if all network attachments were removed.</param>
-    internal void ReleaseEnded(bool succeeded, DateTimeOffset now)
+    internal void ReleaseCompleted(bool succeeded, DateTimeOffset now)
     {
         bool isReleased = ++_releaseAttempts >= MaxRemoveAttempts || succeeded;
         _networks = isReleased ? NetworkPhase.Released : _networks;
@@ -342,7 +342,7 @@ internal sealed class TaskManagerMachine
     /// <param name="isUnreachable">
     /// True if the executor is unresponsive, in which case removal is retried until the node shuts down.
     /// </param>
-    internal void RemoveEnded(bool succeeded, DateTimeOffset now, bool isUnreachable = false)
+    internal void RemoveCompleted(bool succeeded, DateTimeOffset now, bool isUnreachable = false)
     {
         _removeAttempts += isUnreachable && !IsDraining ? 0 : 1;
         bool isRemoved = _removeAttempts >= MaxRemoveAttempts || succeeded;
@@ -354,7 +354,7 @@ internal sealed class TaskManagerMachine
     internal void Deleted() => _assignment = AssignmentPhase.Deleted;
 
     /// <summary>The new assignment if the task was reassigned during cleanup; otherwise, null.</summary>
-    internal ClusterTask? AssignedAgain => _reassigned;
+    internal ClusterTask? Reassignment => _reassigned;
 
     /// <summary>Gets the next step.</summary>
     /// <returns>The step to execute before calling this method again.</returns>

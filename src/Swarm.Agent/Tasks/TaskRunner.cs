@@ -133,7 +133,7 @@ internal sealed class TaskRunner
     /// A task that completes when the terminal state is persisted and the networks are released, or when the agent gives up on an
     /// unresponsive executor.
     /// </returns>
-    internal Task WhenEndedAsync()
+    internal Task WhenFinishedAsync()
     {
         if (_machine.IsFinished)
         {

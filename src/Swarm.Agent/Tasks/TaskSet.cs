@@ -45,7 +45,7 @@ internal sealed partial class TaskSet
         _mailbox = mailbox;
         _executorMailboxes = executorMailboxes;
         _logger = logger;
-        writer.TaskWaits += ReportWaiting;
+        writer.TaskBlocked += ReportWaiting;
     }
 
     /// <summary>Raised when a task's status is persisted and ready to report, or when a failing write blocks the task.</summary>
@@ -63,7 +63,7 @@ internal sealed partial class TaskSet
     internal Func<MonitoredExecutor, ClusterTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
 
     /// <summary>Called after a task's terminal state has been persisted.</summary>
-    internal Action Ended { get; init; } = static () => { };
+    internal Action TaskFinished { get; init; } = static () => { };
 
     /// <summary>An error message if tasks that may still be running have no executor on this node; otherwise, an empty string.</summary>
     internal string Problem { get; private set; } = "";
@@ -105,7 +105,7 @@ internal sealed partial class TaskSet
 
     /// <summary>Determines whether a task has finished or is unknown.</summary>
     /// <returns>True if the task will produce no more output.</returns>
-    internal bool HasEnded(string taskId) => _runners.GetValueOrDefault(taskId)?.Machine.HasEnded != false;
+    internal bool HasFinished(string taskId) => _runners.GetValueOrDefault(taskId)?.Machine.IsTerminalStateSaved != false;
 
     /// <summary>Determines whether any task may have files open on a cluster volume.</summary>
     internal bool IsUsingVolume(string volumeId) =>
@@ -189,7 +189,7 @@ internal sealed partial class TaskSet
         end.Set(clock.Now + _options.DrainTimeout + TaskManagerMachine.MaxStopRetryTime);
         foreach (TaskRunner runner in _runners.Values.Where(r => !r.Machine.OutlivesNode && !r.HasNoWork && !IsKept(r.Machine)).ToList())
         {
-            await runner.WhenEndedAsync();
+            await runner.WhenFinishedAsync();
             if (runner.Machine.IsAbandoned)
             {
                 LogAbandoned(_logger, runner.Id, runner.Machine.Status.Err);
@@ -238,7 +238,7 @@ internal sealed partial class TaskSet
 
     private bool IsKept(TaskManagerMachine machine) =>
         TaskSettings.OutlivesNode(machine.Task)
-        && _options.KeepsIrreplaceableTasks()
+        && _options.ShouldKeepIrreplaceableTasks()
         && !machine.MustStop
         && !machine.Status.State.IsTerminal();
 
@@ -322,7 +322,7 @@ internal sealed partial class TaskSet
 
         _runners.Remove(runner.Id);
         Count(runner, null);
-        if (runner.Machine.AssignedAgain is { } again)
+        if (runner.Machine.Reassignment is { } again)
         {
             var status = new ClusterTaskStatus
             {
@@ -432,9 +432,9 @@ internal sealed partial class TaskSet
     private void OnStatusSaved(TaskRunner runner)
     {
         Count(runner, runner.Machine.SavedStatus.State);
-        if (runner.Machine.HasEnded)
+        if (runner.Machine.IsTerminalStateSaved)
         {
-            Ended();
+            TaskFinished();
         }
 
         if (!runner.Machine.IsUnassigned)

@@ -33,7 +33,7 @@ internal sealed class TaskStepExecutor(
 )
 {
     private readonly RuntimeStatusReader _statusReader = new(machine.Task.Id, logger);
-    private CancellationTokenSource? _callEnd;
+    private CancellationTokenSource? _callCancellation;
     private TaskOperation _operation;
     private bool _isDraining;
     private bool _isInterrupted;
@@ -70,7 +70,7 @@ internal sealed class TaskStepExecutor(
     /// <summary>Cancels the current step if a change to the task has made it obsolete.</summary>
     public void CancelIfObsolete()
     {
-        if (_callEnd is not null && !_isInterrupted && (_isDraining ? machine.IsTerminating : machine.ShouldCancel(_operation)))
+        if (_callCancellation is not null && !_isInterrupted && (_isDraining ? machine.IsTerminating : machine.ShouldCancel(_operation)))
         {
             _isInterrupted = true;
             Cancel();
@@ -119,7 +119,7 @@ internal sealed class TaskStepExecutor(
     // Defer to a later mailbox turn, because Cancel runs callbacks synchronously.
     private void Cancel()
     {
-        if (_callEnd is { } end)
+        if (_callCancellation is { } end)
         {
             mailbox.Post(() => CancellationGuard.Cancel(end, error => Record("a cancellation callback", error)));
         }
@@ -205,7 +205,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.NotStopped(logger, Id, outcome.Error);
         }
 
-        machine.Ended(outcome, wasInterrupted, runtimeStatus, clock.Stamp, Supervisor?.Program.Exit);
+        machine.OperationCompleted(outcome, wasInterrupted, runtimeStatus, clock.Stamp, Supervisor?.Program.Exit);
     }
 
     private async Task ReleaseAsync()
@@ -216,7 +216,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.ReleaseFailed(logger, Id, error.Message);
         }
 
-        machine.ReleaseEnded(error is null, clock.Stamp);
+        machine.ReleaseCompleted(error is null, clock.Stamp);
     }
 
     private async Task RemoveAsync()
@@ -228,7 +228,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.RemoveFailed(logger, Id, error.Message);
         }
 
-        machine.RemoveEnded(error is null, clock.Stamp, TaskOutcome.From(TaskOperation.None, error).Kind is TaskOutcomeKind.Temporary);
+        machine.RemoveCompleted(error is null, clock.Stamp, TaskOutcome.From(TaskOperation.None, error).Kind is TaskOutcomeKind.Temporary);
     }
 
     private async Task DeleteAsync()
@@ -285,7 +285,7 @@ internal sealed class TaskStepExecutor(
     private async Task<Exception?> CallAsync(Func<CancellationToken, Task> call, string? name = null)
     {
         var end = new CancellationTokenSource();
-        _callEnd = end;
+        _callCancellation = end;
         try
         {
             await executorMailbox.RunAsync(() => call(end.Token));
@@ -299,7 +299,7 @@ internal sealed class TaskStepExecutor(
         }
         finally
         {
-            _callEnd = null;
+            _callCancellation = null;
         }
     }
 }

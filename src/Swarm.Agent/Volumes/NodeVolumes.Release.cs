@@ -100,7 +100,7 @@ internal sealed partial class NodeVolumes
             catch (RpcException e)
             {
                 LogNotReported(_logger, RpcErrors.ToSwarmException(e).Message);
-                await LimitedWait.DelayAsync(_options.RetryDelay, _mailbox.Time, connection.Closed);
+                await BoundedWait.DelayAsync(_options.RetryDelay, _mailbox.Time, connection.Closed);
             }
             catch (OperationCanceledException)
             {

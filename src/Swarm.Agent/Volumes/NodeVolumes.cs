@@ -253,7 +253,7 @@ internal sealed partial class NodeVolumes
             LogFailed(_logger, step.Volume.Id, step.IsRemoved ? "release" : "attach", error);
         }
 
-        bool isReleased = _machine.Ended(step, error, _clock.Now);
+        bool isReleased = _machine.CallCompleted(step, error, _clock.Now);
         if (_machine.IsAvailable(step.Volume.Id))
         {
             Volatile.Write(ref _published, _published.Add(step.Volume.Id));

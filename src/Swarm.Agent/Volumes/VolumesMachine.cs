@@ -11,8 +11,8 @@ namespace Swarm.Agent.Volumes;
 internal sealed class VolumesMachine
 {
     // The initial delay matches SwarmKit's, but its 10-minute cap is too long for a waiting task.
-    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
     private readonly SortedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
@@ -87,7 +87,7 @@ internal sealed class VolumesMachine
     /// <param name="step">The call.</param>
     /// <param name="error">The error message, or an empty string on success.</param>
     /// <returns>True if the volume was released and the managers are waiting for confirmation.</returns>
-    internal bool Ended(VolumeStep step, string error, DateTimeOffset now)
+    internal bool CallCompleted(VolumeStep step, string error, DateTimeOffset now)
     {
         Entry entry = _entries[step.Volume.Id];
         bool isOutdated = entry.Call == CallState.InFlightOutdated;
@@ -102,7 +102,7 @@ internal sealed class VolumesMachine
         if (error.Length > 0)
         {
             entry.Attempts++;
-            entry.Due = now + ExponentialBackoff.GetDelay(FirstDelay, LastDelay, entry.Attempts);
+            entry.Due = now + ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, entry.Attempts);
             return false;
         }
 

@@ -34,7 +34,7 @@ public static class BackupFile
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"cannot read the backup {path}: {FileProblem.Explain(path, e)}", e);
+            throw new SwarmException(SwarmErrorCode.NotFound, $"cannot read the backup {path}: {FileErrors.Explain(path, e)}", e);
         }
     }
 
@@ -80,7 +80,7 @@ public static class BackupFile
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"the backup cannot be restored: the {kind} {ForeignText.Clean(o.Name)} is {o.CalculateSize()} bytes, but a restore can "
+                $"the backup cannot be restored: the {kind} {UntrustedText.Sanitize(o.Name)} is {o.CalculateSize()} bytes, but a restore can "
                     + $"write at most {head.MaxObjectBytes}. Shrink or remove it, then create a new backup"
             );
         }

@@ -16,7 +16,7 @@ namespace Swarm.Client;
 internal sealed class BackupFileReader(Stream stream, string name, BackupKey? key) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly BackupCheck _check = new();
+    private readonly BackupValidator _check = new();
     private byte[] _last = [];
     private AesGcm? _cipher;
     private ulong _frames;
@@ -51,7 +51,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
             byte[] more = new byte[1];
             return await stream.ReadAsync(more, cancellationToken) == 0
                 ? null
-                : throw Damaged(Position, "the file contains data after the end of the backup");
+                : throw Corrupt(Position, "the file contains data after the end of the backup");
         }
 
         long at = Position;
@@ -59,7 +59,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         int size = BinaryPrimitives.ReadInt32LittleEndian(length);
         if (size is < 1 or > BackupFormat.MaxFrameBytes)
         {
-            throw Damaged(at, "invalid length");
+            throw Corrupt(at, "invalid length");
         }
 
         byte[] associatedData = _last;
@@ -127,7 +127,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         {
             _cipher = rounds is > 0 and <= BackupFormat.MaxRounds
                 ? new AesGcm(key!.Derive(salt, rounds), BackupFormat.TagBytes)
-                : throw Damaged(0, "invalid encryption header");
+                : throw Corrupt(0, "invalid encryption header");
         }
     }
 
@@ -151,7 +151,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         }
         catch (InvalidProtocolBufferException)
         {
-            throw Damaged(at, "invalid frame content");
+            throw Corrupt(at, "invalid frame content");
         }
     }
 
@@ -162,7 +162,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         _last = _hash.GetCurrentHash();
         if (!stored.AsSpan().SequenceEqual(_last))
         {
-            throw Damaged(at, "checksum mismatch");
+            throw Corrupt(at, "checksum mismatch");
         }
 
         _hash.AppendData(stored);
@@ -173,7 +173,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         byte[] bytes = new byte[count];
         int read = await stream.ReadAtLeastAsync(bytes, count, throwOnEndOfStream: false, cancellationToken);
         Position += read;
-        return read == count ? bytes : throw (Position == at ? Incomplete() : Damaged(at, "the file is truncated mid-frame"));
+        return read == count ? bytes : throw (Position == at ? Incomplete() : Corrupt(at, "the file is truncated mid-frame"));
     }
 
     private SwarmException Incomplete() =>
@@ -182,7 +182,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
             $"the backup {name} is incomplete: it ends after {Position.ToString(CultureInfo.InvariantCulture)} bytes. Use another backup."
         );
 
-    private SwarmException Damaged(long at, string what) =>
+    private SwarmException Corrupt(long at, string what) =>
         new(
             SwarmErrorCode.InvalidArgument,
             $"the backup {name} is corrupt in the frame at byte {at.ToString(CultureInfo.InvariantCulture)}: {what}. Use another backup."

@@ -14,7 +14,7 @@ namespace Swarm.Client;
 internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly BackupCheck _check = new();
+    private readonly BackupValidator _check = new();
     private byte[] _last = [];
     private AesGcm? _cipher;
     private ulong _frames;

@@ -56,7 +56,7 @@ public sealed class BackupKey
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"cannot read the key file {path}: {FileProblem.Explain(path, e)}", e);
+            throw new SwarmException(SwarmErrorCode.NotFound, $"cannot read the key file {path}: {FileErrors.Explain(path, e)}", e);
         }
     }
 

@@ -112,7 +112,7 @@ public class BackupOperations
                 attempts++;
                 return await RestoreOnceAsync(path, options, cancellationToken);
             }
-            catch (SwarmException e) when (attempts > 1 && e.Reason == RetryProtocol.RestoreRunsReason)
+            catch (SwarmException e) when (attempts > 1 && e.Reason == RetryProtocol.RestoreInProgressReason)
             {
                 // The manager has not noticed the interruption yet, or is still finishing the previous attempt.
                 throw new SwarmException(SwarmErrorCode.Unavailable, $"the connection was lost, and {e.Message}", e);
@@ -137,7 +137,7 @@ public class BackupOperations
             return new RestoreSummary(summary, answer.Restored, answer.Present, answer.Resumed)
             {
                 Skipped = answer.Skipped,
-                Differences = [.. answer.Differences.Select(ForeignText.Clean)],
+                Differences = [.. answer.Differences.Select(UntrustedText.Sanitize)],
             };
         }
         catch (RpcException e)

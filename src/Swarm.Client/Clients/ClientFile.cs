@@ -17,7 +17,7 @@ public sealed class ClientFile
     /// <summary>The conventional extension for client files.</summary>
     public const string Extension = ".swarm";
 
-    internal const string HowToGetOne = "Create a new file on a manager: swarmctl client create NAME";
+    internal const string CreateHint = "Create a new file on a manager: swarmctl client create NAME";
 
     /// <summary>Creates a client file in memory.</summary>
     /// <param name="name">The name of the client.</param>
@@ -68,7 +68,7 @@ public sealed class ClientFile
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"cannot read the client file {path}: {FileProblem.Explain(path, e).TrimEnd('.')}. {HowToGetOne}",
+                $"cannot read the client file {path}: {FileErrors.Explain(path, e).TrimEnd('.')}. {CreateHint}",
                 e
             );
         }
@@ -125,7 +125,7 @@ public sealed class ClientFile
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"{source} is not a valid client file: {e.Message.TrimEnd('.')}. {HowToGetOne}",
+                $"{source} is not a valid client file: {e.Message.TrimEnd('.')}. {CreateHint}",
                 e
             );
         }

@@ -40,7 +40,7 @@ public sealed record RootRotationProgress
             return null;
         }
 
-        CertificateAuthorityInfo authority = OperatingSystemCertificateIssuer.Instance.ReadAuthority(rotation.CaCert);
+        CertificateAuthorityInfo authority = OperatingSystemCertificateIssuer.Instance.ReadCaCertificate(rotation.CaCert);
         ILookup<int, Node> groups = nodes.ToLookup(node =>
         {
             if (authority.IsIssuerOf(node))

@@ -17,7 +17,7 @@ namespace Swarm.Client.Internal;
 public sealed class ClusterConnection : IRpcConnection
 {
     // Searching for a leader can stall on every unresponsive manager, so most stale reads skip the search.
-    private const int ReadsForEachSearch = 10;
+    private const int StaleReadsPerSearch = 10;
 
     // An address can leave the list while its manager is healthy, for example when a host name gives way to an IP address. Closing its
     // connection right away would abort calls and tunnels.
@@ -28,7 +28,7 @@ public sealed class ClusterConnection : IRpcConnection
     private readonly IRpcConnector _connector;
     private readonly Func<IReadOnlyList<string>> _managers;
     private string _current = "";
-    private int _earlierReads;
+    private int _staleReads;
     private bool _disposed;
 
     /// <summary>Creates a connection that is opened lazily on the first call.</summary>
@@ -104,7 +104,7 @@ public sealed class ClusterConnection : IRpcConnection
     /// <summary>Makes subsequent calls start with the next manager.</summary>
     /// <param name="order">The list returned by <see cref="GetOrder"/>.</param>
     /// <param name="failed">The manager that did not respond.</param>
-    internal void MoveOn(IReadOnlyList<string> order, string failed)
+    internal void FailOver(IReadOnlyList<string> order, string failed)
     {
         lock (_gate)
         {
@@ -126,7 +126,7 @@ public sealed class ClusterConnection : IRpcConnection
     }
 
     /// <summary>Decides whether to try the other managers after a stale read. True the first time, and periodically after that.</summary>
-    internal bool ShouldSearchLeader() => Interlocked.Increment(ref _earlierReads) % ReadsForEachSearch == 1;
+    internal bool ShouldSearchForLeader() => Interlocked.Increment(ref _staleReads) % StaleReadsPerSearch == 1;
 
     // The caller must hold _gate.
     private void CloseUnknown(IReadOnlyList<string> all)

@@ -17,7 +17,7 @@ internal static class Failover
     /// <summary>Checks whether a failed call can be retried on the next manager.</summary>
     /// <param name="error">The error from the current manager.</param>
     /// <param name="isRead">True if the call is read-only.</param>
-    public static bool CanRepeat(RpcException error, bool isRead) =>
+    public static bool CanRetry(RpcException error, bool isRead) =>
         RpcErrors.WasNotSent(error)
         || GetCode(error) switch
         {
@@ -31,11 +31,11 @@ internal static class Failover
 
     /// <summary>Checks whether subsequent calls should start with another manager.</summary>
     public static bool IsManagerLost(RpcException error) =>
-        CanRepeat(error, isRead: true) || error.StatusCode == StatusCode.DeadlineExceeded;
+        CanRetry(error, isRead: true) || error.StatusCode == StatusCode.DeadlineExceeded;
 
     /// <summary>Creates the exception for a call that no manager accepted.</summary>
     /// <param name="errors">The error from each manager, in order. Must not be empty.</param>
-    public static RpcException Join(IReadOnlyList<RpcException> errors)
+    public static RpcException Aggregate(IReadOnlyList<RpcException> errors)
     {
         if (errors.Count == 1)
         {
@@ -122,7 +122,7 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
             call = invoker.AsyncDuplexStreamingCall(method, host, options);
             return new(call.ResponseStream, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
         });
-        var requests = new StreamPart<TResponse, TRequest>(request => call!.RequestStream.WriteAsync(request));
+        var requests = new Substream<TResponse, TRequest>(request => call!.RequestStream.WriteAsync(request));
         return new(requests, stream, stream.Headers, stream.GetStatus, stream.GetTrailers, stream.Dispose);
     }
 }

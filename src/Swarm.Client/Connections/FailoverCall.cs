@@ -20,9 +20,9 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
     /// <summary>Gets the headers of the manager that responded.</summary>
     public Task<Metadata> Headers => _headers.Task;
 
-    public Status GetStatus() => Ended().GetStatus();
+    public Status GetStatus() => GetCompletedCall().GetStatus();
 
-    public Metadata GetTrailers() => Ended().GetTrailers();
+    public Metadata GetTrailers() => GetCompletedCall().GetTrailers();
 
     /// <summary>Runs the call. Must be called only once.</summary>
     public async Task<TResponse> RunAsync()
@@ -66,15 +66,15 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
             try
             {
                 await call.ResponseAsync;
-                bool isCurrent = EarlierState.Find(call.GetTrailers()) is null;
+                bool isCurrent = StaleReads.GetNoLeaderSince(call.GetTrailers()) is null;
                 if (isCurrent && earlier is not null)
                 {
                     cluster.Use(manager);
                 }
 
-                if (isCurrent || (earlier is null && !cluster.ShouldSearchLeader()))
+                if (isCurrent || (earlier is null && !cluster.ShouldSearchForLeader()))
                 {
-                    return await EndAsync(call);
+                    return await CompleteAsync(call);
                 }
 
                 // Keep the stale response as a fallback. This manager may be partitioned from a majority that the client can still reach.
@@ -82,19 +82,19 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
             }
             catch (RpcException e) when (Failover.IsManagerLost(e))
             {
-                cluster.MoveOn(managers, manager);
+                cluster.FailOver(managers, manager);
                 errors.Add(e);
-                if (!Failover.CanRepeat(e, isRead) && earlier is null)
+                if (!Failover.CanRetry(e, isRead) && earlier is null)
                 {
                     throw;
                 }
             }
         }
 
-        return earlier is null ? throw Failover.Join(errors) : await EndAsync(earlier);
+        return earlier is null ? throw Failover.Aggregate(errors) : await CompleteAsync(earlier);
     }
 
-    private async Task<TResponse> EndAsync(AsyncUnaryCall<TResponse> call)
+    private async Task<TResponse> CompleteAsync(AsyncUnaryCall<TResponse> call)
     {
         lock (_gate)
         {
@@ -115,5 +115,5 @@ internal sealed class FailoverCall<TResponse>(ClusterConnection cluster, bool is
         }
     }
 
-    private AsyncUnaryCall<TResponse> Ended() => _call ?? throw new InvalidOperationException("the call has not completed yet");
+    private AsyncUnaryCall<TResponse> GetCompletedCall() => _call ?? throw new InvalidOperationException("the call has not completed yet");
 }

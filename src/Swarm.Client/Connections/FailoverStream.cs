@@ -30,17 +30,17 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
     /// <summary>Gets the headers of the manager that responded.</summary>
     public Task<Metadata> Headers => _headers.Task;
 
-    public TResponse Current => Opened().ResponseStream.Current;
+    public TResponse Current => GetOpenCall().ResponseStream.Current;
 
-    public Status GetStatus() => Opened().GetStatus();
+    public Status GetStatus() => GetOpenCall().GetStatus();
 
-    public Metadata GetTrailers() => Opened().GetTrailers();
+    public Metadata GetTrailers() => GetOpenCall().GetTrailers();
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
         if (_first is not { } first)
         {
-            return await Opened().ResponseStream.MoveNext(cancellationToken);
+            return await GetOpenCall().ResponseStream.MoveNext(cancellationToken);
         }
 
         _first = null;
@@ -65,7 +65,7 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
         try
         {
             bool hasMessage = await ReadFirstAsync();
-            _headers.TrySetResult(await Opened().ResponseHeadersAsync);
+            _headers.TrySetResult(await GetOpenCall().ResponseHeadersAsync);
             return (hasMessage, null);
         }
         catch (Exception e)
@@ -87,14 +87,14 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
             {
                 return await call.ResponseStream.MoveNext(CancellationToken.None);
             }
-            catch (RpcException e) when (Failover.CanRepeat(e, isRead: true))
+            catch (RpcException e) when (Failover.CanRetry(e, isRead: true))
             {
-                _cluster.MoveOn(managers, manager);
+                _cluster.FailOver(managers, manager);
                 errors.Add(e);
             }
         }
 
-        throw Failover.Join(errors);
+        throw Failover.Aggregate(errors);
     }
 
     private AsyncServerStreamingCall<TResponse> Start(string manager)
@@ -107,5 +107,5 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
         }
     }
 
-    private AsyncServerStreamingCall<TResponse> Opened() => _call ?? throw new InvalidOperationException("the stream is not open yet");
+    private AsyncServerStreamingCall<TResponse> GetOpenCall() => _call ?? throw new InvalidOperationException("the stream is not open yet");
 }

@@ -136,7 +136,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             {
                 SwarmException error = RpcErrors.ToSwarmException(e);
                 mayBeApplied |= !isRead && CallRetry.IsInterruption(error) && error.Code != SwarmErrorCode.NotLeader;
-                if (retry.ShouldRetry(error, options.Deadline) && await call.TryAgainAsync(retry, mayBeApplied, options.CancellationToken))
+                if (retry.ShouldRetry(error, options.Deadline) && await call.RetryAsync(retry, mayBeApplied, options.CancellationToken))
                 {
                     continue;
                 }
@@ -167,7 +167,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
 
         public AsyncUnaryCall<T> Last { get; private set; } = start(false);
 
-        public async Task<bool> TryAgainAsync(CallRetry retry, bool mayBeApplied, CancellationToken cancellationToken)
+        public async Task<bool> RetryAsync(CallRetry retry, bool mayBeApplied, CancellationToken cancellationToken)
         {
             try
             {

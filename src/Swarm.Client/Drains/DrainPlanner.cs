@@ -115,7 +115,7 @@ internal sealed class DrainPlanner
         {
             _effects.Add($"{name} will stop last on {NameText.Of(node)}. It is global, so it will not be replaced.");
         }
-        else if (LocalVolumes.GetBinding(service.Spec, task, node) is { Count: > 0 } volumes)
+        else if (LocalVolumes.GetPinningVolumes(service.Spec, task, node) is { Count: > 0 } volumes)
         {
             _warnings.Add(
                 $"{name} will stop last and wait until you activate {NameText.Of(node)}, which holds its data in {NameText.List(volumes)}."
@@ -160,7 +160,7 @@ internal sealed class DrainPlanner
         string[] files =
         [
             .. LocalVolumes.GetSources(tasks[0].Spec).Where(source => !EngineVolumes.IsRemote(node, source)),
-            .. MountedVolumes.GetUnnamed(tasks[0]),
+            .. MountedVolumes.GetAnonymous(tasks[0]),
             .. (tasks[0].Spec?.Container?.Mounts ?? []).Where(IsWritableFolder).Select(static m => m.Source),
         ];
         if (files.Length > 0)

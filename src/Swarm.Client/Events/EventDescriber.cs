@@ -89,7 +89,7 @@ internal static class EventDescriber
                 TaskState.Assigned => $"was assigned to {node}",
                 TaskState.Running => $"is running on {node}",
                 TaskState.Shutdown when old.ObservedState() < TaskState.Starting => "canceled a task that had not started",
-                _ when state.IsTerminal() => $"{AttemptExplainer.EndOf(task)} on {node}{reason}",
+                _ when state.IsTerminal() => $"{AttemptExplainer.DescribeOutcome(task)} on {node}{reason}",
                 _ => null,
             };
             if (text is not null)

@@ -26,7 +26,7 @@ internal static class Advice
             return For(reason);
         }
 
-        if (!obstacles.Any(static o => o.IsOnlyAway) && missed.All(static c => NodeCapabilities.DescribeUnmet(c) is not null))
+        if (!obstacles.Any(static o => o.IsOnlyUnavailable) && missed.All(static c => NodeCapabilities.DescribeUnmet(c) is not null))
         {
             return missed.Length == 0
                 ? "Add an unreserved node, or use the reserved ones with --on-reserved-nodes"
@@ -34,7 +34,7 @@ internal static class Advice
         }
 
         // Prefer bringing an unavailable node back: it often holds the service's data, which other nodes would lack.
-        return obstacles.FirstOrDefault(static o => o.IsOnlyAway) is { } away
+        return obstacles.FirstOrDefault(static o => o.IsOnlyUnavailable) is { } away
             ? $"Bring {away.Node} back: it meets the constraints, and may hold data that the other nodes lack"
             : string.Join(". ", missed.Where(static c => NodeCapabilities.DescribeUnmet(c) is null).Select(ForConstraint).Distinct())
                 + ", or change the constraints";

@@ -48,7 +48,7 @@ internal static class AttemptExplainer
 
     /// <summary>Briefly describes a task's outcome.</summary>
     /// <returns>A phrase such as "failed".</returns>
-    public static string EndOf(ClusterTask task) =>
+    public static string DescribeOutcome(ClusterTask task) =>
         task.ObservedState() switch
         {
             TaskState.Complete => "exited without an error",
@@ -104,12 +104,12 @@ internal static class AttemptExplainer
             && !Equals(next.SpecVersion, task.SpecVersion)
             && Differ(task, next);
         string reason = ReasonOf(task) is { Length: > 0 } error ? ": " + error : "";
-        return isUpdate ? $"was replaced by an update{where}" : EndOf(task) + where + reason;
+        return isUpdate ? $"was replaced by an update{where}" : DescribeOutcome(task) + where + reason;
     }
 
     // Changing labels or the replica count also bumps the spec version, without replacing any tasks.
     private static bool Differ(ClusterTask task, ClusterTask next) =>
-        !SpecForm.HasSameWork(task.Spec, next.Spec)
+        !SpecNormalizer.HasSameWork(task.Spec, next.Spec)
         || !Equals(task.Spec?.Placement ?? new Placement(), next.Spec?.Placement ?? new Placement())
         || GatewayPort.Of(task) != GatewayPort.Of(next)
         || !Equals(task.Endpoint?.Spec ?? new EndpointSpec(), next.Endpoint?.Spec ?? new EndpointSpec());

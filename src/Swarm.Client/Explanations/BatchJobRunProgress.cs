@@ -119,7 +119,7 @@ internal static class BatchJobRunProgress
             return (ServicePhase.Converging, isMissing ? ServiceFailures.NoTasks : ServiceFailures.OfSlots(batchJob, open));
         }
 
-        string final = ServiceFailures.Final(batchJob, open);
+        string final = ServiceFailures.FindPermanentFailure(batchJob, open);
         return final.Length > 0 ? (ServicePhase.Stopped, final) : (ServicePhase.Converging, ServiceFailures.OfSlots(batchJob, open));
     }
 

@@ -16,7 +16,7 @@ public static class ClientAddressReports
     /// <param name="nodes">All nodes.</param>
     /// <param name="tasks">The service's tasks. Any others are ignored.</param>
     /// <returns>A clause that can follow "because", or an empty string if client addresses are preserved.</returns>
-    public static string WhyTranslated(Service service, PortConfig port, IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks)
+    public static string GetSourceNatReason(Service service, PortConfig port, IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks)
     {
         if (port.PublishMode == PortConfig.Types.PublishMode.Host)
         {
@@ -35,7 +35,7 @@ public static class ClientAddressReports
             !options.IsLocal
             && tasks
                 .Where(t => t.ServiceId == service.Id && t.DesiredState <= TaskState.Running)
-                .Select(ClientAddresses.WhyTranslated)
+                .Select(ClientAddresses.GetSourceNatReason)
                 .FirstOrDefault(static r => r.Length > 0)
                 is { } ofTask
         )
@@ -48,7 +48,7 @@ public static class ClientAddressReports
             .. from node in nodes.OrderBy(NameText.Of, StringComparer.Ordinal)
             where node.Status?.State == NodeStatus.Types.State.Ready && node.HasNetworkDriver(NetworkObjects.Overlay)
             where !options.IsLocal || DockerWorkers.IsDockerEngine(node)
-            group NameText.Of(node) by ClientAddresses.WhyTranslated(node) into names
+            group NameText.Of(node) by ClientAddresses.GetSourceNatReason(node) into names
             where names.Key.Length > 0
             select $"{NameText.List([.. names])} ({names.Key})",
         ];

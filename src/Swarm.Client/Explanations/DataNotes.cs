@@ -19,17 +19,17 @@ internal static class DataNotes
             let isDeleted = nodes.Any(n => n.Id == location.NodeId && DataLocationRecords.IsDeleted(location, n))
             group location by (location.Source, IsDeleted: isDeleted) into volume
             let place = volume.Key.IsDeleted ? "no longer exists on" : "is on"
-            let rule = LocalVolumes.MustStay(spec, volume.Key.Source)
+            let rule = LocalVolumes.IsPinned(spec, volume.Key.Source)
                 ? "Tasks run only on the node that holds their data"
                 : "A task prefers its node, but starts elsewhere without its data if necessary"
             select $"the volume {volume.Key.Source} {place} {ListNodes(volume)}. {rule}{DescribeCopies(spec, volume, nodes)}",
         ];
 
     /// <summary>Warns about running tasks that write to anonymous volumes, with one message per service.</summary>
-    public static IEnumerable<string> FindUnnamed(IEnumerable<ClusterTask> tasks) =>
+    public static IEnumerable<string> FindAnonymous(IEnumerable<ClusterTask> tasks) =>
         from task in tasks
         where task.ObservedState() is TaskState.Starting or TaskState.Running
-        from path in MountedVolumes.GetUnnamed(task)
+        from path in MountedVolumes.GetAnonymous(task)
         group path by task.ServiceAnnotations?.Name into paths
         select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to an anonymous volume. Later tasks will not get these "
             + "files, although the node keeps them, except in a crash loop. For data, mount a named volume at this path. For a cache, set "
@@ -70,8 +70,8 @@ internal static class DataNotes
         {
             string data = Describe(volume);
             bool wasUsed = LocalVolumes.GetSources(stored?.Task).Contains(volume.Key);
-            string[] places = GetPlaces(spec, volume.Key);
-            if (wasUsed && sources.Contains(volume.Key) && GetPlaces(stored!, volume.Key).Except(places).FirstOrDefault() is { } former)
+            string[] places = GetMountPaths(spec, volume.Key);
+            if (wasUsed && sources.Contains(volume.Key) && GetMountPaths(stored!, volume.Key).Except(places).FirstOrDefault() is { } former)
             {
                 yield return $"{name} will have {data} at {NameText.List(places)} instead of {former}. It will not find its files at the "
                     + "old path";
@@ -84,9 +84,9 @@ internal static class DataNotes
                     yield return $"{name} will no longer write to {data}. The data stays there and will not be copied";
                 }
             }
-            else if (!LocalVolumes.MustStay(spec, volume.Key))
+            else if (!LocalVolumes.IsPinned(spec, volume.Key))
             {
-                if (wasUsed && LocalVolumes.MustStay(stored!, volume.Key))
+                if (wasUsed && LocalVolumes.IsPinned(stored!, volume.Key))
                 {
                     yield return $"{name} will no longer be pinned to {data}: a task on another node will get an empty volume. The label "
                         + $"{LocalVolumes.StayLabel}=true keeps each task on its node";
@@ -95,14 +95,14 @@ internal static class DataNotes
             else if (volume.FirstOrDefault(l => !nodes.Any(n => CanUse(spec, l, n))) is { } away)
             {
                 bool isDeleted = nodes.Any(n => n.Id == away.NodeId && DataLocationRecords.IsDeleted(away, n));
-                yield return $"{name} is pinned to the volume {away.Volume} on {ForeignText.Clean(away.Hostname)}, but "
+                yield return $"{name} is pinned to the volume {away.Volume} on {UntrustedText.Sanitize(away.Hostname)}, but "
                     + (isDeleted ? "it was deleted. See" : "a new task cannot start there. Check this node and the constraints, or see")
                     + $" \"swarmctl service why {name}\"";
             }
         }
 
         IEnumerable<string> unknown = LocalVolumes.HasOneReplica(spec) ? sources.Except(locations.Select(static l => l.Source)) : [];
-        foreach (string source in unknown.Where(s => LocalVolumes.MustStay(spec, s)))
+        foreach (string source in unknown.Where(s => LocalVolumes.IsPinned(spec, s)))
         {
             string[] copies =
             [
@@ -140,7 +140,7 @@ internal static class DataNotes
     /// <summary>
     /// Warns about volumes that a new service abandons: those of an earlier service with the same name, and those of services it replaces.
     /// </summary>
-    public static IEnumerable<string> FindLeftBehind(
+    public static IEnumerable<string> FindAbandoned(
         ServiceSpec spec,
         IReadOnlyCollection<string> removed,
         IReadOnlyList<DataLocation> all,
@@ -181,7 +181,7 @@ internal static class DataNotes
     private static string Describe(IEnumerable<DataLocation> volume) =>
         $"the volume {NameText.List([.. volume.Select(static l => l.Volume).Distinct().Order(StringComparer.Ordinal)])} on {ListNodes(volume)}";
 
-    private static string[] GetPlaces(ServiceSpec spec, string source) =>
+    private static string[] GetMountPaths(ServiceSpec spec, string source) =>
         [
             .. from mount in spec.Task.Container?.Mounts ?? []
             where mount.Source == source
@@ -194,8 +194,8 @@ internal static class DataNotes
         string[] others =
         [
             .. from node in nodes
-            where !locations.Any(l => l.NodeId == node.Id || DataLocationRecords.HasJoinedAgainAs(l, node))
-            where locations.Any(l => LocalVolumes.MustStay(spec, l.Source) && EngineVolumes.Has(node, l.Volume) == true)
+            where !locations.Any(l => l.NodeId == node.Id || DataLocationRecords.HasRejoinedAs(l, node))
+            where locations.Any(l => LocalVolumes.IsPinned(spec, l.Source) && EngineVolumes.Has(node, l.Volume) == true)
             orderby NameText.Of(node)
             select NameText.Of(node),
         ];
@@ -206,22 +206,22 @@ internal static class DataNotes
     private static bool IsNeeded(DataLocation location, ServiceSpec spec) =>
         spec.Replicated is not { Replicas: > 0 and var replicas }
         || location.Slot <= replicas
-        || !LocalVolumes.MustStay(spec, location.Source);
+        || !LocalVolumes.IsPinned(spec, location.Source);
 
     private static bool SharesVolume(ServiceSpec spec) =>
         spec.Replicated?.Replicas > 1
         && spec.Task.Placement?.MaxReplicas != 1
-        && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source) && !LocalVolumes.HasTemplate(source));
+        && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.IsPinned(spec, source) && !LocalVolumes.HasTemplate(source));
 
     private static bool OverlapsOnVolume(ServiceSpec spec) =>
         (
             spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
             || spec.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
-        ) && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.MustStay(spec, source));
+        ) && LocalVolumes.GetSources(spec.Task).Any(source => LocalVolumes.IsPinned(spec, source));
 
     private static bool CanUse(ServiceSpec spec, DataLocation location, Node node)
     {
-        if (node.Id != location.NodeId && !DataLocationRecords.HasJoinedAgainAs(location, node))
+        if (node.Id != location.NodeId && !DataLocationRecords.HasRejoinedAs(location, node))
         {
             return false;
         }
@@ -235,5 +235,5 @@ internal static class DataNotes
     }
 
     private static string ListNodes(IEnumerable<DataLocation> locations) =>
-        NameText.List([.. locations.Select(static l => ForeignText.Clean(l.Hostname)).Distinct().Order(StringComparer.Ordinal)]);
+        NameText.List([.. locations.Select(static l => UntrustedText.Sanitize(l.Hostname)).Distinct().Order(StringComparer.Ordinal)]);
 }

@@ -76,10 +76,10 @@ internal sealed class NodeExplainer
 
     /// <summary>Finds the constraints that keep a task off the closest matching node.</summary>
     /// <returns>The unmet constraints, or an empty array if no node was rejected because of constraints.</returns>
-    public string[] FindMissedConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) =>
+    public string[] FindUnmetConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) =>
         obstacles
             .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
-            .Select(o => GetMissedConstraints(task, Find(o.NodeId)!))
+            .Select(o => GetUnmetConstraints(task, Find(o.NodeId)!))
             .Where(static missed => missed.Length > 0)
             .MinBy(static missed => missed.Length)
         ?? [];
@@ -108,7 +108,7 @@ internal sealed class NodeExplainer
             PlacementReason.MissingPlugin or PlacementReason.Other => cause.NodeText ?? cause.Text,
             _ => cause.Text,
         };
-        bool meetsConstraints = GetMissedConstraints(task, node).Length == 0 && !ReservedNodes.Excludes(node, task.Spec);
+        bool meetsConstraints = GetUnmetConstraints(task, node).Length == 0 && !ReservedNodes.Excludes(node, task.Spec);
         if (!meetsConstraints && cause.Reason is PlacementReason.InsufficientResources or PlacementReason.MissingPlugin)
         {
             // The scheduler stops before checking constraints, but the user needs to fix both problems.
@@ -117,7 +117,7 @@ internal sealed class NodeExplainer
 
         return new NodeObstacle(node.Id, NameText.Of(node), cause.Reason, text)
         {
-            IsOnlyAway = cause.Reason == PlacementReason.NodeNotReady && meetsConstraints,
+            IsOnlyUnavailable = cause.Reason == PlacementReason.NodeNotReady && meetsConstraints,
         };
     }
 
@@ -174,10 +174,10 @@ internal sealed class NodeExplainer
     {
         if (ReservedNodes.Excludes(node, task.Spec))
         {
-            return $"is reserved for '{ForeignText.Cut(ReservedNodes.Of(node), 63)}'";
+            return $"is reserved for '{UntrustedText.Truncate(ReservedNodes.Of(node), 63)}'";
         }
 
-        string[] missed = GetMissedConstraints(task, node);
+        string[] missed = GetUnmetConstraints(task, node);
         if (missed.Length > 0 && missed.All(static c => NodeCapabilities.DescribeUnmet(c) is not null))
         {
             return "cannot run the task: " + string.Join("; ", missed.Select(NodeCapabilities.DescribeUnmet));
@@ -189,7 +189,7 @@ internal sealed class NodeExplainer
         return $"does not meet {string.Join(" and ", missed)}{(reason.Length > 0 ? $": {reason}" : "")}";
     }
 
-    private static string[] GetMissedConstraints(ClusterTask task, Node node) =>
+    private static string[] GetUnmetConstraints(ClusterTask task, Node node) =>
         [
             .. (task.Spec?.Placement?.Constraints ?? []).Where(c =>
                 !ConstraintExpression.TryParse(c, out ConstraintExpression? constraint, out _) || !constraint.Matches(node)

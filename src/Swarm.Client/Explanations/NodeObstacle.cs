@@ -11,5 +11,5 @@ namespace Swarm.Client;
 public sealed record NodeObstacle(string NodeId, string Node, PlacementReason Reason, string Text)
 {
     /// <summary>Gets whether the node meets the task's constraints but is not ready or not active.</summary>
-    internal bool IsOnlyAway { get; init; }
+    internal bool IsOnlyUnavailable { get; init; }
 }

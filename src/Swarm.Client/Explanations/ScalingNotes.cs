@@ -47,7 +47,7 @@ internal static class ScalingNotes
     /// <summary>Explains how to re-enable autoscaling for a service.</summary>
     /// <param name="service">A service with no replica range.</param>
     /// <param name="history">The service's specs, oldest first.</param>
-    public static string ExplainEnd(Service service, IEnumerable<ServiceSpec?> history)
+    public static string ExplainDisabled(Service service, IEnumerable<ServiceSpec?> history)
     {
         string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last
             ? $"{last.Min}..{last.Max}"

@@ -62,7 +62,7 @@ internal static class ServiceFailures
     /// <param name="service">The service, which must not have an update in progress.</param>
     /// <param name="tasks">All of the service's tasks.</param>
     /// <returns>What happened and which setting prevents a restart, or an empty string if there is no such slot.</returns>
-    public static string Final(Service service, IReadOnlyCollection<ClusterTask> tasks)
+    public static string FindPermanentFailure(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         foreach (List<ClusterTask> slot in SlotsOf(service, tasks))
         {
@@ -72,17 +72,17 @@ internal static class ServiceFailures
             bool isFinal =
                 service.IsBatchJob()
                 || (
-                    SpecForm.HasSameWork(newest.Spec, service.Spec.Task)
+                    SpecNormalizer.HasSameWork(newest.Spec, service.Spec.Task)
                     && Equals(newest.Spec?.Placement ?? new Placement(), service.Spec.Task?.Placement ?? new Placement())
                 );
-            if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !EndedByItself(newest) || !isFinal)
+            if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !TerminatedWithoutStopRequest(newest) || !isFinal)
             {
                 continue;
             }
 
-            if (LimitOf(slot) is { } limit)
+            if (ExplainNoRestart(slot) is { } limit)
             {
-                int ends = CountEnds(slot);
+                int ends = CountExits(slot);
                 string what = newest.ObservedState() == TaskState.Complete ? "exited" : "failed";
                 string times = ends > 1 ? string.Create(CultureInfo.InvariantCulture, $" {ends} times") : "";
                 string reason = TaskReasons.Of(newest);
@@ -106,13 +106,13 @@ internal static class ServiceFailures
     }
 
     /// <summary>Explains why a slot's newest task will not be restarted, or returns null if it will be.</summary>
-    public static string? LimitOf(List<ClusterTask> slot) =>
+    public static string? ExplainNoRestart(List<ClusterTask> slot) =>
         slot[^1].Spec?.Restart switch
         {
             { Condition: Condition.None } => "its restart condition is 'none'",
             { Condition: Condition.OnFailure } when slot[^1].ObservedState() == TaskState.Complete =>
                 "its restart condition is 'on-failure'",
-            { MaxAttempts: > 0 and var max } when (ulong)CountEnds(slot) > max => string.Create(
+            { MaxAttempts: > 0 and var max } when (ulong)CountExits(slot) > max => string.Create(
                 CultureInfo.InvariantCulture,
                 $"the limit is {max} {(max == 1 ? "restart" : "restarts")}"
             ),
@@ -121,7 +121,7 @@ internal static class ServiceFailures
 
     /// <summary>Determines whether a task terminated without being asked to stop.</summary>
     /// <returns>True if the task completed, failed or was rejected.</returns>
-    public static bool EndedByItself(ClusterTask task) =>
+    public static bool TerminatedWithoutStopRequest(ClusterTask task) =>
         task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
 
     private static string NameOf(Service service, ClusterTask task) =>
@@ -144,6 +144,6 @@ internal static class ServiceFailures
                     .ToList()
             );
 
-    private static int CountEnds(List<ClusterTask> slot) =>
-        slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
+    private static int CountExits(List<ClusterTask> slot) =>
+        slot.Count(t => TerminatedWithoutStopRequest(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
 }

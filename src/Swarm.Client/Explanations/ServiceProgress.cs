@@ -126,7 +126,7 @@ public sealed record ServiceProgress(
             case State.Updating or State.RollbackStarted:
                 return (ServicePhase.Converging, FindHeldReplica(tasks) ?? ServiceFailures.OfSlots(service, tasks));
             default:
-                string final = all ? "" : ServiceFailures.Final(service, tasks);
+                string final = all ? "" : ServiceFailures.FindPermanentFailure(service, tasks);
                 if (all)
                 {
                     return (ServicePhase.Converged, "");
@@ -163,7 +163,7 @@ public sealed record ServiceProgress(
     }
 
     internal static bool IsCurrent(Service service, ClusterTask task) =>
-        (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0) || SpecForm.HasCurrentWork(task, service);
+        (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0) || SpecNormalizer.HasCurrentWork(task, service);
 
     private static string? FindHeldReplica(IEnumerable<ClusterTask> tasks) =>
         tasks.Select(ReplicaCrashes.Describe).FirstOrDefault(static hold => hold is not null);

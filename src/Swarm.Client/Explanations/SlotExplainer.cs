@@ -19,11 +19,11 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     /// <returns>True if the slot has a task that should be running, is stopping, or has exited and will not be replaced.</returns>
     public static bool IsCurrent(List<ClusterTask> slot) =>
         slot.Exists(static t => t.DesiredState <= TaskState.Complete || !t.ObservedState().IsTerminal())
-        || (ServiceFailures.EndedByItself(slot[^1]) && ServiceFailures.LimitOf(slot) is not null);
+        || (ServiceFailures.TerminatedWithoutStopRequest(slot[^1]) && ServiceFailures.ExplainNoRestart(slot) is not null);
 
     /// <summary>Explains a slot's state.</summary>
     /// <param name="slot">The slot's tasks, oldest first. Must not be empty.</param>
-    public SlotStory Explain(List<ClusterTask> slot)
+    public SlotExplanation Explain(List<ClusterTask> slot)
     {
         ClusterTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
         IReadOnlyList<SlotAttempt> attempts = AttemptExplainer.Explain(slot, task, nodes);
@@ -40,7 +40,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
         if (task.ExplainHold() is { } hold)
         {
-            return new SlotStory(NameOf(task), task.Id, condition, hold, Since: null, obstacles, attempts, Advice: "");
+            return new SlotExplanation(NameOf(task), task.Id, condition, hold, Since: null, obstacles, attempts, Advice: "");
         }
 
         Node? draining = condition == SlotCondition.Starting ? null : FindDrainingNode(slot, task);
@@ -59,7 +59,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         }
         else if (obstacles.Count > 0)
         {
-            advice = Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles));
+            advice = Advice.For(obstacles, nodes.FindUnmetConstraints(task, obstacles));
         }
         else if (blocked?.Advice is { } blockedAdvice)
         {
@@ -84,7 +84,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
         // A waiting task's status timestamp resets whenever the reason changes, so use its creation time.
         DateTimeOffset? since = (condition == SlotCondition.Waiting ? task.Meta?.CreatedAt : task.Status?.Timestamp).ToTime();
-        return new SlotStory(NameOf(task), task.Id, condition, summary, since, obstacles, attempts, advice);
+        return new SlotExplanation(NameOf(task), task.Id, condition, summary, since, obstacles, attempts, advice);
     }
 
     /// <summary>Finds the nodes on which a global service has no task.</summary>
@@ -102,7 +102,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     /// <summary>Gets advice for a global service that has no task on any node.</summary>
     /// <returns>The advice, or an empty string if there is none.</returns>
-    public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
+    public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindUnmetConstraints(CreateNext(), missing));
 
     private Node? FindDrainingNode(List<ClusterTask> slot, ClusterTask newest) =>
         slot.Where(t => t.Id != newest.Id && t.MustRun())
@@ -181,7 +181,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     private static (SlotCondition Condition, string Summary) DescribeEnd(List<ClusterTask> slot, ClusterTask task, string node)
     {
         string reason = AttemptExplainer.ReasonOf(task) is { Length: > 0 } error ? $": {error}" : "";
-        string end = $"{AttemptExplainer.EndOf(task)} on {node}";
+        string end = $"{AttemptExplainer.DescribeOutcome(task)} on {node}";
         if (task.ObservedState() == TaskState.Shutdown)
         {
             return (SlotCondition.Stopped, $"{end} because it is no longer needed");
@@ -192,7 +192,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             return (task.ObservedState() == TaskState.Complete ? SlotCondition.Completed : SlotCondition.Stopped, end + reason);
         }
 
-        return ServiceFailures.LimitOf(slot) is { } limit
+        return ServiceFailures.ExplainNoRestart(slot) is { } limit
             ? (SlotCondition.Stopped, $"{end} and will not be restarted because {limit}{reason}")
             : (SlotCondition.Waiting, $"{end} and has not been replaced yet{reason}");
     }

@@ -9,7 +9,7 @@ namespace Swarm.Client.Images;
 internal sealed class ArchiveLayers
 {
     // Manifests and image configs are small, so larger entries need not be parsed.
-    private const int MaxSettingsBytes = 1024 * 1024;
+    private const int MaxConfigBytes = 1024 * 1024;
 
     private readonly string _path;
 
@@ -30,7 +30,7 @@ internal sealed class ArchiveLayers
             path,
             async entry =>
             {
-                if (entry.DataStream is { CanSeek: true, Length: <= MaxSettingsBytes } data && data.ReadByte() is '{' or '[')
+                if (entry.DataStream is { CanSeek: true, Length: <= MaxConfigBytes } data && data.ReadByte() is '{' or '[')
                 {
                     data.Position = 0;
                     settings[entry.Name] = await ParseAsync(data, cancellationToken);

@@ -51,7 +51,7 @@ public static class DockerCredentials
                 root.TryGetProperty("credHelpers", out JsonElement helpers) && helpers.TryGetProperty(key, out JsonElement own)
                     ? own.GetString() ?? ""
                     : Text(root, "credsStore");
-            return helper.Length > 0 && await AskHelperAsync(helper, key, cancellationToken) is { } found
+            return helper.Length > 0 && await RunHelperAsync(helper, key, cancellationToken) is { } found
                 ? found
                 : ReadFile(root, registry, key);
         }
@@ -90,7 +90,7 @@ public static class DockerCredentials
         return null;
     }
 
-    private static async Task<RegistryCredentials?> AskHelperAsync(string helper, string key, CancellationToken cancellationToken)
+    private static async Task<RegistryCredentials?> RunHelperAsync(string helper, string key, CancellationToken cancellationToken)
     {
         string program = "docker-credential-" + helper;
         using var process = new Process

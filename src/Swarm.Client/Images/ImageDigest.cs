@@ -15,7 +15,7 @@ namespace Swarm.Client.Images;
 internal sealed class ImageDigest
 {
     // Image configs are small, so larger entries are treated as layers.
-    private const int MaxSettingsBytes = 1024 * 1024;
+    private const int MaxConfigBytes = 1024 * 1024;
 
     private readonly Dictionary<string, string> _layers = new(StringComparer.Ordinal);
     private readonly Dictionary<string, byte[]> _settings = new(StringComparer.Ordinal);
@@ -29,7 +29,7 @@ internal sealed class ImageDigest
         int first = data.ReadByte();
         bool isCompressed = first == 0x1f && data.ReadByte() == 0x8b;
         data.Position = 0;
-        if (first == '{' && data.Length <= MaxSettingsBytes)
+        if (first == '{' && data.Length <= MaxConfigBytes)
         {
             byte[] settings = new byte[data.Length];
             await data.ReadExactlyAsync(settings, cancellationToken);

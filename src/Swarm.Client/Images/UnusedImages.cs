@@ -28,7 +28,7 @@ internal sealed class UnusedImages(IEnumerable<string> needed)
     }
 
     private static IEnumerable<ImageReference> Parse(IEnumerable<string> texts) =>
-        texts.Where(static text => ImageReference.FindProblem(text) is null).Select(ImageReference.Parse);
+        texts.Where(static text => ImageReference.FindError(text) is null).Select(ImageReference.Parse);
 
     private static bool IsSameRepository(ImageReference first, ImageReference second) =>
         first.Registry == second.Registry && first.Repository == second.Repository;

@@ -19,7 +19,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
     where TFilters : class, IDeepCloneable<TFilters>, new()
 {
     // Limits the attempts to create a version while other clients are racing for the same version number.
-    private const int MaxTries = 5;
+    private const int MaxAttempts = 5;
 
     private protected DataOperations(ApiCalls calls, ObjectKind kind)
         : base(calls, kind) { }
@@ -228,7 +228,7 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
             {
                 return await CreateAsync(createSpec(latest, annotations), cancellationToken);
             }
-            catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists && i < MaxTries)
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists && i < MaxAttempts)
             {
                 // Another client may have just created this version. Reread the versions and retry.
             }

@@ -319,7 +319,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         List<string> risks = [];
         if (stored?.Task?.Container is not null && DataNotes.StopsTasks(stored, spec) && !LocalVolumes.MayLoseData(spec.Annotations))
         {
-            risks.AddRange(await FindUnnamedVolumesAsync(stored.Annotations.Name, cancellationToken));
+            risks.AddRange(await FindAnonymousVolumesAsync(stored.Annotations.Name, cancellationToken));
         }
 
         // The Docker CLI creates a stack's services one at a time, so the service that writes to the volume may not exist yet.
@@ -345,7 +345,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         if (stored is null)
         {
             IReadOnlyList<DataLocation> all = await new VolumeOperations(Calls).ListLocationsAsync(null, cancellationToken);
-            risks.AddRange(DataNotes.FindLeftBehind(spec, removed, all, services));
+            risks.AddRange(DataNotes.FindAbandoned(spec, removed, all, services));
         }
 
         return risks;
@@ -357,9 +357,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>A warning without a trailing period, or an empty list.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    public virtual async Task<IReadOnlyList<string>> FindUnnamedVolumesAsync(string id, CancellationToken cancellationToken = default) =>
+    public virtual async Task<IReadOnlyList<string>> FindAnonymousVolumesAsync(string id, CancellationToken cancellationToken = default) =>
         [
-            .. DataNotes.FindUnnamed(
+            .. DataNotes.FindAnonymous(
                 await _tasks.ListAsync(new() { ServiceIds = { await FindIdAsync(id, cancellationToken) } }, cancellationToken)
             ),
         ];
@@ -412,7 +412,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         options.Validate();
         string found = await FindIdAsync(id, cancellationToken);
         await RemoveAsync(found, cancellationToken);
-        await _waiter.WaitForEndAsync(found, options, cancellationToken);
+        await _waiter.WaitForRemovalAsync(found, options, cancellationToken);
     }
 
     /// <summary>Gets a service's progress toward its desired state.</summary>
@@ -432,16 +432,16 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// </summary>
     /// <param name="id">The service ID or name.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
-    /// <returns>The explanation. To build one from objects you already have, use <see cref="ServiceStory.Of"/>.</returns>
+    /// <returns>The explanation. To build one from objects you already have, use <see cref="ServiceExplanation.Of"/>.</returns>
     /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
-    public virtual async Task<ServiceStory> ExplainAsync(string id, CancellationToken cancellationToken = default)
+    public virtual async Task<ServiceExplanation> ExplainAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service>? services =
             service.Spec.Annotations.GetStartDependencies().Count > 0 ? await ListAsync(cancellationToken: cancellationToken) : null;
-        ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+        ServiceExplanation story = ServiceExplanation.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
         if (LocalVolumes.GetSources(service.Spec.Task).Count > 0)
         {
             story = story with
@@ -450,7 +450,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             };
         }
 
-        IEnumerable<string> notes = DataNotes.FindUnnamed(tasks.Where(task => task.ServiceId == service.Id));
+        IEnumerable<string> notes = DataNotes.FindAnonymous(tasks.Where(task => task.ServiceId == service.Id));
         if (LocalVolumes.GetReadSources(service.Spec.Task).Count > 0)
         {
             notes = notes.Concat(
@@ -473,7 +473,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         if (ScalingNotes.CanHaveScaled(service))
         {
             ServiceHistory history = await ReadHistoryAsync(service, cancellationToken);
-            return story with { Summary = story.Summary + ScalingNotes.ExplainEnd(service, history.Revisions.Select(static r => r.Spec)) };
+            return story with { Summary = story.Summary + ScalingNotes.ExplainDisabled(service, history.Revisions.Select(static r => r.Spec)) };
         }
 
         return story;
@@ -604,7 +604,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     private static bool IsUnchanged(ServiceSpec requested, ServiceSpec stored)
     {
         ServiceSpec normalized = requested.Clone();
-        SpecForm.Keep(normalized, stored);
+        SpecNormalizer.Keep(normalized, stored);
         return normalized.Equals(stored);
     }
 

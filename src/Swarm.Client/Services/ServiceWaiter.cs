@@ -132,7 +132,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the service's tasks have stopped.</returns>
     /// <exception cref="SwarmException">A task did not stop in time (DeadlineExceeded).</exception>
-    public async Task WaitForEndAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken)
+    public async Task WaitForRemovalAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken)
     {
         var clock = new MonotonicClock(calls.Time);
         DateTimeOffset start = clock.Now;
@@ -178,7 +178,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     private static bool NeedsExplanation(ServiceProgress seen) =>
         seen.Phase == ServicePhase.Converging && (seen.Reason.Length == 0 || seen.Desired == 0);
 
-    private async Task<ServiceStory?> ExplainAsync(string id, CancellationToken cancellationToken)
+    private async Task<ServiceExplanation?> ExplainAsync(string id, CancellationToken cancellationToken)
     {
         try
         {
@@ -191,7 +191,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         }
     }
 
-    private static SwarmException CreateError(ServiceProgress seen, ServiceStory? story, TimeSpan waited)
+    private static SwarmException CreateError(ServiceProgress seen, ServiceExplanation? story, TimeSpan waited)
     {
         string found = NeedsExplanation(seen) ? story?.FindReason() ?? "" : "";
         string reason = found.Length > 0 ? found : seen.Reason;

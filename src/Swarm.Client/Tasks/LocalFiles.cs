@@ -17,7 +17,7 @@ internal static class LocalFiles
         ArgumentException.ThrowIfNullOrEmpty(path, name);
         if (path.Contains('\0', StringComparison.Ordinal) || path.Split('/').Contains(".."))
         {
-            throw new ArgumentException($"The path '{ForeignText.Clean(path)}' must not contain '..' or a null character.", name);
+            throw new ArgumentException($"The path '{UntrustedText.Sanitize(path)}' must not contain '..' or a null character.", name);
         }
     }
 

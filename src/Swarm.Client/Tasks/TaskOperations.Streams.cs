@@ -43,7 +43,7 @@ public partial class TaskOperations
                 ? file
                 : throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the node sent '{ForeignText.Clean(file.Path)}', which is outside '{path}'"
+                    $"the node sent '{UntrustedText.Sanitize(file.Path)}', which is outside '{path}'"
                 );
         }
     }

@@ -34,7 +34,7 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
     /// <param name="reference">The ID or name of a current or previous task in the slot.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="Swarm.Core.SwarmException">No task matches, the reference is ambiguous, or a call failed.</exception>
-    public virtual async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
+    public virtual async Task<SlotExplanation> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
         ClusterTask task = await ResolveAsync(reference, cancellationToken);
         var operations = new ServiceOperations(Calls, this);
@@ -55,7 +55,7 @@ public partial class TaskOperations : ObjectOperations<ClusterTask, Filters>
             allServices = await operations.ListAsync(cancellationToken: cancellationToken);
         }
 
-        return ServiceStory.OfTask(task, service, tasks, nodes, Calls.Time.GetUtcNow(), allServices);
+        return ServiceExplanation.OfTask(task, service, tasks, nodes, Calls.Time.GetUtcNow(), allServices);
     }
 
     /// <summary>Starts a process in a running task on any node. The process shares the task's permissions, files and networks.</summary>

@@ -55,9 +55,9 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
             .. reported
                 .Union(used.Select(static g => g.Key))
                 .Select(key => new LocalVolume(
-                    ForeignText.Clean(key.Volume),
+                    UntrustedText.Sanitize(key.Volume),
                     key.NodeId,
-                    ForeignText.Clean(nodes.TryGetValue(key.NodeId, out Node? node) ? NameText.Of(node) : used[key].First().Hostname),
+                    UntrustedText.Sanitize(nodes.TryGetValue(key.NodeId, out Node? node) ? NameText.Of(node) : used[key].First().Hostname),
                     [.. used[key].Select(static l => $"{l.Service}.{l.Slot}")]
                 )
                 {
@@ -78,7 +78,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
     private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes) =>
         nodes.GetValueOrDefault(location.NodeId) is null or { Status.State: NodeStatus.Types.State.Down }
         && nodes
-            .Values.Where(n => n.Status?.State != NodeStatus.Types.State.Down && DataLocationRecords.HasJoinedAgainAs(location, n))
+            .Values.Where(n => n.Status?.State != NodeStatus.Types.State.Down && DataLocationRecords.HasRejoinedAs(location, n))
             .ToList()
             is [var later]
             ? later.Id
@@ -92,7 +92,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         && !(
             service.Replicated is { Replicas: > 0 and var replicas }
             && location.Slot > replicas
-            && LocalVolumes.MustStay(service, location.Source)
+            && LocalVolumes.IsPinned(service, location.Source)
         );
 
     /// <summary>Lists the data locations of the named service, or of all services if the name is null.</summary>

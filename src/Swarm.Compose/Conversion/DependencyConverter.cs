@@ -21,7 +21,7 @@ internal static class DependencyConverter
         Dictionary<string, ServiceSpec> specOf = services
             .Zip(specs)
             .ToDictionary(static s => s.First.Key, static s => s.Second, StringComparer.Ordinal);
-        RequireNoCircle(services);
+        RequireNoCycle(services);
         foreach (ComposeEntry service in services)
         {
             var first = new List<string>();
@@ -44,7 +44,7 @@ internal static class DependencyConverter
                 bool mustComplete = options.Text("condition") == "service_completed_successfully";
                 if (mustComplete && !BatchJobRuns.IsBatchJob(other))
                 {
-                    RequireEnd(dependency, other, scope);
+                    RequireCompletable(dependency, other, scope);
                 }
 
                 first.Add(names.Scope(dependency.Key) + (mustComplete ? StartOrder.CompletionSuffix : ""));
@@ -59,7 +59,7 @@ internal static class DependencyConverter
     }
 
     // Unlike Docker Compose, a cluster restarts exited tasks by default. Default to on-failure so that the dependency can complete.
-    private static void RequireEnd(ComposeEntry dependency, ServiceSpec spec, ComposeScope scope)
+    private static void RequireCompletable(ComposeEntry dependency, ServiceSpec spec, ComposeScope scope)
     {
         spec.Task.Restart ??= new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.OnFailure };
         if (spec.Task.Restart.Condition == RestartPolicy.Types.RestartCondition.Any)
@@ -74,21 +74,21 @@ internal static class DependencyConverter
     private static IReadOnlyList<ComposeEntry> GetDependencies(ComposeEntry service) => ((ComposeMap)service.Value).Map(Key)?.Entries ?? [];
 
     // Repeatedly prune services that have no dependencies or no dependents. If any remain, there is a cycle.
-    private static void RequireNoCircle(IReadOnlyList<ComposeEntry> services)
+    private static void RequireNoCycle(IReadOnlyList<ComposeEntry> services)
     {
         int count;
         do
         {
             count = services.Count;
-            services = [.. services.Where(s => services.Any(o => Needs(s, o)) && services.Any(o => Needs(o, s)))];
+            services = [.. services.Where(s => services.Any(o => DependsOn(s, o)) && services.Any(o => DependsOn(o, s)))];
         } while (services.Count < count);
 
         if (count > 0)
         {
             ComposeMap dependencies = ((ComposeMap)services[0].Value).Map(Key)!;
-            throw ComposeRules.Circle.Rejection(dependencies.At, string.Join(", ", services.Select(static s => s.Key)));
+            throw ComposeRules.Cycle.Rejection(dependencies.At, string.Join(", ", services.Select(static s => s.Key)));
         }
     }
 
-    private static bool Needs(ComposeEntry service, ComposeEntry other) => GetDependencies(service).Any(d => d.Key == other.Key);
+    private static bool DependsOn(ComposeEntry service, ComposeEntry other) => GetDependencies(service).Any(d => d.Key == other.Key);
 }

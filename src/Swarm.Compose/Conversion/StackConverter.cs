@@ -30,10 +30,10 @@ internal static class StackConverter
         {
             Services = specs,
             Networks = [.. GetNetworks(services, names).Select(n => NetworkConverter.Convert(n.Key, (ComposeMap)n.Value, names, scope))],
-            Secrets = [.. GetOwn(file, "secrets").Select(s => SecretAndConfigConverter.ToSecret(s.Key, (ComposeMap)s.Value, names, scope))],
-            Configs = [.. GetOwn(file, "configs").Select(c => SecretAndConfigConverter.ToConfig(c.Key, (ComposeMap)c.Value, names, scope))],
+            Secrets = [.. GetNonExternal(file, "secrets").Select(s => SecretAndConfigConverter.ToSecret(s.Key, (ComposeMap)s.Value, names, scope))],
+            Configs = [.. GetNonExternal(file, "configs").Select(c => SecretAndConfigConverter.ToConfig(c.Key, (ComposeMap)c.Value, names, scope))],
             External = external,
-            DefinedNetworks = [.. GetOwn(file, "networks").Select(n => names.GetName(n.Key, (ComposeMap)n.Value))],
+            DefinedNetworks = [.. GetNonExternal(file, "networks").Select(n => names.GetName(n.Key, (ComposeMap)n.Value))],
             Warnings = [.. scope.Warnings],
         };
     }
@@ -61,7 +61,7 @@ internal static class StackConverter
             .Select(n => n with { Value = NetworkConverter.Find(n, names) })
             .Where(static n => !StackNames.IsExternal((ComposeMap)n.Value));
 
-    private static IEnumerable<ComposeEntry> GetOwn(ComposeMap file, string section) =>
+    private static IEnumerable<ComposeEntry> GetNonExternal(ComposeMap file, string section) =>
         (file.Map(section)?.Entries ?? []).Where(static e => !StackNames.IsExternal((ComposeMap)e.Value));
 
     private static IEnumerable<StackReference> GetExternal(ComposeMap service, StackNames names)

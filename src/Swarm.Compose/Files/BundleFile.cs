@@ -14,14 +14,14 @@ internal static class BundleFile
         new()
         {
             ["Image"] = Shapes.Text,
-            ["Command"] = Shapes.Texts,
-            ["Args"] = Shapes.Texts,
+            ["Command"] = Shapes.Strings,
+            ["Args"] = Shapes.Strings,
             ["Env"] = Shapes.Pairs,
             ["Labels"] = Shapes.Labels,
             ["Ports"] = Shapes.List(_port),
             ["WorkingDir"] = Shapes.Text,
             ["User"] = Shapes.Text,
-            ["Networks"] = Shapes.Texts,
+            ["Networks"] = Shapes.Strings,
         }
     );
 

@@ -73,7 +73,7 @@ internal sealed class ComposeLoader
         }
 
         var start = new ComposePosition(name, 1, "");
-        ComposeRules.Circle.Require(!_loading.Contains(path), start, string.Join(", ", _loading.Select(static p => Path.GetFileName(p))));
+        ComposeRules.Cycle.Require(!_loading.Contains(path), start, string.Join(", ", _loading.Select(static p => Path.GetFileName(p))));
         _loading.Add(path);
         ComposeMap file = Read(name == StandardInput ? "stdin" : name, scope.ReadText(path), scope);
         _loading.Remove(path);
@@ -176,7 +176,7 @@ internal sealed class ComposeLoader
         ComposeScalar? path = extends.Find("file") as ComposeScalar;
         bool isOther = path is not null && (_loading.Count == 0 || scope.GetPath(path.Text) != _loading[^1]);
         string[] names = [.. chain, entry.Key];
-        ComposeRules.Circle.Require(isOther || !names.Contains(name), extends.At, string.Join(", ", names));
+        ComposeRules.Cycle.Require(isOther || !names.Contains(name), extends.At, string.Join(", ", names));
         ComposeMap others = isOther ? LoadOther(path!, scope).Map("services") ?? ComposeMap.Empty : services;
         ComposeEntry found = others.Entries.FirstOrDefault(e => e.Key == name)
             ?? throw ComposeRules.Undefined.Rejection(extends.At, "service", name);

@@ -58,7 +58,7 @@ internal static class DeployShape
     private static readonly Shape _placement = Shapes.Keys(
         new()
         {
-            ["constraints"] = Shapes.Texts,
+            ["constraints"] = Shapes.Strings,
             ["preferences"] = Shapes.List(Shapes.Keys(new() { ["spread"] = CheckSpread })),
             ["max_replicas_per_node"] = Shapes.Number,
         }

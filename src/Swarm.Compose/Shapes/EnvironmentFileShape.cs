@@ -41,8 +41,8 @@ internal static class EnvironmentFileShape
     /// <param name="files">The normalized <c>env_file</c> list.</param>
     /// <param name="scope">The parsing context.</param>
     /// <returns>The list, with path-only entries collapsed to strings.</returns>
-    public static ComposeList WithCompletePaths(ComposeList files, ComposeScope scope) =>
-        new(files.At, [.. files.Items.Cast<ComposeMap>().Select(f => WithCompletePath(f, scope))], files.Merge);
+    public static ComposeList WithFullPaths(ComposeList files, ComposeScope scope) =>
+        new(files.At, [.. files.Items.Cast<ComposeMap>().Select(f => WithFullPath(f, scope))], files.Merge);
 
     /// <summary>Reads the env files, skipping entries that contain unexpanded variables.</summary>
     /// <param name="files">The normalized <c>env_file</c> list.</param>
@@ -87,7 +87,7 @@ internal static class EnvironmentFileShape
         return variables;
     }
 
-    private static ComposeNode WithCompletePath(ComposeMap file, ComposeScope scope)
+    private static ComposeNode WithFullPath(ComposeMap file, ComposeScope scope)
     {
         var path = new ComposeScalar(file.At, scope.GetPath(file.Text("path")));
         return file.Entries.Count == 1 ? path : file.With("path", path);

@@ -81,9 +81,9 @@ internal static class FileShape
     private static readonly Shape _include = Shapes.Keys(
         new()
         {
-            ["path"] = Shapes.Texts,
+            ["path"] = Shapes.Strings,
             ["project_directory"] = _path,
-            ["env_file"] = Shapes.Texts,
+            ["env_file"] = Shapes.Strings,
         }
     );
 
@@ -129,7 +129,7 @@ internal static class FileShape
             if (definition.Find("external") is { } external && !scope.Keeps(external) && StackNames.IsExternal(definition))
             {
                 IEnumerable<ComposeEntry> otherEntries = definition.Entries.Where(static e =>
-                    e.Key is not ("external" or "name") && !Shapes.IsFree(e.Key)
+                    e.Key is not ("external" or "name") && !Shapes.IsExtensionKey(e.Key)
                 );
                 foreach (ComposeEntry entry in otherEntries)
                 {

@@ -11,13 +11,13 @@ internal static partial class MountShape
     public static readonly Shape List = Shapes.List(Read);
 
     /// <summary>The <c>tmpfs</c> key, such as <c>/run</c> or <c>/run:size=64m</c>. Normalizes to a list of mounts.</summary>
-    public static readonly Shape Memory = static (node, scope) =>
+    public static readonly Shape Tmpfs = static (node, scope) =>
     {
         // Entries with unexpanded variables cannot be normalized. Leave the whole list as is to preserve the mount order.
-        var list = (ComposeList)Shapes.Texts(node, scope)!;
+        var list = (ComposeList)Shapes.Strings(node, scope)!;
         return scope.KeepsAny(list)
             ? list
-            : new ComposeList(list.At, [.. list.Items.OfType<ComposeScalar>().Select(i => ReadMemory(i, scope))], list.Merge);
+            : new ComposeList(list.At, [.. list.Items.OfType<ComposeScalar>().Select(i => ReadTmpfs(i, scope))], list.Merge);
     };
 
     private static readonly string[] _propagations = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
@@ -113,7 +113,7 @@ internal static partial class MountShape
     }
 
     // These options use mount(8) syntax, so the mode is always octal.
-    private static ComposeMap ReadMemory(ComposeScalar scalar, ComposeScope scope)
+    private static ComposeMap ReadTmpfs(ComposeScalar scalar, ComposeScope scope)
     {
         string[] parts = scalar.Text.Split(':', 2);
         ComposeMap mount = new ComposeMap(scalar.At, [])

@@ -9,7 +9,7 @@ internal static class MovedKeys
 {
     private const string VariableFiles = "env_file";
     private const string Variables = "environment";
-    private const string Memory = "tmpfs";
+    private const string Tmpfs = "tmpfs";
     private const string Mounts = "volumes";
 
     // Legacy Compose keys and the paths of their replacements.
@@ -41,13 +41,13 @@ internal static class MovedKeys
             // Keep the env_file list until all Compose files are merged, because any of them may add a path with an unexpanded variable.
             ComposeMap variables = EnvironmentFileShape.Read(files, scope);
             service = Add(service, VariableFiles, variables, Variables, own => ComposeMerger.Merge(variables, own))
-                .With(VariableFiles, EnvironmentFileShape.WithCompletePaths(files, scope));
+                .With(VariableFiles, EnvironmentFileShape.WithFullPaths(files, scope));
         }
 
         // Entries with unexpanded variables cannot be moved.
-        if (service.Find(Memory) is ComposeList { Merge: not MergeMode.Remove } memory && !scope.KeepsAny(memory))
+        if (service.Find(Tmpfs) is ComposeList { Merge: not MergeMode.Remove } memory && !scope.KeepsAny(memory))
         {
-            service = Add(service, Memory, memory, Mounts, own => new ComposeList(own.At, [.. ((ComposeList)own).Items, .. memory.Items]));
+            service = Add(service, Tmpfs, memory, Mounts, own => new ComposeList(own.At, [.. ((ComposeList)own).Items, .. memory.Items]));
         }
 
         return service;
@@ -77,7 +77,7 @@ internal static class MovedKeys
             earlier = earlier.Without(VariableFiles);
         }
 
-        if (HasTag(later, Memory) && earlier.Find(Mounts) is ComposeList mounts)
+        if (HasTag(later, Tmpfs) && earlier.Find(Mounts) is ComposeList mounts)
         {
             ComposeNode[] others = [.. mounts.Items.Where(static m => !IsMoved(m))];
             earlier = earlier.With(Mounts, new ComposeList(mounts.At, others, mounts.Merge));
@@ -100,7 +100,7 @@ internal static class MovedKeys
 
     // A mount converted from the tmpfs key shares one source location with its type. Under volumes, the type key has a separate location.
     private static bool IsMoved(ComposeNode node) =>
-        node is ComposeMap mount && mount.Find("type") is ComposeScalar { Text: Memory } type && type.At == mount.At;
+        node is ComposeMap mount && mount.Find("type") is ComposeScalar { Text: Tmpfs } type && type.At == mount.At;
 
     private static bool HasTag(ComposeMap service, string key) => service.FindAny(key) is { Merge: not MergeMode.Combine };
 

@@ -24,7 +24,7 @@ internal static class ServiceShape
             ["test"] = static (node, scope) =>
                 node is ComposeScalar
                     ? new ComposeList(node.At, [new ComposeScalar(node.At, ContainerBuilder.ShellTest), node], node.Merge)
-                    : Shapes.Texts(node, scope),
+                    : Shapes.Strings(node, scope),
             ["interval"] = Shapes.Duration,
             ["timeout"] = Shapes.Duration,
             ["retries"] = Shapes.Number,
@@ -50,7 +50,7 @@ internal static class ServiceShape
     private static readonly Shape _network = Shapes.Keys(
         new()
         {
-            ["aliases"] = Shapes.Texts,
+            ["aliases"] = Shapes.Strings,
             ["driver_opts"] = Shapes.Labels,
             ["ipv4_address"] = Shapes.Ignored("the cluster assigns task addresses"),
             ["ipv6_address"] = Shapes.Ignored("the cluster assigns task addresses"),
@@ -85,7 +85,7 @@ internal static class ServiceShape
         ["hostname"] = Shapes.Text,
         ["working_dir"] = Shapes.Text,
         ["user"] = Shapes.Text,
-        ["group_add"] = Shapes.Texts,
+        ["group_add"] = Shapes.Strings,
         ["labels"] = Shapes.Labels,
         ["pull_policy"] = Shapes.Text,
         ["stop_signal"] = Shapes.Text,
@@ -96,8 +96,8 @@ internal static class ServiceShape
         ["read_only"] = Shapes.Flag,
         ["isolation"] = Shapes.OneOf("default", "process", "hyperv"),
         ["sysctls"] = Shapes.Labels,
-        ["cap_add"] = Shapes.Texts,
-        ["cap_drop"] = Shapes.Texts,
+        ["cap_add"] = Shapes.Strings,
+        ["cap_drop"] = Shapes.Strings,
         ["security_opt"] = ReadSecurityOptions,
         ["runtime"] = Shapes.Text,
         ["privileged"] = Shapes.Flag,
@@ -108,9 +108,9 @@ internal static class ServiceShape
                 _limit(node is ComposeScalar ? new ComposeMap(node.At, []).With("soft", node).With("hard", node) : node, scope)
         ),
         ["oom_score_adj"] = Shapes.Value(ComposeText.ParseSigned),
-        ["dns"] = Shapes.Texts,
-        ["dns_search"] = Shapes.Texts,
-        ["dns_opt"] = Shapes.Texts,
+        ["dns"] = Shapes.Strings,
+        ["dns_search"] = Shapes.Strings,
+        ["dns_opt"] = Shapes.Strings,
         ["extra_hosts"] = ReadHosts,
         ["healthcheck"] = _healthCheck,
         ["logging"] = Shapes.Keys(new() { ["driver"] = Shapes.Text, ["options"] = Shapes.Labels }),
@@ -129,13 +129,13 @@ internal static class ServiceShape
         ["networks"] = static (node, scope) => ReadNames(node, _network, scope),
         ["ports"] = PortShape.List,
         ["volumes"] = MountShape.List,
-        ["tmpfs"] = MountShape.Memory,
+        ["tmpfs"] = MountShape.Tmpfs,
         ["secrets"] = Shapes.List(ReadFileReference),
         ["configs"] = Shapes.List(ReadFileReference),
         ["depends_on"] = static (node, scope) => ReadNames(node, _dependency, scope),
         ["deploy"] = DeployShape.Section,
         ["restart"] = ReadRestart,
-        ["profiles"] = Shapes.Texts,
+        ["profiles"] = Shapes.Strings,
         ["extends"] = static (node, scope) =>
             node is ComposeScalar ? new ComposeMap(node.At, []).With("service", node) : _extends(node, scope),
         ["x-swarm-process"] = static (node, scope) =>
@@ -178,11 +178,11 @@ internal static class ServiceShape
     {
         IEnumerable<ComposeScalar> hosts = node is ComposeMap map
             ? map.Entries.SelectMany(e =>
-                ((ComposeList)Shapes.Texts(e.Value, scope)!)
+                ((ComposeList)Shapes.Strings(e.Value, scope)!)
                     .Items.Cast<ComposeScalar>()
                     .Select(a => new ComposeScalar(e.At, $"{e.Key}:{a.Text}"))
             )
-            : ((ComposeList)Shapes.Texts(node, scope)!).Items.Cast<ComposeScalar>();
+            : ((ComposeList)Shapes.Strings(node, scope)!).Items.Cast<ComposeScalar>();
         return new ComposeList(node.At, [.. hosts.Select(h => scope.Keeps(h) ? h : Normalize(h))], node.Merge);
 
         static ComposeScalar Normalize(ComposeScalar host)
@@ -198,7 +198,7 @@ internal static class ServiceShape
     // As in Docker, a seccomp profile is specified as a file path.
     private static ComposeList ReadSecurityOptions(ComposeNode node, ComposeScope scope)
     {
-        var options = (ComposeList)Shapes.Texts(node, scope)!;
+        var options = (ComposeList)Shapes.Strings(node, scope)!;
         return new ComposeList(options.At, [.. options.Items.Cast<ComposeScalar>().Select(Normalize)], options.Merge);
 
         ComposeScalar Normalize(ComposeScalar option)

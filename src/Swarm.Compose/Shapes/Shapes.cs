@@ -22,7 +22,7 @@ internal static class Shapes
     public static readonly Shape Bytes = Value(SpecText.ParseBytes);
 
     /// <summary>A string or a list of strings. Normalizes to a list.</summary>
-    public static readonly Shape Texts = static (node, scope) =>
+    public static readonly Shape Strings = static (node, scope) =>
         node is ComposeScalar ? new ComposeList(node.At, [node], node.Merge) : List(Text)(node, scope);
 
     /// <summary>A command line or a list of arguments. Normalizes to a list.</summary>
@@ -149,7 +149,7 @@ internal static class Shapes
                         entries.Add(entry with { Value = value });
                     }
                 }
-                else if (IsFree(entry.Key))
+                else if (IsExtensionKey(entry.Key))
                 {
                     entries.Add(entry);
                 }
@@ -173,7 +173,7 @@ internal static class Shapes
         };
 
     /// <summary>Determines whether a key is an extension key (<c>x-</c>), which can hold any value.</summary>
-    public static bool IsFree(string key) => key.StartsWith("x-", StringComparison.Ordinal);
+    public static bool IsExtensionKey(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
     public static ComposeMap RequireMap(ComposeNode node) => node as ComposeMap ?? throw node.Expected("a mapping");
 

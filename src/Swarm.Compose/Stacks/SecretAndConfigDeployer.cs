@@ -18,7 +18,7 @@ internal sealed class SecretAndConfigDeployer(SwarmClient client)
     private const int KeptVersions = 10;
 
     // SwarmKit managers do not set this reason, so the error message is checked too.
-    private const string FixedReason = "data-fixed";
+    private const string ImmutableReason = "data-fixed";
 
     /// <summary>Updates a secret.</summary>
     /// <param name="latest">The latest version.</param>
@@ -77,7 +77,7 @@ internal sealed class SecretAndConfigDeployer(SwarmClient client)
             T updated = await data.UpdateAsync(latest.Id, change, cancellationToken);
             return !Equals(updated.GetAnnotations(), latest.GetAnnotations());
         }
-        catch (SwarmException e) when (e.Reason == FixedReason || SwarmKitTexts.IsDataFixed(e.Message))
+        catch (SwarmException e) when (e.Reason == ImmutableReason || SwarmKitTexts.IsDataImmutable(e.Message))
         {
             await data.CreateVersionAsync(latest.Id, desired, cancellationToken);
             await data.RemoveOldVersionsAsync(DataVersion.Of(latest.GetAnnotations()).Name, KeptVersions, cancellationToken);

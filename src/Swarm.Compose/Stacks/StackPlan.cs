@@ -132,7 +132,7 @@ public static class StackPlan
                 KeepDigest(spec, stored);
             }
 
-            SpecForm.Keep(spec, stored);
+            SpecNormalizer.Keep(spec, stored);
         }
 
         return spec;

@@ -143,7 +143,7 @@ internal sealed class YamlReader
                 continue;
             }
 
-            ComposeRules.RepeatedKey.Require(keys.Add(key.Value), place);
+            ComposeRules.DuplicateKey.Require(keys.Add(key.Value), place);
             entries.Add(new ComposeEntry(key.Value, place, value));
         }
 

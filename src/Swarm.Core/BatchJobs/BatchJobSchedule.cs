@@ -40,14 +40,14 @@ public static class BatchJobSchedule
     /// <summary>Reads a service's schedule.</summary>
     /// <param name="spec">The service spec, or null.</param>
     /// <returns>The schedule, or null if the service is not a batch job, has no schedule, or has invalid labels.</returns>
-    public static CronRule? Find(ServiceSpec? spec)
+    public static CronSchedule? Find(ServiceSpec? spec)
     {
         if (!BatchJobRuns.IsBatchJob(spec) || LabelValues.Find(spec!.Annotations, ExpressionLabel) is null)
         {
             return null;
         }
 
-        return TryRead(spec.Annotations, out CronRule? schedule, out _) ? schedule : null;
+        return TryRead(spec.Annotations, out CronSchedule? schedule, out _) ? schedule : null;
     }
 
     /// <summary>Determines whether a batch job has a schedule, even one that cannot be parsed on this machine.</summary>
@@ -62,7 +62,7 @@ public static class BatchJobSchedule
     /// <param name="spec">The service spec, or null.</param>
     /// <returns>A string such as "30 3 * * * (Europe/Vienna)", or an empty string if the service is not a scheduled batch job.</returns>
     public static string Describe(ServiceSpec? spec) =>
-        Has(spec) ? CronRule.Format(spec!.Annotations.Labels[ExpressionLabel], GetTimeZoneName(spec.Annotations)) : "";
+        Has(spec) ? CronSchedule.Format(spec!.Annotations.Labels[ExpressionLabel], GetTimeZoneName(spec.Annotations)) : "";
 
     /// <summary>Determines whether a batch job's schedule is paused.</summary>
     /// <param name="annotations">The batch job's annotations, or null.</param>
@@ -134,7 +134,7 @@ public static class BatchJobSchedule
     /// <param name="expression">The cron expression.</param>
     /// <param name="timeZone">The time zone, or null for UTC.</param>
     /// <param name="overlap">What to do if the previous run is still in progress.</param>
-    /// <param name="deadline">How late a run may start, or null for <see cref="CronRule.DefaultDeadline"/>.</param>
+    /// <param name="deadline">How late a run may start, or null for <see cref="CronSchedule.DefaultDeadline"/>.</param>
     /// <exception cref="SwarmException">A value is invalid (InvalidArgument). The message lists the valid values.</exception>
     internal static void Write(
         Annotations annotations,
@@ -193,14 +193,14 @@ public static class BatchJobSchedule
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool TryRead(
         Annotations annotations,
-        [NotNullWhen(true)] out CronRule? schedule,
+        [NotNullWhen(true)] out CronSchedule? schedule,
         [NotNullWhen(false)] out string? error,
         TimeZoneInfo? zone = null
     )
     {
         schedule = null;
         string expression = LabelValues.Find(annotations, ExpressionLabel) ?? "";
-        if (!CronRule.TryCreate(expression, GetTimeZoneName(annotations), out CronRule? times, out error, zone))
+        if (!CronSchedule.TryCreate(expression, GetTimeZoneName(annotations), out CronSchedule? times, out error, zone))
         {
             return false;
         }
@@ -220,7 +220,7 @@ public static class BatchJobSchedule
         }
 
         string? limit = LabelValues.Find(annotations, DeadlineLabel);
-        TimeSpan? deadline = limit is null ? CronRule.DefaultDeadline : LabelValues.ParseSeconds(limit, MinDeadline, MaxDeadline);
+        TimeSpan? deadline = limit is null ? CronSchedule.DefaultDeadline : LabelValues.ParseSeconds(limit, MinDeadline, MaxDeadline);
         if (deadline is null)
         {
             error =
@@ -233,7 +233,7 @@ public static class BatchJobSchedule
         return true;
     }
 
-    private static TimeZoneInfo? FindSubstitute(Annotations annotations) => CronRule.FindSubstitute(GetTimeZoneName(annotations));
+    private static TimeZoneInfo? FindSubstitute(Annotations annotations) => CronSchedule.FindSubstitute(GetTimeZoneName(annotations));
 
     private static string GetTimeZoneName(Annotations annotations) => LabelValues.Find(annotations, TimeZoneLabel) ?? "UTC";
 }

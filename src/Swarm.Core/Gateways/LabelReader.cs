@@ -31,7 +31,7 @@ public static class LabelReader
         }
 
         MapField<string, string> labels = annotations.Labels;
-        problem = FindProblem(labels);
+        problem = FindError(labels);
         if (problem is null)
         {
             published = new PublishedService(
@@ -69,7 +69,7 @@ public static class LabelReader
             .Select(static s => TryRead(s, out PublishedService? published, out _) ? published : null)
             .OfType<PublishedService>();
 
-    private static string? FindProblem(MapField<string, string> labels)
+    private static string? FindError(MapField<string, string> labels)
     {
         foreach ((string name, string value) in labels.OrderBy(static l => l.Key, StringComparer.Ordinal))
         {
@@ -80,8 +80,8 @@ public static class LabelReader
 
             string? rule = name switch
             {
-                GatewayLabels.Host => FindWrongHost(SplitHosts(labels, name)),
-                GatewayLabels.RedirectFrom => FindWrongRedirect(labels),
+                GatewayLabels.Host => FindInvalidHost(SplitHosts(labels, name)),
+                GatewayLabels.RedirectFrom => FindInvalidRedirect(labels),
                 GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a duration from 1s to 576h, for example 90s or 5m" : null,
                 GatewayLabels.MaxBody => LabelValues.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
                 GatewayLabels.Path => IsPath(value) ? null : "use a path prefix, for example /api",
@@ -123,7 +123,7 @@ public static class LabelReader
 
     private static bool IsTrue(MapField<string, string> labels, string name) => bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
 
-    private static string? FindWrongHost(string[] hosts)
+    private static string? FindInvalidHost(string[] hosts)
     {
         if (Array.Find(hosts, static h => !IsHost(h)) is not { } wrong)
         {
@@ -134,7 +134,7 @@ public static class LabelReader
         return $"'{wrong}' is not a valid host name. {advice}";
     }
 
-    private static string? FindWrongRedirect(MapField<string, string> labels)
+    private static string? FindInvalidRedirect(MapField<string, string> labels)
     {
         string[] hosts = SplitHosts(labels, GatewayLabels.Host);
         string[] redirected = SplitHosts(labels, GatewayLabels.RedirectFrom);
@@ -148,7 +148,7 @@ public static class LabelReader
             return $"'{wrong}' cannot be redirected. Use names without * that are not in {GatewayLabels.Host}";
         }
 
-        return FindWrongHost(redirected);
+        return FindInvalidHost(redirected);
     }
 
     // Timers support at most 2^31 milliseconds.
@@ -167,7 +167,7 @@ public static class LabelReader
         string host = name.TrimEnd('.');
         try
         {
-            return Ascii.IsValid(host) || !host.All(IsNormalised) ? host : new IdnMapping().GetAscii(host);
+            return Ascii.IsValid(host) || !host.All(IsNormalized) ? host : new IdnMapping().GetAscii(host);
         }
         catch (ArgumentException)
         {
@@ -176,7 +176,7 @@ public static class LabelReader
     }
 
     // With invariant globalization, .NET does not normalize host names, so accept only letters whose lowercase form IDNA leaves unchanged.
-    private static bool IsNormalised(char c) =>
+    private static bool IsNormalized(char c) =>
         char.IsAscii(c)
         || (
             char.IsLetter(c)

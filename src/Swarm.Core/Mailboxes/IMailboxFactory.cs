@@ -26,14 +26,14 @@ public interface IMailboxFactory
     /// </summary>
     /// <param name="name">A name for logs and traces.</param>
     /// <returns>The new mailbox.</returns>
-    Mailbox CreateVital(string name) => Create(name);
+    Mailbox CreateDedicated(string name) => Create(name);
 
     /// <summary>
     /// Schedules prompt cancellation of an application token, even during thread pool starvation. Callbacks that block do not delay other
     /// tokens.
     /// </summary>
     /// <param name="cancel">Cancels the token. It must not throw.</param>
-    void PostCancellation(Action cancel) => CreateVital("cancellation").Post(cancel);
+    void PostCancellation(Action cancel) => CreateDedicated("cancellation").Post(cancel);
 
     /// <summary>Reads the process's resource usage, or returns null if the clock does not track real time, as with a fake clock.</summary>
     /// <param name="includeThreads">Whether to also read each thread's state, which is slower.</param>

@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Core;
 
 /// <summary>
-/// Creates mailboxes that run on the thread pool or, for <c>CreateVital</c>, on up to five dedicated threads that start on demand and exit
+/// Creates mailboxes that run on the thread pool or, for <c>CreateDedicated</c>, on up to five dedicated threads that start on demand and exit
 /// when idle. Thread-safe.
 /// </summary>
 public sealed class ThreadPoolMailboxFactory : IMailboxFactory
@@ -14,7 +14,7 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     // much work the host has claimed.
     private static readonly BlockingWorkQueue Cancellations = new("swarm-cancel", maxThreads: 128, capacity: int.MaxValue);
 
-    private readonly VitalScheduler? _vital;
+    private readonly DedicatedScheduler? _dedicated;
 
     /// <summary>Creates a factory.</summary>
     /// <param name="time">
@@ -24,7 +24,7 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
     public ThreadPoolMailboxFactory(TimeProvider? time = null)
     {
         Time = time ?? TimeProvider.System;
-        _vital = HasSystemTimers(Time) ? new VitalScheduler(Time, OnUnhandled) : null;
+        _dedicated = HasSystemTimers(Time) ? new DedicatedScheduler(Time, OnUnhandled) : null;
     }
 
     /// <summary>
@@ -62,14 +62,14 @@ public sealed class ThreadPoolMailboxFactory : IMailboxFactory
 #pragma warning restore RS0030
 
     /// <inheritdoc/>
-    public Mailbox CreateVital(string name) => _vital is null ? Create(name) : new VitalMailbox(name, _vital, OnUnhandled);
+    public Mailbox CreateDedicated(string name) => _dedicated is null ? Create(name) : new DedicatedMailbox(name, _dedicated, OnUnhandled);
 
     /// <inheritdoc/>
     public void PostCancellation(Action cancel) => Cancellations.TryPost(cancel);
 
     /// <inheritdoc/>
     ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) =>
-        _vital is null || IgnoresProcessUsage ? null : ProcessUsage.Read(includeThreads);
+        _dedicated is null || IgnoresProcessUsage ? null : ProcessUsage.Read(includeThreads);
 
     private static bool HasSystemTimers(TimeProvider time)
     {

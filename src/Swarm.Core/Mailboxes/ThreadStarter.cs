@@ -8,7 +8,7 @@ namespace Swarm.Core.Internal;
 /// </summary>
 internal sealed class ThreadStarter(Action<Thread> start, Action<string> report)
 {
-    private int _isRefusing;
+    private int _isFailing;
 
     public static ThreadStarter System { get; } = new(static thread => thread.UnsafeStart(), static line => Console.Error.WriteLine(line));
 
@@ -17,12 +17,12 @@ internal sealed class ThreadStarter(Action<Thread> start, Action<string> report)
         try
         {
             start(new Thread(run.Invoke) { IsBackground = true, Name = name });
-            Volatile.Write(ref _isRefusing, 0);
+            Volatile.Write(ref _isFailing, 0);
         }
         catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
         {
             ThreadPool.UnsafeQueueUserWorkItem(static run => run(), run, preferLocal: false);
-            if (Interlocked.Exchange(ref _isRefusing, 1) == 0)
+            if (Interlocked.Exchange(ref _isFailing, 1) == 0)
             {
                 report(
                     $"Failed to start the dedicated thread '{name}', so Swarm is falling back to the thread pool. Thread pool starvation "

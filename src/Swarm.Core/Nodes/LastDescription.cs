@@ -68,13 +68,13 @@ public static class LastDescription
     {
         result.EngineVersion = result.EngineVersion.Length > 0 ? result.EngineVersion : last.EngineVersion;
         result.Plugins.AddRange(last.Plugins.Where(p => p.Type != RuntimeNames.PluginType && !result.Plugins.Contains(p)).ToList());
-        foreach ((string key, string value) in last.Labels.Where(static label => IsOfEngineOrNetworks(label.Key)))
+        foreach ((string key, string value) in last.Labels.Where(static label => IsEngineOrNetworkLabel(label.Key)))
         {
             result.Labels.TryAdd(key, value);
         }
     }
 
-    private static bool IsOfEngineOrNetworks(string label) =>
+    private static bool IsEngineOrNetworkLabel(string label) =>
         !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)
         || label.StartsWith(CapabilityPrefix, StringComparison.Ordinal)
         || label

@@ -23,16 +23,16 @@ public static class NodeInstances
     internal const string OrderLabel = "swarm.ext.v1.instances";
 
     /// <summary>The <see cref="SwarmException.Reason"/> used when a manager rejects a copy.</summary>
-    public const string CopyReason = "node-is-copy";
+    public const string CloneReason = "node-is-copy";
 
     /// <summary>The error message used when a manager rejects a copy.</summary>
-    public const string CopyMessage =
+    public const string CloneMessage =
         "another machine is running with this node's identity, so this state directory is a copy. Do not include it in disk images";
 
     private const int MaxInstances = 8;
 
     /// <summary>Determines whether a description comes from a second process that started while the original was still running.</summary>
-    public static bool IsCopy(Node stored, NodeDescription? sent)
+    public static bool IsClone(Node stored, NodeDescription? sent)
     {
         // Test for Down rather than Ready, because a node briefly leaves Ready when it opens a new session.
         if (stored.Status?.State != NodeStatus.Types.State.Down && IsOtherMachine(stored.Description, sent))
@@ -47,8 +47,8 @@ public static class NodeInstances
     }
 
     /// <summary>Determines whether a node update shows an older instance reclaiming the session.</summary>
-    public static bool HasFoundCopy(Node before, Node after) =>
-        Get(before.Description, Label) != Get(after.Description, Label) && IsCopy(after, before.Description);
+    public static bool HasDetectedClone(Node before, Node after) =>
+        Get(before.Description, Label) != Get(after.Description, Label) && IsClone(after, before.Description);
 
     /// <summary>Returns the reported description with an up-to-date instance order label.</summary>
     public static NodeDescription Complete(Node stored, NodeDescription next)

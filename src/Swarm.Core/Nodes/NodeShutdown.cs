@@ -15,16 +15,16 @@ public static class NodeShutdown
 
     /// <summary>Gets whether a node's process appears to have exited without announcing a shutdown.</summary>
     /// <returns>True until the node reconnects or is marked down.</returns>
-    public static bool HasEnded(this Node node) =>
-        node.Status?.State == NodeStatus.Types.State.Disconnected && node.Status.GetReason() == StatusReason.NodeEnded;
+    public static bool HasExited(this Node node) =>
+        node.Status?.State == NodeStatus.Types.State.Disconnected && node.Status.GetReason() == StatusReason.NodeExited;
 
     /// <summary>Gets whether a task was lost when its node's process exited. Container and process tasks survive such an exit.</summary>
-    public static bool HasEndedWith(this Node node, ClusterTask task) =>
-        node.HasEnded() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
+    public static bool HasExitedWith(this Node node, ClusterTask task) =>
+        node.HasExited() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
 
     /// <summary>Gets whether a task is considered lost, because its node is down or it ran inside a node process that has exited.</summary>
     public static bool HasLost(this Node node, ClusterTask task) =>
-        node.Status?.State == NodeStatus.Types.State.Down || node.HasEndedWith(task);
+        node.Status?.State == NodeStatus.Types.State.Down || node.HasExitedWith(task);
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the node's session closes.</returns>
@@ -33,7 +33,7 @@ public static class NodeShutdown
 
     /// <summary>Gets whether a node should stop its tasks gracefully because it is drained, or its host or cluster is stopping.</summary>
     public static bool IsDrainedOrLeaving(this Node node) =>
-        node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving() || OtherCluster.Stops(node);
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving() || OtherCluster.IsClusterStopped(node);
 
     /// <summary>Gets whether a running task may stay on its node while a drain is still in progress.</summary>
     public static bool KeepsWhileDraining(this Node node, ClusterTask task) =>
@@ -41,7 +41,7 @@ public static class NodeShutdown
         && task.Status?.State == TaskState.Running
         && !node.HasLost(task)
         && !node.IsLeaving()
-        && !OtherCluster.Stops(node);
+        && !OtherCluster.IsClusterStopped(node);
 
     /// <summary>Gets whether all tasks must be evicted from a node. Pass null for a node that has been removed.</summary>
     public static bool MustBeEmpty(this Node? node) =>

@@ -43,11 +43,11 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
         LabelValues.Find(annotations, Label)?.Split(' ') is [var result, var id, var priority, var address]
         && result is WinsWord or LosesWord
         && ObjectNaming.IsId(id)
-            ? new OtherCluster(id, ParsePriority(priority), ForeignText.Clean(address), result == WinsWord)
+            ? new OtherCluster(id, ParsePriority(priority), UntrustedText.Sanitize(address), result == WinsWord)
             : null;
 
     /// <summary>Gets whether a node's cluster has stopped in favor of another cluster.</summary>
-    public static bool Stops(Node node) => Find(node.Spec?.Annotations) is { Wins: true };
+    public static bool IsClusterStopped(Node node) => Find(node.Spec?.Annotations) is { Wins: true };
 
     /// <summary>Gets a cluster's priority, which is 0 unless an operator has marked it as preferred.</summary>
     public static long GetPriority(Annotations? annotations) => ParsePriority(LabelValues.Find(annotations, PriorityLabel));

@@ -44,7 +44,7 @@ public static partial class SwarmObjectExtensions
     public static bool SeemsLost(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return node.Status?.State == NodeStatus.Types.State.Down || node.HasEnded();
+        return node.Status?.State == NodeStatus.Types.State.Down || node.HasExited();
     }
 
     /// <summary>Gets whether automatic rebalancing may move work to and from a node: it is active, and has not opted out.</summary>

@@ -39,7 +39,7 @@ public static class Canaries
 
     /// <summary>Gets whether switching between two specs leaves all existing tasks valid, in which case no canaries are needed.</summary>
     public static bool HasSameTasks(this ServiceSpec spec, ServiceSpec other) =>
-        SpecForm.HasSameWork(SpecForm.WithoutPullOptions(spec.Task), SpecForm.WithoutPullOptions(other.Task))
+        SpecNormalizer.HasSameWork(SpecNormalizer.WithoutPullOptions(spec.Task), SpecNormalizer.WithoutPullOptions(other.Task))
         && (spec.Task?.Placement ?? new()).Equals(other.Task?.Placement ?? new())
         && (spec.Endpoint ?? new()).Equals(other.Endpoint ?? new())
         && GatewayPort.Of(spec) == GatewayPort.Of(other);

@@ -16,7 +16,7 @@ public static class DrainRules
     /// <param name="node">The node that the task is running on.</param>
     public static DrainOrder GetOrder(ServiceSpec? service, ClusterTask task, Node node)
     {
-        if (service?.Replicated is null || LocalVolumes.GetBinding(service, task, node).Count > 0)
+        if (service?.Replicated is null || LocalVolumes.GetPinningVolumes(service, task, node).Count > 0)
         {
             return DrainOrder.StopLast;
         }

@@ -11,11 +11,11 @@ public static partial class SwarmObjectExtensions
     /// <summary>Gets whether an update is in its canary phase, in which no other tasks are replaced.</summary>
     public static bool HasActiveCanaries(this Service service) =>
         service.UpdateStatus?.State == State.Updating
-        && service.UpdateStatus.GetReason() is StatusReason.CanariesStart or StatusReason.CanariesWait;
+        && service.UpdateStatus.GetReason() is StatusReason.CanariesStarting or StatusReason.CanariesAwaitingPromotion;
 
     /// <summary>Gets whether all canaries are running and waiting to be promoted.</summary>
     public static bool HasWaitingCanaries(this Service service) =>
-        service.UpdateStatus?.State == State.Updating && service.UpdateStatus.GetReason() == StatusReason.CanariesWait;
+        service.UpdateStatus?.State == State.Updating && service.UpdateStatus.GetReason() == StatusReason.CanariesAwaitingPromotion;
 
     /// <summary>Gets how long canaries must run before they are promoted automatically, or null if promotion is manual.</summary>
     public static TimeSpan? GetCanaryPromotionDelay(this ServiceSpec? spec) =>

@@ -40,7 +40,7 @@ public static class TaskExits
             TaskState.Shutdown or TaskState.Remove => Create(Outcome.Canceled, status.Err.Length > 0 ? status.Err : "the task was stopped"),
             TaskState.Rejected when status.GetReason() == StatusReason.TaskRejected => Create(Outcome.Canceled, message),
             TaskState.Rejected => Create(Outcome.FailedToStart, message),
-            TaskState.Failed when status.Container is { ExitCode: > 0 } container && !status.HasEndedWithHost() => Create(
+            TaskState.Failed when status.Container is { ExitCode: > 0 } container && !status.HasExitedWithHost() => Create(
                 Outcome.Exited,
                 message,
                 container.ExitCode

@@ -19,7 +19,7 @@ public abstract partial class GoTemplate
     /// Gets whether the current expression is excluded from the output. Such expressions are evaluated only for validation and may refer to
     /// missing values.
     /// </summary>
-    protected bool IsLeftOut { get; private set; }
+    protected bool IsSkipped { get; private set; }
 
     /// <summary>Gets the value of <c>.</c>, which is the current element inside {{range}} and the root data elsewhere.</summary>
     protected object? Dot { get; private set; }
@@ -48,7 +48,7 @@ public abstract partial class GoTemplate
         {
             int to = EndOfAction(text, at);
             bool isActive = !blocks.TryPeek(out Block outer) || outer.IsActive;
-            IsLeftOut = !isActive || describe is not null;
+            IsSkipped = !isActive || describe is not null;
             Dot = blocks.Count > 0 ? outer.Dot : data;
             try
             {
@@ -63,7 +63,7 @@ public abstract partial class GoTemplate
                 (string word, string rest) = Split(action);
                 if (word is "if" or "range")
                 {
-                    var block = new Block(word, at, to, from, Dot, IsDecided: IsLeftOut);
+                    var block = new Block(word, at, to, from, Dot, IsDecided: IsSkipped);
                     blocks.Push(
                         word == "if" ? Branch(block, rest) : NextElement(block with { Elements = new(ElementsOf(Evaluate(rest))) })
                     );
@@ -159,7 +159,7 @@ public abstract partial class GoTemplate
 
     private Block Branch(Block block, string condition)
     {
-        IsLeftOut = block.IsDecided;
+        IsSkipped = block.IsDecided;
         Dot = block.Dot;
         bool isMet = IsTrue(Evaluate(condition)) && !block.IsDecided;
         return block with { IsActive = isMet, IsDecided = block.IsDecided || isMet };

@@ -106,7 +106,7 @@ public sealed class TaskTemplate : GoTemplate
                     throw new FormatException($"{name} takes one argument");
                 }
 
-                return IsLeftOut ? "" : function(Print(arguments[0]));
+                return IsSkipped ? "" : function(Print(arguments[0]));
         }
     }
 
@@ -126,7 +126,7 @@ public sealed class TaskTemplate : GoTemplate
                 return Encode(value);
             }
 
-            if (IsLeftOut)
+            if (IsSkipped)
             {
                 return "";
             }

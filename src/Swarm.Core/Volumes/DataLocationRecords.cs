@@ -56,7 +56,7 @@ public static class DataLocationRecords
         DataLocation[] locations =
         [
             .. from service in services
-            where LocalVolumes.GetSources(service.Spec?.Task).Contains(source) && LocalVolumes.MustStay(service.Spec!, source)
+            where LocalVolumes.GetSources(service.Spec?.Task).Contains(source) && LocalVolumes.IsPinned(service.Spec!, source)
             where LocalVolumes.HasTemplate(source) || LocalVolumes.HasOneReplica(service.Spec!)
             let slot = LocalVolumes.HasTemplate(source) ? task.Slot : GetFirstSlot(service.Spec!)
             let location = Read(find(GetId(service.Spec!.Annotations.Name, slot, source)))
@@ -106,7 +106,7 @@ public static class DataLocationRecords
 
     /// <summary>Checks whether a node is the location's machine rejoining under a new ID, for example after a restore.</summary>
     /// <remarks>The engine ID alone is not enough, because machines cloned from one disk image share it.</remarks>
-    public static bool HasJoinedAgainAs(DataLocation location, Node node)
+    public static bool HasRejoinedAs(DataLocation location, Node node)
     {
         bool hasSameName = location.Hostname == node.Description?.Hostname;
         if (location.EngineId.Length == 0)

@@ -9,7 +9,7 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class LocalVolumes
 {
-    /// <summary>The service label (<c>true</c> or <c>false</c>) that overrides the default behavior of <see cref="MustStay"/>.</summary>
+    /// <summary>The service label (<c>true</c> or <c>false</c>) that overrides the default behavior of <see cref="IsPinned"/>.</summary>
     public const string StayLabel = "swarm.data.stay";
 
     /// <summary>The name of the local volume driver.</summary>
@@ -39,7 +39,7 @@ public static class LocalVolumes
     }
 
     /// <summary>Gets the volumes from <see cref="GetReadSources"/> for which the service's tasks are colocated with the writer.</summary>
-    public static IReadOnlyList<string> GetFollowed(ServiceSpec service, TaskSpec? task) =>
+    public static IReadOnlyList<string> GetColocatedSources(ServiceSpec service, TaskSpec? task) =>
         MayLoseData(service.Annotations) || service.Global is not null || service.GlobalJob is not null ? [] : GetReadSources(task);
 
     /// <summary>Checks whether a name resolves to the same volume in every service.</summary>
@@ -56,7 +56,7 @@ public static class LocalVolumes
 
     /// <summary>Checks whether a task requires, rather than just prefers, the node that holds its volume.</summary>
     /// <remarks>Replicas that share a volume name get a separate volume on each node, so they can't depend on any one copy.</remarks>
-    public static bool MustStay(ServiceSpec service, string source) =>
+    public static bool IsPinned(ServiceSpec service, string source) =>
         LabelValues.Find(service.Annotations, StayLabel) switch
         {
             "true" => true,
@@ -65,13 +65,13 @@ public static class LocalVolumes
         };
 
     /// <summary>Gets the names of the volumes that pin a task to its node.</summary>
-    public static IReadOnlyList<string> GetBinding(ServiceSpec service, ClusterTask task, Node node) =>
+    public static IReadOnlyList<string> GetPinningVolumes(ServiceSpec service, ClusterTask task, Node node) =>
         [
             .. from source in GetSources(task.Spec)
             let volume = GetName(source, task, node)
-            where MustStay(service, source) && !EngineVolumes.IsRemote(node, volume)
+            where IsPinned(service, source) && !EngineVolumes.IsRemote(node, volume)
             select volume,
-            .. GetFollowed(service, task.Spec)
+            .. GetColocatedSources(service, task.Spec)
                 .Select(source => GetName(source, task, node))
                 .Intersect(DataLocationRecords.GetExpectedVolumes(task)),
         ];

@@ -28,8 +28,8 @@ public static class MountedVolumes
     public static string GetIdentity(ClusterTask task, string volume) => VolumeIdentity.Find(Read(task), volume);
 
     /// <summary>Gets the mount paths of a task's writable anonymous volumes.</summary>
-    public static IEnumerable<string> GetUnnamed(ClusterTask task) =>
-        Read(task).Where(static entry => entry.StartsWith('/')).Select(ForeignText.Clean);
+    public static IEnumerable<string> GetAnonymous(ClusterTask task) =>
+        Read(task).Where(static entry => entry.StartsWith('/')).Select(UntrustedText.Sanitize);
 
     private static string[] Read(ClusterTask task) => StatusText.ReadTag(task.Status?.Message, Tag);
 }

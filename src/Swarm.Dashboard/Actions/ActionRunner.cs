@@ -17,7 +17,7 @@ namespace Swarm.Dashboard.Actions;
 /// <param name="images">Resolves image digests.</param>
 internal sealed class ActionRunner(SwarmClient client, ImageResolver images, TimeProvider time)
 {
-    private const string Changed = "the object has changed since the preview. Review the new preview and confirm again";
+    private const string ChangedSincePreviewMessage = "the object has changed since the preview. Review the new preview and confirm again";
 
     private readonly WorkActions _work = new(client);
     private readonly SandboxActions _sandboxes = new(client.Sandboxes);
@@ -48,7 +48,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         catch (RpcException e)
         {
             SwarmException error = RpcErrors.ToSwarmException(e);
-            throw error.Code == SwarmErrorCode.OutOfSequence ? new SwarmException(error.Code, Changed, error) : error;
+            throw error.Code == SwarmErrorCode.OutOfSequence ? new SwarmException(error.Code, ChangedSincePreviewMessage, error) : error;
         }
 
         return new ActionResult(plan.Result);
@@ -63,7 +63,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
         if (request.Version != preview.Version)
         {
-            throw new SwarmException(SwarmErrorCode.OutOfSequence, Changed);
+            throw new SwarmException(SwarmErrorCode.OutOfSequence, ChangedSincePreviewMessage);
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         ClusterSnapshot state = await ClusterSnapshot.ReadAsync(client, time.GetUtcNow(), cancellationToken);
         PlannedAction plan = request.Kind switch
         {
-            "scale" => FindService(state, request).Scale(request.Replicas ?? throw Missing("replicas")),
+            "scale" => FindService(state, request).Scale(request.Replicas ?? throw MissingField("replicas")),
             "image" => await PlanImageAsync(FindService(state, request), request.Image?.Trim(), cancellationToken),
             "restart" => FindService(state, request).Restart(),
             "rollBack" => FindService(state, request).RollBack(await FindRevisionAsync(request, cancellationToken)),
@@ -125,7 +125,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     {
         if (string.IsNullOrEmpty(image))
         {
-            throw Missing("image");
+            throw MissingField("image");
         }
 
         ResolvedImage? resolved = null;
@@ -153,7 +153,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
     private static SwarmException Gone(string kind) => new(SwarmErrorCode.NotFound, $"this {kind} no longer exists");
 
-    private static SwarmException Missing(string field) => new(SwarmErrorCode.InvalidArgument, $"'{field}' is required");
+    private static SwarmException MissingField(string field) => new(SwarmErrorCode.InvalidArgument, $"'{field}' is required");
 }
 
 /// <summary>An action with its preview. Immutable.</summary>

@@ -38,7 +38,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     {
         Require(_spec.Availability != Availability.Pause, "is already paused");
         int tasks = state.Tasks.Count(t => t.NodeId == node.Id && t.MustRun());
-        string kept = tasks > 0 ? $"{_name} keeps its {Words.Count(tasks, "task")} but gets no new ones." : $"{_name} will get no tasks.";
+        string kept = tasks > 0 ? $"{_name} keeps its {PhraseFormatter.Count(tasks, "task")} but gets no new ones." : $"{_name} will get no tasks.";
         return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"Paused {_name}.");
     }
 
@@ -74,7 +74,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         if (managers % 2 == 0)
         {
             warnings.Add(
-                $"{Words.Count(managers, "manager")} are no more fault tolerant than {managers - 1}. Use an odd number of managers."
+                $"{PhraseFormatter.Count(managers, "manager")} are no more fault tolerant than {managers - 1}. Use an odd number of managers."
             );
         }
 
@@ -86,7 +86,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         return Plan(
             $"Promote {_name} to manager?",
             "Promote",
-            [$"{_name} will store the cluster state and can become the leader.", Survives(managers)],
+            [$"{_name} will store the cluster state and can become the leader.", DescribeFaultTolerance(managers)],
             warnings,
             _spec.WithDesiredRole(NodeRole.Manager),
             $"Promoting {_name} to manager."
@@ -114,17 +114,17 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         return Plan(
             $"Demote {_name} to worker?",
             "Demote",
-            [$"{_name} will no longer store the cluster state. Its tasks keep running.", Survives(managers)],
+            [$"{_name} will no longer store the cluster state. Its tasks keep running.", DescribeFaultTolerance(managers)],
             warnings,
             _spec.WithDesiredRole(NodeRole.Worker),
             $"Demoting {_name} to worker."
         );
     }
 
-    private static string Survives(int managers) =>
+    private static string DescribeFaultTolerance(int managers) =>
         managers < 3
-            ? $"The cluster will have {Words.Count(managers, "manager")}. If one fails, services cannot be changed until it is back."
-            : $"The cluster will have {Words.Count(managers, "manager")} and needs {(managers / 2) + 1} of them for a quorum.";
+            ? $"The cluster will have {PhraseFormatter.Count(managers, "manager")}. If one fails, services cannot be changed until it is back."
+            : $"The cluster will have {PhraseFormatter.Count(managers, "manager")} and needs {(managers / 2) + 1} of them for a quorum.";
 
     private int CountManagers() => state.Nodes.Count(static n => n.Spec?.DesiredRole == NodeRole.Manager);
 

@@ -231,7 +231,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 
     private static string VersionOf(Service service) => service.Meta.Version.Index.ToString(CultureInfo.InvariantCulture);
 
-    private static string Tasks(ulong number) => Words.Count((long)Math.Min(number, long.MaxValue), "task");
+    private static string Tasks(ulong number) => PhraseFormatter.Count((long)Math.Min(number, long.MaxValue), "task");
 
     private PlannedAction Plan(
         string title,
@@ -247,7 +247,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         Canaries.Check(spec, service);
         if (Canaries.GetCount(spec) is > 0 and var canaries && !spec.HasSameTasks(service.Spec))
         {
-            effects = [.. effects, $"After {Words.Count(canaries, "task")}, the update waits until you promote it."];
+            effects = [.. effects, $"After {PhraseFormatter.Count(canaries, "task")}, the update waits until you promote it."];
         }
 
         return new PlannedAction(
@@ -304,7 +304,7 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         {
             effects.Add($"Starts {Tasks(count)}.");
             warnings.Add(
-                $"Placement cannot be previewed for more than {Words.Count(PlacementForecast.MaxTasks, "task")}. Check the number."
+                $"Placement cannot be previewed for more than {PhraseFormatter.Count(PlacementForecast.MaxTasks, "task")}. Check the number."
             );
             return;
         }
@@ -315,12 +315,12 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         );
         if (nodes.Count > 0)
         {
-            effects.Add($"Starts {Words.Count(nodes.Count, "task")}: {Words.CountBy(nodes, "on")}.");
+            effects.Add($"Starts {PhraseFormatter.Count(nodes.Count, "task")}: {PhraseFormatter.CountBy(nodes, "on")}.");
         }
 
         if (nodes.Count < (int)count)
         {
-            warnings.Add($"{Words.Count((int)count - nodes.Count, "new task")} will wait: {reason}.");
+            warnings.Add($"{PhraseFormatter.Count((int)count - nodes.Count, "new task")} will wait: {reason}.");
         }
     }
 

@@ -45,7 +45,7 @@ internal static class UpdateEffects
             delay > TimeSpan.Zero && !isAtOnce
                 ? string.Create(CultureInfo.InvariantCulture, $", with a delay of {delay.TotalSeconds:0.###} s")
                 : "";
-        effects.Add($"Replaces {Words.Count(tasks, "task")}{pace}{pause}.");
+        effects.Add($"Replaces {PhraseFormatter.Count(tasks, "task")}{pace}{pause}.");
         effects.Add(startsFirst ? "Each new task starts before its old task stops." : "Each old task stops before its new task starts.");
         effects.Add(
             (config?.FailureAction ?? Action.Pause) switch

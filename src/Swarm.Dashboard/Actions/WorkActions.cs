@@ -61,7 +61,7 @@ internal sealed class WorkActions(SwarmClient client)
     }
 
     private static void Require(bool condition, Claim claim, string verb) =>
-        Require(condition, $"cannot {verb} {ClaimIds.Describe(claim)} in state '{Texts.Of(claim.State)}'");
+        Require(condition, $"cannot {verb} {ClaimIds.Describe(claim)} in state '{RowText.Of(claim.State)}'");
 
     // Keep job counts out of the version: on a busy queue they change so often that no confirmation would match.
     private static ActionPreview Preview(WorkSummary kind, string title, string button, string effect, params string[] warnings) =>
@@ -98,11 +98,11 @@ internal sealed class WorkActions(SwarmClient client)
     {
         IReadOnlyList<WorkSummary> all = await client.Work.ListAsync(cancellationToken);
         WorkSummary[] kinds = [.. all.Where(work => queue.Length > 0 && work.Queue == queue)];
-        Require(kinds.Length > 0, $"queue '{ForeignText.Clean(queue)}' does not exist");
+        Require(kinds.Length > 0, $"queue '{UntrustedText.Sanitize(queue)}' does not exist");
         Require(kinds.Any(kind => kind.IsQueuePaused != isPaused), $"queue {queue} is {(isPaused ? "already" : "not")} paused");
         string verb = isPaused ? "Pause" : "Resume";
         string effect = isPaused ? "Running jobs continue, but no new jobs start." : "Waiting jobs can start, unless their kind is paused.";
-        string[] effects = [$"Affects {Words.Count(kinds.Length, "job kind")}.", effect];
+        string[] effects = [$"Affects {PhraseFormatter.Count(kinds.Length, "job kind")}.", effect];
         var preview = new ActionPreview($"{verb} queue {queue}?", verb, effects, [], [], isPaused ? "active" : "paused");
         return isPaused
             ? new WorkPlan(preview, cancel => client.Jobs.PauseQueueAsync(queue, cancel), $"Paused queue {queue}.")
@@ -119,7 +119,7 @@ internal sealed class WorkActions(SwarmClient client)
     private WorkPlan Resume(WorkSummary kind)
     {
         Require(kind.IsPaused, $"{kind.Name} is not paused");
-        string effect = $"{Words.Count(kind.Waiting, "waiting job")} can start.";
+        string effect = $"{PhraseFormatter.Count(kind.Waiting, "waiting job")} can start.";
         ActionPreview preview = Preview(kind, $"Resume {kind.Name}?", "Resume", effect, FindObstacles(kind with { IsPaused = false }));
         return new WorkPlan(preview, cancel => client.Jobs.ResumeKindAsync(kind.Name, cancel), $"Resumed {kind.Name}.");
     }
@@ -188,7 +188,7 @@ internal sealed class WorkActions(SwarmClient client)
 
     private WorkPlan RetryJobs(Selection jobs)
     {
-        string count = Words.Count(jobs.Ids.Count, "job");
+        string count = PhraseFormatter.Count(jobs.Ids.Count, "job");
         string effect = jobs.IsRetrying ? $"Skips the retry delay for {count}." : $"Requeues {count} with a reset retry count.";
         var preview = new ActionPreview(
             $"Retry {count} in {jobs.Kind.Name}?",
@@ -198,13 +198,13 @@ internal sealed class WorkActions(SwarmClient client)
             [],
             jobs.Version
         );
-        return new WorkPlan(preview, async cancel => $"Retried {Words.Count(await client.Jobs.RetryManyAsync(jobs.Ids, cancel), "job")}.");
+        return new WorkPlan(preview, async cancel => $"Retried {PhraseFormatter.Count(await client.Jobs.RetryManyAsync(jobs.Ids, cancel), "job")}.");
     }
 
     private WorkPlan DeleteJobs(Selection jobs)
     {
         Require(!jobs.IsRetrying, "these jobs are still being retried. Cancel them individually instead");
-        string count = Words.Count(jobs.Ids.Count, "failed job");
+        string count = PhraseFormatter.Count(jobs.Ids.Count, "failed job");
         var preview = new ActionPreview(
             $"Delete {count} in {jobs.Kind.Name}?",
             "Delete",
@@ -214,7 +214,7 @@ internal sealed class WorkActions(SwarmClient client)
             jobs.Version
         );
         return new WorkPlan(preview, async cancel =>
-            $"Deleted {Words.Count(await client.Jobs.DeleteFailedAsync(jobs.Ids, cancel), "failed job")}."
+            $"Deleted {PhraseFormatter.Count(await client.Jobs.DeleteFailedAsync(jobs.Ids, cancel), "failed job")}."
         );
     }
 

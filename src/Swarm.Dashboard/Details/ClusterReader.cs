@@ -99,15 +99,15 @@ internal sealed class ClusterReader(SwarmClient client)
                 resource.Id,
                 resource.Meta?.CreatedAt.ToTime(),
                 change.Author,
-                Texts.Of(change.Action),
+                RowText.Of(change.Action),
                 change.Kind,
                 change.ObjectId,
                 change.Name,
                 showsValues ? changes : SettingChanges.WithoutValues(changes)
             )
             {
-                Summary = Texts.OrNull(change.Summary),
-                Stack = Texts.OrNull(change.Stack),
+                Summary = RowText.OrNull(change.Summary),
+                Stack = RowText.OrNull(change.Stack),
             };
         }
     }
@@ -126,7 +126,7 @@ internal sealed class ClusterReader(SwarmClient client)
                 service.Id,
                 next,
                 BatchJobSchedule.Describe(service.Spec),
-                Texts.OrNull(status.Problem),
+                RowText.OrNull(status.Problem),
                 [.. status.History.Reverse().Select(ScheduleRecords.Describe)]
             );
         IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
@@ -157,7 +157,7 @@ internal sealed class ClusterReader(SwarmClient client)
         return
         [
             .. from port in endpoint.Ports
-            group port.PublishedPort > 0 ? port.PublishedPort : port.TargetPort by ClientAddressReports.WhyTranslated(
+            group port.PublishedPort > 0 ? port.PublishedPort : port.TargetPort by ClientAddressReports.GetSourceNatReason(
                 service,
                 port,
                 nodes,
@@ -178,7 +178,7 @@ internal sealed class ClusterReader(SwarmClient client)
             orderby host.Host
             select new CertificateRow(host.Source == HostStatus.Types.Source.None ? "http" : "host", host.Host, host.ExpiresAt.ToTime())
             {
-                Problem = Texts.OrNull(host.Problem),
+                Problem = RowText.OrNull(host.Problem),
             },
         ];
 
@@ -200,7 +200,7 @@ internal sealed class ClusterReader(SwarmClient client)
             select new ScalingRow(
                 service.Id,
                 rule,
-                rule is null ? null : Texts.OrNull(status.Problem),
+                rule is null ? null : RowText.OrNull(status.Problem),
                 [
                     .. status
                         .Decisions.Reverse()

@@ -59,7 +59,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
 
     private static string[] Remarks(params string?[] remarks) => [.. remarks.OfType<string>()];
 
-    private static string? StackOf(IStoreObject o) => Texts.OrNull(o.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel));
+    private static string? StackOf(IStoreObject o) => RowText.OrNull(o.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel));
 
     private ObjectRow CreateRow(IStoreObject o, ObjectKind kind, string otherKey = "") =>
         new(
@@ -80,7 +80,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         CreateRow(network, ObjectKind.Network, network.IsIngress() ? Published : "") with
         {
             Driver = network.GetDriver(),
-            Subnets = Texts.OrNull(string.Join(", ", network.GetSubnets())),
+            Subnets = RowText.OrNull(string.Join(", ", network.GetSubnets())),
             Remarks = Remarks(
                 network.IsIngress() ? Published : null,
                 network.GetOption(NetworkObjects.EncryptedOption) is null ? null : "encrypted",
@@ -94,7 +94,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         {
             Driver = volume.Spec?.Driver?.Name,
             Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],
-            Problem = Texts.OrNull(volume.GetProblem()),
+            Problem = RowText.OrNull(volume.GetProblem()),
             Remarks = Remarks(
                 DescribeVolumeState(volume),
                 volume.Spec?.Availability switch
@@ -117,7 +117,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         from v in versions
         select CreateRow(v.Data, kind) with
         {
-            Driver = Texts.OrNull((v.Data as Secret)?.Spec?.Driver?.Name),
+            Driver = RowText.OrNull((v.Data as Secret)?.Spec?.Driver?.Name),
             Remarks = Remarks(
                 v.Number < newest ? "previous version" : null,
                 v.Data is Secret { Internal: true } ? "managed by the cluster" : null,
@@ -146,7 +146,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         from service in services
         from mount in service.Spec?.Task?.Container?.Mounts ?? []
         where mount is { Type: Mount.Types.Type.Volume, Source.Length: > 0 }
-        group service by (Driver: Texts.OrNull(mount.VolumeOptions?.DriverConfig?.Name) ?? "local", mount.Source) into users
+        group service by (Driver: RowText.OrNull(mount.VolumeOptions?.DriverConfig?.Name) ?? "local", mount.Source) into users
         select new ObjectRow(
             $"{users.Key.Driver}/{users.Key.Source}",
             users.Key.Source,

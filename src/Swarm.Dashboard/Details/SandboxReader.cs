@@ -70,16 +70,16 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
     }
 
     private static PoolRow CreatePoolRow(SandboxPoolInfo pool) =>
-        new(pool.Name, pool.Image, pool.Size, pool.Ready, Texts.OrNull(pool.Message));
+        new(pool.Name, pool.Image, pool.Size, pool.Ready, RowText.OrNull(pool.Message));
 
     private static SandboxRow CreateRow(SandboxInfo info)
     {
         string[] labels = [.. info.Labels.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal)];
         return new SandboxRow(info.Id, info.TaskId, info.IsRun ? "run" : "sandbox", DescribeState(info), info.Image, labels)
         {
-            Reason = Texts.OrNull(info.Message),
-            Node = Texts.OrNull(info.NodeId),
-            Pool = Texts.OrNull(info.Pool),
+            Reason = RowText.OrNull(info.Message),
+            Node = RowText.OrNull(info.NodeId),
+            Pool = RowText.OrNull(info.Pool),
             CreatedAt = info.CreatedAt.ToTime(),
             ExpiresAt = info.ExpiresAt.ToTime(),
             IdleTimeoutSeconds = info.IdleTimeout?.Seconds ?? 0,
@@ -95,6 +95,6 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
             { Outcome: Outcome.OutOfMemory } => "out of memory",
             { Outcome: Outcome.FailedToStart } => "failed to start",
             { Outcome: Outcome.Canceled } => "canceled",
-            _ => Texts.Of(info.State),
+            _ => RowText.Of(info.State),
         };
 }

@@ -13,7 +13,7 @@ namespace Swarm.Dashboard.Details;
 /// <param name="privacy">Controls what the user may see.</param>
 internal sealed class WorkReader(IWorkManager client, JobPrivacy privacy)
 {
-    private const int MaxClaimsOfState = 100;
+    private const int MaxClaimsPerState = 100;
 
     /// <summary>Lists the counts for all work. The leader answers without scanning claims.</summary>
     public async Task<IReadOnlyList<WorkRow>> ListAsync(CancellationToken cancel)
@@ -45,11 +45,11 @@ internal sealed class WorkReader(IWorkManager client, JobPrivacy privacy)
 
     private WorkRow CreateRow(WorkSummary work)
     {
-        return new WorkRow(work.Id, Texts.Of(work.Kind), work.Name, work.Hosts, work.Waiting, work.Running, work.Failed, work.IsPaused)
+        return new WorkRow(work.Id, RowText.Of(work.Kind), work.Name, work.Hosts, work.Waiting, work.Running, work.Failed, work.IsPaused)
         {
-            Queue = Texts.OrNull(work.Queue),
+            Queue = RowText.OrNull(work.Queue),
             IsQueuePaused = work.IsQueuePaused,
-            Problem = Texts.OrNull(work.Problem),
+            Problem = RowText.OrNull(work.Problem),
             Schedules = work.Schedules,
             ScheduleProblem = privacy.ScheduleProblem(work.ScheduleProblem),
         };
@@ -62,7 +62,7 @@ internal sealed class WorkReader(IWorkManager client, JobPrivacy privacy)
         foreach ((State state, long count) in states.Where(static s => s.Count > 0))
         {
             // The leader scans until it reaches the limit, so a limit above the known count would force a full scan.
-            claims.AddRange(await client.ListClaimsAsync(work.Id, state, (int)Math.Min(count, MaxClaimsOfState), after, cancel));
+            claims.AddRange(await client.ListClaimsAsync(work.Id, state, (int)Math.Min(count, MaxClaimsPerState), after, cancel));
         }
 
         return claims;

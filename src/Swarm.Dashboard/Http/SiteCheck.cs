@@ -41,7 +41,7 @@ internal static class SiteCheck
     /// browser treats the attacker's pages as same-origin.
     /// </summary>
     /// <returns>True if the request came from a browser and uses a host name that an attacker could own.</returns>
-    public static bool HasForeignName(HttpRequest request)
+    public static bool HasUntrustedHost(HttpRequest request)
     {
         // Browsers always send Accept-Language, and scripts cannot remove it. Most other clients omit it.
         bool isBrowser = request.Headers.AcceptLanguage.Count > 0 || request.Headers.Origin.Count > 0;
@@ -59,14 +59,14 @@ internal static class SiteCheck
     /// reach, including those on localhost.
     /// </summary>
     /// <returns>True if the request is cross-site. Always false for authenticated users and Unix sockets.</returns>
-    public static bool IsFromOtherPage(HttpContext http)
+    public static bool IsCrossSiteRequest(HttpContext http)
     {
         // Web-based tools that proxy this API forward the browser's headers. A page can forge X-Forwarded-For only on same-origin requests.
         bool isForwarded = http.Request.Headers.ContainsKey("X-Forwarded-For");
 
         // A client certificate rules out DNS rebinding: browsers send one only after validating the server certificate against the host
         // name.
-        bool hasForeignName = http.Connection.ClientCertificate is null && HasForeignName(http.Request);
+        bool hasForeignName = http.Connection.ClientCertificate is null && HasUntrustedHost(http.Request);
         return http.Connection.LocalIpAddress is not null
             && http.User.Identity?.IsAuthenticated != true
             && (hasForeignName || (!isForwarded && FindProblem(http.Request) is not null));

@@ -115,7 +115,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
         }
 
         ListJobsResponse response = await client.ReadHistoryAsync((api, call) => api.ListJobsAsync(request, call), Cancel);
-        return new([.. response.Jobs.Select(job => ClaimRows.Create(job, privacy))], Texts.OrNull(response.NextPageToken));
+        return new([.. response.Jobs.Select(job => ClaimRows.Create(job, privacy))], RowText.OrNull(response.NextPageToken));
     }
 
     public async Task<JobPage> ReadJobAsync()
@@ -137,9 +137,9 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             details.HasData && privacy.CanRead ? ReadData(job) : null
         )
         {
-            Queue = Texts.OrNull(details.Job.Explanation.Queue),
+            Queue = RowText.OrNull(details.Job.Explanation.Queue),
             Result = privacy.Data(job.Result),
-            Group = job.Planned is null ? Texts.OrNull(job.Group) : null,
+            Group = job.Planned is null ? RowText.OrNull(job.Group) : null,
             Priority = job.Priority,
             Schedule = job.Planned?.ScheduleId,
             After = ToLink(job.After),
@@ -172,7 +172,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
         }
 
         ListMatchesResponse response = await client.ReadHistoryAsync((api, call) => api.ListMatchesAsync(request, call), Cancel);
-        return [.. response.Matches.Select(static match => new MatchRow(Texts.OrNull(match.Work), match.Id))];
+        return [.. response.Matches.Select(static match => new MatchRow(RowText.OrNull(match.Work), match.Id))];
     }
 
     public async Task<IReadOnlyList<HostRow>> ListHostsAsync() =>
@@ -187,7 +187,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
                         { IsStarting: true } => "starting",
                         _ => "running",
                     },
-                    host.Lease.Overload == Overload.None ? null : Texts.Of(host.Lease.Overload),
+                    host.Lease.Overload == Overload.None ? null : RowText.Of(host.Lease.Overload),
                     host.Running
                 )),
         ];
@@ -218,7 +218,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             TraceUrl =
                 run.TraceId.Length == 0
                     ? null
-                    : traceUrl?.Replace(SwarmDashboardOptions.TraceIdPlace, run.TraceId, StringComparison.Ordinal),
+                    : traceUrl?.Replace(SwarmDashboardOptions.TraceIdPlaceholder, run.TraceId, StringComparison.Ordinal),
         };
 
     private ScheduleRow CreateRow(JobSchedule schedule)
@@ -231,7 +231,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
                 time.Times?.First?.ToDateTimeOffset(),
                 time.Times?.Last?.ToDateTimeOffset(),
                 time.Count,
-                time.Reason.Length > 0 ? time.Reason : Texts.Of(time.Outcome)
+                time.Reason.Length > 0 ? time.Reason : RowText.Of(time.Outcome)
             ));
         return new ScheduleRow(
             schedule.Id,

@@ -20,11 +20,11 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
     public static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The keep-alive interval. Proxies commonly close connections that are idle for a minute.</summary>
-    public static readonly TimeSpan AliveInterval = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan KeepAliveInterval = TimeSpan.FromSeconds(20);
 
     private readonly Lock _lock = new();
     private LiveState? _state;
-    private Action? _stopFollowing;
+    private Action? _stopWatching;
 
     /// <summary>Streams live events to one viewer.</summary>
     /// <param name="stop">Stops the stream.</param>
@@ -34,7 +34,7 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
         (LiveState state, LiveViewer viewer) = Connect();
         try
         {
-            using ITimer alive = time.CreateTimer(_ => state.KeepAlive(viewer), null, AliveInterval, AliveInterval);
+            using ITimer alive = time.CreateTimer(_ => state.KeepAlive(viewer), null, KeepAliveInterval, KeepAliveInterval);
             while (await viewer.WaitAsync(stop))
             {
                 foreach (SseItem<string> item in state.Take(viewer))
@@ -68,10 +68,10 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
             if (_state is null)
             {
                 _state = new LiveState();
-                var follower = new LiveFollower(client, _state, time, logger);
+                var follower = new LiveStateWatcher(client, _state, time, logger);
                 var source = new CancellationTokenSource();
                 CancellationToken stop = source.Token;
-                _stopFollowing = () =>
+                _stopWatching = () =>
                 {
                     source.Cancel();
                     source.Dispose();
@@ -95,8 +95,8 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
         {
             if (state.Remove(viewer))
             {
-                stopFollowing = _stopFollowing;
-                _stopFollowing = null;
+                stopFollowing = _stopWatching;
+                _stopWatching = null;
                 _state = null;
             }
         }
@@ -113,8 +113,8 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
 /// <param name="client">The cluster client.</param>
 /// <param name="state">Receives the changes.</param>
 /// <param name="logger">The error logger.</param>
-internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProvider time, ILogger logger)
-    : ClusterFollower(client.AcceptEarlierState(), time, RetryDelay, RetryDelay)
+internal sealed class LiveStateWatcher(SwarmClient client, LiveState state, TimeProvider time, ILogger logger)
+    : ClusterMirror(client.AllowStaleReads(), time, RetryDelay, RetryDelay)
 {
     // Kept short so that users are warned promptly about stale state.
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(3);
@@ -148,7 +148,7 @@ internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProv
     private async Task FollowManagersAsync(CancellationToken stop)
     {
         DateTimeOffset? noLeaderSince = null;
-        SwarmClient reader = Client.AcceptEarlierState(since => noLeaderSince = since);
+        SwarmClient reader = Client.AllowStaleReads(since => noLeaderSince = since);
         while (!stop.IsCancellationRequested)
         {
             using var limit = new CancellationTokenSource(ManagerTimeout, Time);

@@ -25,7 +25,7 @@ internal sealed class LiveState
     private string? Problem => _managerProblem ?? _watches.Values.FirstOrDefault(static p => p is not null);
 
     // Wait until every kind is listed so that viewers don't see a partial cluster.
-    private bool IsReady => _watches.Count == ClusterFollower.Kinds || Problem is not null;
+    private bool IsReady => _watches.Count == ClusterMirror.Kinds || Problem is not null;
 
     /// <summary>Adds a viewer, whose first message will be a full snapshot.</summary>
     public LiveViewer Add()

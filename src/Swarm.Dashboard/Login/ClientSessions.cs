@@ -20,7 +20,7 @@ internal sealed class ClientSessions(SwarmClient client, TimeProvider time)
     public static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(5);
 
     // Accept stale reads so that users keep read access after quorum is lost. Writes need quorum anyway.
-    private readonly SwarmClient _client = client.AcceptEarlierState();
+    private readonly SwarmClient _client = client.AllowStaleReads();
 
     /// <summary>Finds a client by ID.</summary>
     /// <returns>The client, or null if it was revoked or has expired.</returns>

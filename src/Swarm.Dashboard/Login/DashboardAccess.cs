@@ -16,11 +16,11 @@ namespace Swarm.Dashboard.Http;
 /// <summary>Applies the application's authorization policies to dashboard access and cluster changes. Thread-safe.</summary>
 internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
-    private const string NoUsers =
+    private const string NoAuthenticationMessage =
         "The dashboard requires authentication. Call services.AddAuthentication() with a scheme, and services.AddAuthorization(). To "
             + "allow anonymous access, call app.MapSwarmDashboard().AllowAnonymous()";
 
-    private const string NoPolicy =
+    private const string NoPolicyMessage =
         "The dashboard has no authorization policy. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
         + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
 
@@ -41,7 +41,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
             && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
         )
         {
-            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoUsers);
+            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoAuthenticationMessage);
             return;
         }
 
@@ -64,7 +64,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         }
         else
         {
-            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, NoPolicy);
+            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status403Forbidden, NoPolicyMessage);
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
 
     /// <summary>Gets the user's permissions.</summary>
     public async Task<AccessInfo> GetAsync(HttpContext http) =>
-        new(Texts.OrNull(http.User.Identity?.Name), await CanChangeAsync(http))
+        new(RowText.OrNull(http.User.Identity?.Name), await CanChangeAsync(http))
         {
             CanSignOut = IsFromLink(http),
             CanReadArguments = (await GetPrivacyAsync(http)).CanRead,

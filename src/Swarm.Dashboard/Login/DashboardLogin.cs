@@ -53,7 +53,7 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
     private async Task SignInAsync(HttpContext http)
     {
         LoginRequest request = await ApiRequest.ReadAsync(http, DashboardJson.Default.LoginRequest);
-        if (links.Use(request.Code) is not { } link)
+        if (links.Redeem(request.Code) is not { } link)
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,

@@ -84,7 +84,7 @@ public sealed class SwarmDashboardLinks
     /// <summary>Redeems and invalidates a link.</summary>
     /// <param name="code">The code in the link.</param>
     /// <returns>The granted permissions, or null if the link is unknown, expired or already used.</returns>
-    internal LinkPermissions? Use(string code)
+    internal LinkPermissions? Redeem(string code)
     {
         DateTimeOffset now = _clock.Now;
         lock (_lock)

@@ -85,7 +85,7 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
     private async Task<bool> IsSilentAsync(Task next, CancellationToken stop)
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        Task delay = Task.Delay(LiveFeed.AliveInterval, time, wait.Token);
+        Task delay = Task.Delay(LiveFeed.KeepAliveInterval, time, wait.Token);
         bool isSilent = await Task.WhenAny(next, delay) == delay && !stop.IsCancellationRequested;
         await wait.CancelAsync();
         return isSilent;

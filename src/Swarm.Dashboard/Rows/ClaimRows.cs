@@ -28,24 +28,24 @@ internal static class ClaimRows
             _ => "",
         };
         long notBefore = claim.DelayMs > 0 ? claim.SinceMs + claim.DelayMs : claim.Job?.RunAtMs ?? 0;
-        return new ClaimRow(claim.Key, key, Texts.Of(claim.State), DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs))
+        return new ClaimRow(claim.Key, key, RowText.Of(claim.State), DateTimeOffset.FromUnixTimeMilliseconds(claim.SinceMs))
         {
-            Node = Texts.OrNull(node),
+            Node = RowText.OrNull(node),
             NotBefore = claim.State == State.Waiting ? ToTime(notBefore) : null,
-            WaitsFor = Texts.OrNull(WaitReasons.Describe(claim.Explanation.WaitReason)),
+            WaitsFor = RowText.OrNull(WaitReasons.Describe(claim.Explanation.WaitReason)),
             IsStopping = claim is { State: State.Running, Stop: not Claim.Types.Stop.None },
             Failures = claim.Failures,
             Error = privacy.Error(claim.Error),
             AddedMs = claim.Job?.AddedMs ?? claim.SinceMs,
-            Partition = Texts.OrNull(claim.Job?.Partition),
+            Partition = RowText.OrNull(claim.Job?.Partition),
             Run = claim.Job?.LastRun is { } run ? Create(run, privacy) : null,
             Progress = claim.Explanation.Progress is { Fraction: var fraction } && double.IsFinite(fraction) ? fraction : null,
-            ProgressText = privacy.CanRead ? Texts.OrNull(claim.Explanation.Progress?.Text) : null,
+            ProgressText = privacy.CanRead ? RowText.OrNull(claim.Explanation.Progress?.Text) : null,
         };
     }
 
     public static RunRow Create(JobRun run, JobPrivacy privacy) =>
-        new(run.Key, Texts.Of(run.Outcome))
+        new(run.Key, RowText.Of(run.Outcome))
         {
             AddedMs = run.AddedMs,
             Started = ToTime(run.StartedMs),
@@ -53,9 +53,9 @@ internal static class ClaimRows
             Planned = ToTime(run.Planned?.TimeMs ?? 0),
             WaitedMs = run.WaitedMs,
             DurationMs = run.DurationMs,
-            Host = Texts.OrNull(run.Host),
+            Host = RowText.OrNull(run.Host),
             Error = privacy.Error(run.Error),
-            TraceId = Texts.OrNull(run.TraceId),
+            TraceId = RowText.OrNull(run.TraceId),
         };
 
     /// <summary>Converts Unix milliseconds to a timestamp, or returns null for 0.</summary>

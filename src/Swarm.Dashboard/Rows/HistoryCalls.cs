@@ -42,6 +42,6 @@ internal static class HistoryCalls
             ? first
             : throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"schedule '{ForeignText.Clean(id)}' does not exist. IDs are case-sensitive"
+                $"schedule '{UntrustedText.Sanitize(id)}' does not exist. IDs are case-sensitive"
             );
 }

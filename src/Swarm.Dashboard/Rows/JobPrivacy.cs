@@ -35,7 +35,7 @@ internal sealed record JobPrivacy(bool CanRead, IEnumerable<string> HiddenMember
     {
         if (CanRead || error.Split(' ', 2) is not [[.. var outer, ':'], ..])
         {
-            return Texts.OrNull(error);
+            return RowText.OrNull(error);
         }
 
         IEnumerable<string> inner = error.Split(Arrow).Skip(1).Select(static part => part.Split(' ', 2)[0]);
@@ -46,10 +46,10 @@ internal sealed record JobPrivacy(bool CanRead, IEnumerable<string> HiddenMember
     /// <summary>Redacts a schedule's problem if necessary, since it may quote a job's error.</summary>
     public string? ScheduleProblem(string problem) =>
         CanRead || problem.Length == 0
-            ? Texts.OrNull(problem)
+            ? RowText.OrNull(problem)
             : "a schedule has a problem. Viewing the details requires permission to read arguments";
 
-    public string Header(string name, string value) => IsHidden(name) ? Hidden : ForeignText.Clean(value);
+    public string Header(string name, string value) => IsHidden(name) ? Hidden : UntrustedText.Sanitize(value);
 
     /// <summary>Formats arguments, a result or a checkpoint.</summary>
     /// <returns>The formatted data, or null if it is empty or the user may not read it.</returns>
@@ -69,7 +69,7 @@ internal sealed record JobPrivacy(bool CanRead, IEnumerable<string> HiddenMember
                 Write(writer, document.RootElement);
             }
 
-            return ForeignText.CleanLines(ForeignText.Cut(Encoding.UTF8.GetString(text.ToArray()), MaxLength));
+            return UntrustedText.SanitizeLines(UntrustedText.Truncate(Encoding.UTF8.GetString(text.ToArray()), MaxLength));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -77,7 +77,7 @@ internal sealed record JobPrivacy(bool CanRead, IEnumerable<string> HiddenMember
             string text = data.ToStringUtf8();
             return HiddenMembers.Any(name => text.Contains(name, StringComparison.OrdinalIgnoreCase))
                 ? Hidden
-                : ForeignText.CleanLines(text);
+                : UntrustedText.SanitizeLines(text);
         }
     }
 

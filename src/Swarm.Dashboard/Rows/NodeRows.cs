@@ -32,24 +32,24 @@ internal static class NodeRows
             node.Id,
             NameOf(node),
             RoleOf(role),
-            Texts.Of(isUnreachable && isCutOff ? NodeStatus.Types.State.Unknown : status.State),
-            Texts.Of(spec.Availability)
+            RowText.Of(isUnreachable && isCutOff ? NodeStatus.Types.State.Unknown : status.State),
+            RowText.Of(spec.Availability)
         )
         {
             NextRole = spec.DesiredRole == role ? null : RoleOf(spec.DesiredRole),
             IsLeader = manager is { Leader: true },
             IsUnreachable = isUnreachable,
-            IsSilent = status.GetReason() == StatusReason.NodeSilent,
+            IsSilent = status.GetReason() == StatusReason.HeartbeatTimeout,
             DrainDeadline = node.IsDraining() ? DrainDeadline.FindStart(spec) + DrainDeadline.Find(spec) : null,
-            Address = Texts.OrNull(status.Addr),
+            Address = RowText.OrNull(status.Addr),
             Cpus = (description.Resources?.NanoCpus ?? 0) / NanoCpus,
             MemoryBytes = description.Resources?.MemoryBytes ?? 0,
             Platform = description.Platform is { Os.Length: > 0 } platform ? $"{platform.Os}/{platform.Architecture}" : null,
-            Version = Texts.OrNull(DescribeVersion(node)),
-            Problem = Texts.OrNull(
+            Version = RowText.OrNull(DescribeVersion(node)),
+            Problem = RowText.OrNull(
                 status.State == NodeStatus.Types.State.Ready ? node.GetProblem() : StatusText.WithoutTags(status.Message)
             ),
-            Labels = Texts.OrNull(DescribeLabels(DrainDeadline.With(spec, null, null).Annotations)),
+            Labels = RowText.OrNull(DescribeLabels(DrainDeadline.With(spec, null, null).Annotations)),
         };
     }
 

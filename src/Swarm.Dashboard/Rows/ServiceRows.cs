@@ -18,7 +18,7 @@ internal static class ServiceRows
     public static ServiceRow Create(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
-        return new ServiceRow(service.Id, progress.Name, ModeOf(service.Spec), (service.Spec?.Task).GetWorkName(), Texts.Of(progress.Phase))
+        return new ServiceRow(service.Id, progress.Name, ModeOf(service.Spec), (service.Spec?.Task).GetWorkName(), RowText.Of(progress.Phase))
         {
             HasImage = service.Spec?.Task?.Container is not null,
             IsInProcess = service.Spec?.Task?.Generic?.Payload?.Is(InProcessSpec.Descriptor) == true,
@@ -28,14 +28,14 @@ internal static class ServiceRows
             IsUpdating = service.UpdateStatus?.State is State.Updating or State.RollbackStarted,
             UpdateAt = service.UpdateStatus?.CompletedAt.ToTime() ?? service.UpdateStatus?.StartedAt.ToTime() ?? FindLastChange(service),
             CanRollBack = service.PreviousSpec is not null,
-            Reason = Texts.OrNull(progress.Reason),
+            Reason = RowText.OrNull(progress.Reason),
             Stack =
                 service.Spec?.Annotations?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true
-                    ? Texts.OrNull(stack)
+                    ? RowText.OrNull(stack)
                     : null,
-            Ports = Texts.OrNull(string.Join(", ", PortsOf(service).Select(Describe))),
+            Ports = RowText.OrNull(string.Join(", ", PortsOf(service).Select(Describe))),
             Hosts = LabelReader.TryRead(service, out PublishedService? published, out _)
-                ? Texts.OrNull(string.Join(", ", published.GetHosts()))
+                ? RowText.OrNull(string.Join(", ", published.GetHosts()))
                 : null,
             WaitsForData = tasks.Any(static t =>
                 t.ObservedState() == TaskState.Pending && PendingReason.Has(t, PlacementReason.DataNotAvailable)

@@ -36,16 +36,16 @@ internal static class TaskRows
     }
 
     private static TaskRow Create(ClusterTask task, ClusterTask[] slot) =>
-        new(task.Id, Texts.Of(task.ObservedState()))
+        new(task.Id, RowText.Of(task.ObservedState()))
         {
-            Service = Texts.OrNull(task.ServiceId),
-            Kind = TaskSettings.IsStandalone(task) ? Texts.OrNull(task.ServiceAnnotations.Name) : null,
-            Node = Texts.OrNull(task.NodeId),
+            Service = RowText.OrNull(task.ServiceId),
+            Kind = TaskSettings.IsStandalone(task) ? RowText.OrNull(task.ServiceAnnotations.Name) : null,
+            Node = RowText.OrNull(task.NodeId),
             Slot = task.Slot,
             IsStopping = task.DesiredState > TaskState.Complete && !task.ObservedState().IsTerminal(),
             Since = task.Status?.Timestamp.ToTime(),
             Restarts = task.GetRestarts(),
-            Reason = Texts.OrNull(ReasonOf(task, slot)),
+            Reason = RowText.OrNull(ReasonOf(task, slot)),
         };
 
     // Global services have one slot per node. A task without a service gets a slot to itself.
@@ -60,7 +60,7 @@ internal static class TaskRows
     }
 
     private static bool IsCanary(ClusterTask task, Service? service) =>
-        service is not null && service.HasActiveCanaries() && SpecForm.HasSameWork(task.Spec, service.Spec.Task);
+        service is not null && service.HasActiveCanaries() && SpecNormalizer.HasSameWork(task.Spec, service.Spec.Task);
 
     // Finished runs are kept for their results, and would crowd out the tasks that are using a node.
     private static bool IsCurrent(ClusterTask task) =>

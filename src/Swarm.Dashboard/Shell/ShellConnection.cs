@@ -129,7 +129,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
 /// <param name="Size">The size of the terminal.</param>
 internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize Size)
 {
-    private const string BestShell = "if command -v bash >/dev/null 2>&1; then exec bash; else exec sh; fi";
+    private const string DefaultShellCommand = "if command -v bash >/dev/null 2>&1; then exec bash; else exec sh; fi";
     private const int MaxSize = 1_000;
 
     /// <summary>Parses the shell options from the query string.</summary>
@@ -138,7 +138,7 @@ internal sealed record ShellRequest(IReadOnlyList<string> Command, TerminalSize 
     {
         string command = query["command"].ToString();
         return new ShellRequest(
-            ["/bin/sh", "-c", command.Length > 0 ? command : BestShell],
+            ["/bin/sh", "-c", command.Length > 0 ? command : DefaultShellCommand],
             CreateSize(ReadNumber(query, "columns", 80), ReadNumber(query, "rows", 24))
         );
     }

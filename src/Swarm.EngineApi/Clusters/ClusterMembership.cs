@@ -28,7 +28,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     public const string NotInSwarm = "This node is not part of a swarm";
 
-    public const string JoinContinues =
+    public const string JoinTimedOut =
         "Timeout was reached before node joined. The attempt to join the swarm will continue in the "
         + "background. Use the \"docker info\" command to see the current swarm status of your node.";
 
@@ -69,7 +69,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         Action<ClusterEntryOptions> configure = ClusterSettings.Read(request, options.Value.ManagerListenAddress);
         if (IsInCluster)
         {
-            await ContinueAloneAsync(configure);
+            await ForceNewClusterAsync(configure);
             await WaitUntilReadyAsync(CancellationToken.None);
             return _node.NodeId;
         }
@@ -127,7 +127,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
             if (!joining.IsCompleted)
             {
                 _ = LogResultAsync(joining, manager);
-                throw EngineApiException.Unavailable(JoinContinues);
+                throw EngineApiException.Unavailable(JoinTimedOut);
             }
 
             await joining;
@@ -158,7 +158,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
             case SwarmNodeState.Locked when !force:
                 throw EngineApiException.Unavailable(LeaveLocked);
             case SwarmNodeState.Manager when !force:
-                throw EngineApiException.Unavailable(DescribeLoss(_node.Manager?.ManagerStatuses.Members));
+                throw EngineApiException.Unavailable(DescribeLeaveImpact(_node.Manager?.ManagerStatuses.Members));
             case SwarmNodeState.Manager:
                 await CallNodeAsync(LeaveAsManagerAsync);
                 break;
@@ -218,7 +218,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     /// <summary>Describes the consequences of this manager leaving the cluster.</summary>
     /// <param name="members">The cluster's managers, or null if the local manager is not running.</param>
-    internal static string DescribeLoss(IReadOnlyList<ManagerMember>? members)
+    internal static string DescribeLeaveImpact(IReadOnlyList<ManagerMember>? members)
     {
         const string Start = "You are attempting to leave the swarm on a node that is participating as a manager. ";
         const string End =
@@ -250,7 +250,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
         catch (SwarmException e)
         {
-            throw new EngineApiException(EngineErrors.Find(e)!.Status, DockerTexts.UseDockerCommands(e.Message));
+            throw new EngineApiException(EngineErrors.Find(e)!.Status, DockerErrorMessages.UseDockerCommands(e.Message));
         }
         catch (Exception e) when (e is InvalidOperationException or OperationCanceledException)
         {
@@ -270,7 +270,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    private async Task ContinueAloneAsync(Action<ClusterEntryOptions> configure)
+    private async Task ForceNewClusterAsync(Action<ClusterEntryOptions> configure)
     {
         if (_node.Status is { State: not SwarmNodeState.Manager } status)
         {
@@ -348,10 +348,10 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
     private async Task<IDisposable> EnterAsync(CancellationToken waiting)
     {
         await _gate.WaitAsync(waiting);
-        return new Turn(_gate);
+        return new Releaser(_gate);
     }
 
-    private sealed class Turn(SemaphoreSlim gate) : IDisposable
+    private sealed class Releaser(SemaphoreSlim gate) : IDisposable
     {
         public void Dispose() => gate.Release();
     }

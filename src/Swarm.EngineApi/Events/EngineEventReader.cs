@@ -54,7 +54,7 @@ internal sealed class EngineEventReader(INodeEngine engine, Version version, str
         using var reader = new StreamReader(stream ?? Stream.Null);
         while (await ReadLineAsync(reader, cancellationToken) is { } line)
         {
-            if (FindTime(line) is { } time && await ShowAsync(line, cancellationToken) is { } shown)
+            if (FindTime(line) is { } time && await TranslateAsync(line, cancellationToken) is { } shown)
             {
                 yield return new EngineEvent(time, Encoding.UTF8.GetBytes(shown + "\n"));
             }
@@ -88,7 +88,7 @@ internal sealed class EngineEventReader(INodeEngine engine, Version version, str
 
     // Containers join a cluster network through a hidden backing network in the engine. Pass on only its connect and disconnect events,
     // rewritten with the cluster network's ID.
-    private async Task<string?> ShowAsync(string line, CancellationToken cancellationToken)
+    private async Task<string?> TranslateAsync(string line, CancellationToken cancellationToken)
     {
         if (
             !line.Contains($"\"type\":\"{ContainerNetwork.DriverPrefix}", StringComparison.Ordinal)

@@ -23,7 +23,7 @@ internal sealed class EventRoutes(ClusterEvents events, INodeEngine engine, Time
         }
 
         var filter = new EventFilter(Filters.Parse(request.Query("filters")));
-        using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
+        using CancellationTokenSource stop = LongRunningRequest.CreateCancellationSource(request.Http);
         using EventSubscription subscription = events.Subscribe(filter);
         var reader = new EngineEventReader(engine, request.Version, request.Query("filters"), time);
         await new EventStream(request.Http, subscription, reader, time).SendAsync(since, until, stop.Token);
@@ -47,7 +47,7 @@ internal sealed class EventStream(HttpContext http, EventSubscription cluster, E
         bool isPast = until <= now;
         List<EngineEvent> history = since is null && until is null ? [] : await ReadHistoryAsync(since, isPast ? until!.Value : now, stop);
         await using Stream? live = isPast ? null : await engine.OpenAsync(now + 1, until, stop);
-        await LongRequest.StartResponseAsync(http, EngineJson.ContentType);
+        await LongRunningRequest.StartResponseAsync(http, EngineJson.ContentType);
         foreach (EngineEvent e in history)
         {
             await http.Response.Body.WriteAsync(e.Json, stop);

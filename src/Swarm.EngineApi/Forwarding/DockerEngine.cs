@@ -44,8 +44,8 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 
         // The client may request a newer API version than the engine supports.
         string prefix = EngineTransformer.GetPrefix(request.Version < newest ? request.Version : newest);
-        LongRequest.RemoveLimits(http);
-        using CancellationTokenSource stop = LongRequest.CreateStop(http);
+        LongRunningRequest.RemoveLimits(http);
+        using CancellationTokenSource stop = LongRunningRequest.CreateCancellationSource(http);
         if (http.Request.Headers.Upgrade.Count > 0)
         {
             await UpgradeForwarder.ForwardAsync(http, _link, prefix, stop.Token);

@@ -133,7 +133,7 @@ internal static class UpgradeForwarder
 
                 input.AdvanceTo(read.Buffer.End);
             } while (!read.IsCompleted);
-            await EndAsync(connection);
+            await HalfCloseAsync(connection);
         }
         catch (ConnectionResetException)
         {
@@ -147,5 +147,5 @@ internal static class UpgradeForwarder
     }
 
     // Half-closes the connection, which makes the engine close the process's stdin.
-    private static Task EndAsync(Stream connection) => Connections.EndOutputAsync(connection);
+    private static Task HalfCloseAsync(Stream connection) => Connections.HalfCloseAsync(connection);
 }

@@ -57,7 +57,7 @@ internal sealed class ClientConnection
     public static void Add(ConnectionContext connection)
     {
         var client = new ClientConnection();
-        connection.ConnectionClosed.Register(static state => ((ClientConnection)state!).OnClientEnded(), client);
+        connection.ConnectionClosed.Register(static state => ((ClientConnection)state!).OnClientClosed(), client);
         connection.ConnectionClosed = client._closed.Token;
         connection.Features.Set(client);
     }
@@ -68,7 +68,7 @@ internal sealed class ClientConnection
     /// </summary>
     public void StayOpen() => _staysOpen = true;
 
-    private void OnClientEnded()
+    private void OnClientClosed()
     {
         if (!_staysOpen)
         {

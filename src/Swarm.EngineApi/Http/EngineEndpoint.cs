@@ -24,7 +24,7 @@ internal static class EngineEndpoint
         AddHeaders(http.Response.Headers);
         try
         {
-            if (SiteCheck.IsFromOtherPage(http))
+            if (SiteCheck.IsCrossSiteRequest(http))
             {
                 throw EngineApiException.Forbidden(
                     "cross-site requests are not allowed. To open this API in a browser, use this machine's IP address"
@@ -42,7 +42,7 @@ internal static class EngineEndpoint
             EngineApiException? known = EngineErrors.Find(e);
             if (known is null)
             {
-                LogDefect(http, e);
+                LogUnhandledException(http, e);
             }
 
             if (http.Response.HasStarted)
@@ -95,7 +95,7 @@ internal static class EngineEndpoint
         }
     }
 
-    private static void LogDefect(HttpContext http, Exception error) =>
+    private static void LogUnhandledException(HttpContext http, Exception error) =>
         EngineApiLog.RequestFailed(
             http.RequestServices.GetRequiredService<ILoggerFactory>().CreateLogger("Swarm.EngineApi"),
             http.Request.Method,

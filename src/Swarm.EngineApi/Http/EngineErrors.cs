@@ -46,7 +46,7 @@ internal static class EngineErrors
                 StatusCode.Unknown,
                 error.Message
             ),
-            _ => DockerTexts.Find(error) ?? Create(GetCode(error), error.Message),
+            _ => DockerErrorMessages.Find(error) ?? Create(GetCode(error), error.Message),
         };
 
     // SwarmKit managers don't send our error code trailer, so use their gRPC status as is.

@@ -35,11 +35,11 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
     /// Gets whether the client accepts stale reads when there is no leader. Clients opt in by sending <c>Cache-Control: max-stale</c>
     /// without an age limit; with the <c>docker</c> CLI, use DOCKER_CUSTOM_HEADERS.
     /// </summary>
-    public bool AcceptsEarlierState =>
+    public bool AcceptsStaleReads =>
         HttpMethods.IsGet(http.Request.Method) && http.Request.GetTypedHeaders().CacheControl is { MaxStale: true, MaxStaleLimit: null };
 
     /// <summary>Gets whether the response is marked as stale because there is no leader.</summary>
-    public bool HasEarlierState => http.Response.Headers.Warning.Count > 0;
+    public bool IsResponseStale => http.Response.Headers.Warning.Count > 0;
 
     /// <summary>Gets a route value, such as a service ID.</summary>
     /// <param name="name">The route parameter name.</param>
@@ -138,7 +138,7 @@ internal sealed class EngineRequest(HttpContext http, Version version, int maxBo
     }
 
     /// <summary>Marks the response as stale using the <c>Age</c> and <c>Warning</c> headers.</summary>
-    public void MarkEarlierState(TimeSpan age)
+    public void MarkResponseStale(TimeSpan age)
     {
         http.Response.Headers.Age = Math.Max(0, (long)age.TotalSeconds).ToString(CultureInfo.InvariantCulture);
         http.Response.Headers.Warning = "110 - \"Response is stale: the cluster has no leader\"";

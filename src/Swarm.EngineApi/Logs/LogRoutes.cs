@@ -24,7 +24,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
     private const string MultiplexedStream = "application/vnd.docker.multiplexed-stream";
 
     // Older clients expect the same content type for raw and multiplexed streams.
-    private static readonly Version FirstWithMultiplexedType = new(1, 42);
+    private static readonly Version MultiplexedTypeMinVersion = new(1, 42);
 
     public static void Map(RouteGroup<LogRoutes> routes)
     {
@@ -65,12 +65,12 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         HttpContext http = request.Http;
         SwarmManager manager = cluster.Manager;
         var contexts = new LogContexts(() => manager.Writer.Committed, selector);
-        using CancellationTokenSource stop = LongRequest.CreateStop(http);
+        using CancellationTokenSource stop = LongRunningRequest.CreateCancellationSource(http);
         IAsyncEnumerable<IReadOnlyList<LogMessage>> batches = cluster
             .GetClient(request)
             .Logs.ReadBatchesAsync(selector, query.Options, stop.Token);
-        bool hasMultiplexedType = !isTerminal && request.Version >= FirstWithMultiplexedType;
-        await LongRequest.StartResponseAsync(http, hasMultiplexedType ? MultiplexedStream : RawStream);
+        bool hasMultiplexedType = !isTerminal && request.Version >= MultiplexedTypeMinVersion;
+        await LongRunningRequest.StartResponseAsync(http, hasMultiplexedType ? MultiplexedStream : RawStream);
 
         var output = new ArrayBufferWriter<byte>();
         var writer = new LogWriter(output, hasFrames: !isTerminal, query.HasTimestamps, query.HasDetails);

@@ -34,7 +34,7 @@ internal static class NetworkMembers
             string? address = service.Endpoint?.VirtualIps.FirstOrDefault(v => v.NetworkId == network.Id)?.Addr;
             services[ObjectNaming.GetName(service)] = new DockerNetworkService
             {
-                Vip = WithoutLength(address ?? ""),
+                Vip = WithoutPrefixLength(address ?? ""),
                 Ports = isIngress ? [.. GetPorts(service)] : [],
                 Tasks = [.. GetTasks(state, service.Id, network.Id)],
             };
@@ -57,7 +57,7 @@ internal static class NetworkMembers
                 yield return new DockerNetworkTask
                 {
                     Name = ObjectNaming.GetName(task),
-                    EndpointIp = WithoutLength(attachment.Addresses.FirstOrDefault("")),
+                    EndpointIp = WithoutPrefixLength(attachment.Addresses.FirstOrDefault("")),
                     Info = new Dictionary<string, string>(StringComparer.Ordinal)
                     {
                         ["Host IP"] = state.Get<Node>(task.NodeId) is { } node ? DataPath.GetAddress(node) : "",
@@ -68,5 +68,5 @@ internal static class NetworkMembers
     }
 
     // Stored addresses have the form 10.0.1.5/24.
-    private static string WithoutLength(string address) => address.Split('/')[0];
+    private static string WithoutPrefixLength(string address) => address.Split('/')[0];
 }

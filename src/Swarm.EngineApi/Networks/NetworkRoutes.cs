@@ -21,7 +21,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
 {
     private const string Kind = "network";
 
-    private static readonly Version FirstWithIpv4Option = new(1, 48);
+    private static readonly Version Ipv4OptionMinVersion = new(1, 48);
 
     public static void Map(RouteGroup<NetworkRoutes> routes)
     {
@@ -119,7 +119,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             return;
         }
 
-        if (sent.EnableIpv4 == false && request.Version >= FirstWithIpv4Option)
+        if (sent.EnableIpv4 == false && request.Version >= Ipv4OptionMinVersion)
         {
             throw EngineApiException.BadRequest("IPv4 cannot be disabled in a Swarm scoped network");
         }

@@ -12,7 +12,7 @@ using Membership = Swarm.Api.NodeSpec.Types.Membership;
 namespace Swarm.EngineApi.Nodes;
 
 /// <summary>Routes for listing, inspecting, updating and removing nodes.</summary>
-internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeSpecs readSpecs)
+internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, NodeSpecCache readSpecs)
 {
     private const string Kind = "node";
 

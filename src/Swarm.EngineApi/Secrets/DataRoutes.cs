@@ -46,7 +46,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
 
     protected abstract Task RemoveOldVersionsAsync(string id, EngineRequest request);
 
-    private DockerData<TSpec> Show(T stored, string name)
+    private DockerData<TSpec> ToResponse(T stored, string name)
     {
         TSpec spec = ToDocker(stored);
         spec.Name = name;
@@ -58,7 +58,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
     {
         IStoreReader state = await cluster.ReadAsync(request);
         T stored = VersionNames.Find<T>(state, kind, request.Path("id"));
-        await request.WriteAsync(Show(stored, VersionNames.Get(state, stored)));
+        await request.WriteAsync(ToResponse(stored, VersionNames.Get(state, stored)));
     }
 
     private async Task ListAsync(EngineRequest request)
@@ -74,7 +74,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
                     ClusterObjects.Matches(filters, o.Stored.Id, o.Name, VersionNames.GetAnnotations(o.Stored))
                     && filters.Matches("names", o.Name)
                 )
-                .Select(o => Show(o.Stored, o.Name)),
+                .Select(o => ToResponse(o.Stored, o.Name)),
         ];
         await request.WriteAsync(list);
     }

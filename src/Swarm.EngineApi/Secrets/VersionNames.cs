@@ -74,7 +74,7 @@ internal static class VersionNames
     /// <summary>Renames a service's secret and config references to match the names in list responses.</summary>
     /// <param name="state">The cluster state.</param>
     /// <param name="spec">The service spec, which is modified in place.</param>
-    public static void Show(IStoreReader state, DockerServiceSpec? spec)
+    public static void ApplyDisplayNames(IStoreReader state, DockerServiceSpec? spec)
     {
         foreach (DockerSecretReference reference in spec?.TaskTemplate?.ContainerSpec?.Secrets ?? [])
         {

@@ -48,7 +48,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
                     && filters.Matches("mode", GetName(s.Spec?.ModeCase))
                     && ClusterObjects.MatchesRuntime(filters, s.Spec?.Task)
                 )
-                .Select(s => Show(state, s)),
+                .Select(s => ToResponse(state, s)),
         ];
         if (hasStatus && services.Count > 0)
         {
@@ -70,7 +70,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         bool insertDefaults = request.StrictFlag("insertDefaults");
         StoreView state = await cluster.ReadAsync(request);
         Service service = ClusterObjects.Find<Service>(state, Kind, request.Path("id"));
-        DockerService shown = Show(state, service, insertDefaults);
+        DockerService shown = ToResponse(state, service, insertDefaults);
         if (shown.UpdateStatus is { State: not "completed" } update)
         {
             update.Message += FindReason(service, [.. state.TasksByService(service.Id)]) is { Length: > 0 } reason ? $": {reason}" : "";
@@ -79,11 +79,11 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         await request.WriteAsync(shown);
     }
 
-    private static DockerService Show(StoreView state, Service service, bool insertDefaults = false)
+    private static DockerService ToResponse(StoreView state, Service service, bool insertDefaults = false)
     {
         DockerService shown = ServiceMapping.ToDocker(service, insertDefaults);
-        VersionNames.Show(state, shown.Spec);
-        VersionNames.Show(state, shown.PreviousSpec);
+        VersionNames.ApplyDisplayNames(state, shown.Spec);
+        VersionNames.ApplyDisplayNames(state, shown.PreviousSpec);
         return shown;
     }
 
@@ -254,7 +254,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         }
 
         Node[] nodes = [.. state.All<Node>()];
-        ServiceStory story = ServiceStory.Of(service, [], nodes, time.GetUtcNow());
+        ServiceExplanation story = ServiceExplanation.Of(service, [], nodes, time.GetUtcNow());
         return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length
             ? warnings
             : [.. warnings ?? [], $"service {service.Spec.Annotations.Name} is pending because no node can run it. {first.Node}: {first.Text}"];

@@ -62,7 +62,7 @@ internal static class ServiceSpecMapping
             RequireGlobal(spec, sent.Mode, isNew: stored is null);
         }
 
-        return stored is null ? spec : StoredParts.Keep(spec, stored);
+        return stored is null ? spec : StoredSpecMerger.Merge(spec, stored);
     }
 
     // Hide the trace label: managers rewrite it on every update, so tools that compare labels would always see drift.

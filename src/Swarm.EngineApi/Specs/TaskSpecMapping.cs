@@ -75,7 +75,7 @@ internal static class TaskSpecMapping
                 spec.Generic = PluginMapping.ToStored(sent.PluginSpec ?? throw Mismatch());
                 break;
             default:
-                spec.Generic = KeepWork(sent, stored?.Generic);
+                spec.Generic = PreserveRuntimeSpec(sent, stored?.Generic);
                 break;
         }
 
@@ -86,14 +86,14 @@ internal static class TaskSpecMapping
 
     private static DockerContainerSpec Describe(GenericRuntimeSpec work) => new() { Image = work.Kind };
 
-    private static GenericRuntimeSpec KeepWork(DockerTaskSpec sent, GenericRuntimeSpec? stored)
+    private static GenericRuntimeSpec PreserveRuntimeSpec(DockerTaskSpec sent, GenericRuntimeSpec? stored)
     {
         if (stored is null || stored.Kind != sent.Runtime)
         {
             throw EngineApiException.BadRequest("unsupported runtime");
         }
 
-        return sent.ContainerSpec is null || StoredParts.AreEqual(sent.ContainerSpec, Describe(stored))
+        return sent.ContainerSpec is null || StoredSpecMerger.AreEqual(sent.ContainerSpec, Describe(stored))
             ? stored.Clone()
             : throw EngineApiException.BadRequest(
                 $"the service runs {stored.Kind} tasks, not containers: change them with \"swarmctl service update\""

@@ -60,7 +60,7 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
 
         // Servers interpret paths such as /api/..%2fadmin or //admin differently. Allow the request only if every interpretation selects
         // the same route.
-        if (RequestTarget.ReadTolerantly(path.Value ?? "") is not { } tolerant || routes.Find(host, new PathString(tolerant)) != route)
+        if (RequestTarget.NormalizeLeniently(path.Value ?? "") is not { } tolerant || routes.Find(host, new PathString(tolerant)) != route)
         {
             return _ambiguousPath;
         }

@@ -29,7 +29,7 @@ internal static class RequestTarget
     /// </summary>
     /// <param name="path">The path as decoded and normalized by Kestrel.</param>
     /// <returns>The interpreted path, or null if it contains a dot segment that could escape the route.</returns>
-    public static string? ReadTolerantly(string path)
+    public static string? NormalizeLeniently(string path)
     {
         var read = new StringBuilder(path.Length);
         foreach (string segment in Uri.UnescapeDataString(path).Split('/', '\\'))

@@ -94,14 +94,14 @@ internal sealed class SandboxProxy : IDisposable
     {
         HttpRequest request = context.Request;
         var endpoint = (RouteEndpoint)context.GetEndpoint()!;
-        string? refusal = await IsAuthorizedAsync(context, endpoint) ? FindRefusal(request) : "Access is denied.";
+        string? refusal = await IsAuthorizedAsync(context, endpoint) ? GetRejectionReason(request) : "Access is denied.";
         if (refusal is not null)
         {
             await RespondAsync(context, StatusCodes.Status403Forbidden, refusal);
             return;
         }
 
-        if (getId(context) is not { } id || !ForeignText.IsPrintable(id, MaxIdLength))
+        if (getId(context) is not { } id || !UntrustedText.IsPrintable(id, MaxIdLength))
         {
             await RespondAsync(context, StatusCodes.Status404NotFound, NotFoundMessage);
             return;
@@ -206,7 +206,7 @@ internal sealed class SandboxProxy : IDisposable
         }
     }
 
-    private string? FindRefusal(HttpRequest request)
+    private string? GetRejectionReason(HttpRequest request)
     {
         // A service worker outlives its sandbox, and would intercept the traffic of the next one at the same URL.
         if (request.Headers.ContainsKey(ServiceWorkerHeader) && !_options.RequestHeaders.Contains(ServiceWorkerHeader))

@@ -96,7 +96,7 @@ internal static class ClientHeaders
         foreach (string name in context.Request.Headers.Keys.ToArray())
         {
             // Normalize the name, because CGI-style servers treat all non-alphanumeric characters as equivalent.
-            string usual = name.All(IsUsual) ? name : string.Concat(name.Select(static c => IsUsual(c) ? c : '-'));
+            string usual = name.All(IsStandardNameChar) ? name : string.Concat(name.Select(static c => IsStandardNameChar(c) ? c : '-'));
             bool isAlwaysRemoved =
                 usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase)
                 || usual.StartsWith("X-Original-", StringComparison.OrdinalIgnoreCase)
@@ -124,7 +124,7 @@ internal static class ClientHeaders
     public static IPAddress? GetAddress(HttpContext context) =>
         context.Connection.RemoteIpAddress is { IsIPv4MappedToIPv6: true } mapped ? mapped.MapToIPv4() : context.Connection.RemoteIpAddress;
 
-    private static bool IsUsual(char c) => char.IsAsciiLetterOrDigit(c) || c == '-';
+    private static bool IsStandardNameChar(char c) => char.IsAsciiLetterOrDigit(c) || c == '-';
 
     private static ValueTask AddPortAndPrefixAsync(RequestTransformContext transform)
     {

@@ -47,7 +47,7 @@ internal sealed partial class GatewayServer
         {
             await forward(context);
         }
-        else if (host?.Certificate is not null && HasReturned(request))
+        else if (host?.Certificate is not null && IsLoopedRequest(request))
         {
             // Redirecting would loop forever. Flag the request as a loop rather than sending it to a task, because the headers could be
             // spoofed.

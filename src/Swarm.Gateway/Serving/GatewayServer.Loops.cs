@@ -12,7 +12,7 @@ internal sealed partial class GatewayServer
         request.Headers[LoopHeader].ToString().Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName);
 
     // Compare hosts to rule out a task that merely copied the headers into a request to another service.
-    private static bool HasReturned(HttpRequest request) =>
+    private static bool IsLoopedRequest(HttpRequest request) =>
         CountHops(request) > 0
         && string.Equals(
             request.Headers["X-Forwarded-Host"].ToString(),

@@ -23,7 +23,7 @@ internal sealed partial class GatewayServer
     private static readonly TimeSpan MaxStartPause = TimeSpan.FromSeconds(30);
 
     // How long to wait for the leader before using saved routes. After a long outage, a saved task's port may belong to another service.
-    private static readonly TimeSpan LeaderTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SaveInterval = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<Task, bool> _running = new();
@@ -99,7 +99,7 @@ internal sealed partial class GatewayServer
             .WaitAsync(limit, time, stop)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private async Task KeepStateAsync(GatewayConfigProvider routes, CancellationToken stop)
+    private async Task PersistStateAsync(GatewayConfigProvider routes, CancellationToken stop)
     {
         if (storage is null || await WaitForKeyAsync(storage, stop) is not { } key)
         {
@@ -109,7 +109,7 @@ internal sealed partial class GatewayServer
         var file = new GatewayStateFile(storage, loggers.CreateLogger<GatewayServer>());
         if (file.Read(key) is { } saved)
         {
-            await WaitForStateAsync(_ports.AreInherited ? TimeSpan.Zero : LeaderTime, stop);
+            await WaitForStateAsync(_ports.AreInherited ? TimeSpan.Zero : LeaderWaitTimeout, stop);
             traffic.Restore(saved.ScaledToZero);
             _certificates.Restore(saved.Certificates);
             routes.Restore(saved.Routes);

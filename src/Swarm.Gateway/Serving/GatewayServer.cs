@@ -57,10 +57,10 @@ internal sealed partial class GatewayServer(
     private readonly TaskCompletionSource _nodeStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConditionalWeakTable<PublishedService, object> _reportedLoops = new();
     private readonly RequestRecorder _recorder = new(options.AccessLog, time, loggers, meters);
-    private readonly ConnectionQuota _connections = new(options.PossibleConnections);
+    private readonly ConnectionQuota _connections = new(options.EffectiveMaxConnections);
 
     // Requests need a separate quota, because one HTTP/2 client connection can fan out to 100 task connections.
-    private readonly ConnectionQuota _requests = new(options.PossibleConnections);
+    private readonly ConnectionQuota _requests = new(options.EffectiveMaxConnections);
     private long _limitLoggedAt;
     private Task _following = Task.CompletedTask;
     private Task _accepting = Task.CompletedTask;
@@ -74,7 +74,7 @@ internal sealed partial class GatewayServer(
     {
         _ports.Open((options.HttpEndPoint, "--gateway-http"), (options.HttpsEndPoint, "--gateway-https"));
         _app = Build();
-        _saving = KeepStateAsync(_app.Services.GetRequiredService<GatewayConfigProvider>(), _stop.Token);
+        _saving = PersistStateAsync(_app.Services.GetRequiredService<GatewayConfigProvider>(), _stop.Token);
         _accepting = AcceptWhenReadyAsync(_stopping.Token);
 
         // Ignore the token, so that stopping the host during startup isn't treated as an error.
@@ -128,7 +128,7 @@ internal sealed partial class GatewayServer(
     }
 
     // Reject invalid Punycode early: it makes Request.Host throw, and YARP's transforms read that property.
-    private static Task RejectWrongRequestAsync(HttpContext context, RequestDelegate next)
+    private static Task RejectInvalidRequestAsync(HttpContext context, RequestDelegate next)
     {
         try
         {
@@ -158,7 +158,7 @@ internal sealed partial class GatewayServer(
     }
 
     // Browsers don't report an event stream as open until its headers arrive, but YARP would hold them until the first event.
-    private static async ValueTask SendHeadersOfStreamAsync(ResponseTransformContext transform)
+    private static async ValueTask FlushEventStreamHeadersAsync(ResponseTransformContext transform)
     {
         HttpContext context = transform.HttpContext;
         bool isStream =
@@ -202,7 +202,7 @@ internal sealed partial class GatewayServer(
             .LoadFromSwarm()
             .AddTransforms(ClientHeaders.AddTo)
             .AddTransforms(static route =>
-                route.AddRequestTransform(RequestTarget.ApplyAsync).AddResponseTransform(SendHeadersOfStreamAsync)
+                route.AddRequestTransform(RequestTarget.ApplyAsync).AddResponseTransform(FlushEventStreamHeadersAsync)
             );
         services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory(time));
 
@@ -238,7 +238,7 @@ internal sealed partial class GatewayServer(
         ClientHeaders.UseTrustedProxies(app, options.ParseTrustedProxies());
         app.Use(TrackRequestAsync);
         app.Use(_recorder.InvokeAsync);
-        app.Use(RejectWrongRequestAsync);
+        app.Use(RejectInvalidRequestAsync);
         app.Use(ServeHttpAsync);
         app.UseRouting();
         app.MapReverseProxy(proxy =>

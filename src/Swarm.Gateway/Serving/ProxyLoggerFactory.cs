@@ -37,7 +37,7 @@ internal sealed class ProxyLoggerFactory(ILoggerFactory inner) : ILoggerFactory
             Func<TState, Exception?, string> formatter
         )
         {
-            if (exception is null || IsWrongRequest(exception))
+            if (exception is null || IsBadRequest(exception))
             {
                 inner.Log(exception is null ? logLevel : LogLevel.Debug, eventId, state, exception, formatter);
                 return;
@@ -47,13 +47,13 @@ internal sealed class ProxyLoggerFactory(ILoggerFactory inner) : ILoggerFactory
             inner.Log(logLevel, eventId, state, null, (values, _) => $"{formatter(values, null)} {reason}");
         }
 
-        private static bool IsWrongRequest(Exception? error) =>
+        private static bool IsBadRequest(Exception? error) =>
             error switch
             {
                 null => false,
                 BadHttpRequestException => true,
-                AggregateException several => several.InnerExceptions.Any(IsWrongRequest),
-                _ => IsWrongRequest(error.InnerException),
+                AggregateException several => several.InnerExceptions.Any(IsBadRequest),
+                _ => IsBadRequest(error.InnerException),
             };
     }
 }

@@ -84,8 +84,8 @@ internal sealed class RequestRecorder : IDisposable
         HttpRequest request = context.Request;
         string target = $"{request.Scheme}://{request.Headers.Host}{request.Path.ToUriComponent()}";
         string client = ClientHeaders.GetAddress(context)?.ToString() ?? "-";
-        string method = ForeignText.Clean(request.Method);
-        target = ForeignText.Clean(target[..Math.Min(target.Length, MaxLoggedPath)]);
+        string method = UntrustedText.Sanitize(request.Method);
+        target = UntrustedText.Sanitize(target[..Math.Min(target.Length, MaxLoggedPath)]);
         GatewayLog.Request(
             _accessLog,
             client,

@@ -19,7 +19,7 @@ internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, Cancell
     private static readonly TimeSpan AttemptDelay = Timeout / MaxAttempts;
 
     // Longer than the connect timeout, because an established connection may be carrying a long-lived stream.
-    private static readonly TimeSpan LostTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan DeadConnectionTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Opens one TCP connection.</summary>
     public static async Task<Stream> OpenAsync(DnsEndPoint address, CancellationToken cancellationToken)
@@ -28,7 +28,7 @@ internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, Cancell
         try
         {
             await socket.ConnectAsync(address, cancellationToken);
-            return new MonitoredTcpStream(socket, LostTimeout);
+            return new MonitoredTcpStream(socket, DeadConnectionTimeout);
         }
         catch
         {

@@ -16,7 +16,7 @@ internal sealed class CallOrder
     private const int MaxSenderLength = 80;
 
     // A host has two senders. The rest allow for recent restarts.
-    private const int MaxSendersOfNode = 8;
+    private const int MaxSendersPerNode = 8;
 
     private readonly Dictionary<string, List<(string Sender, ulong Number)>> _lastCalls = new(StringComparer.Ordinal);
 
@@ -38,7 +38,7 @@ internal sealed class CallOrder
 
         senders.RemoveAll(last => last.Sender == call.Sender);
         senders.Add((call.Sender, call.Number));
-        if (senders.Count > MaxSendersOfNode)
+        if (senders.Count > MaxSendersPerNode)
         {
             senders.RemoveAt(0);
         }

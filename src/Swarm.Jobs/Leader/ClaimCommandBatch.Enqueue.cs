@@ -57,7 +57,7 @@ internal sealed partial class ClaimCommandBatch
             _ => job.State,
         };
 
-    private static bool Keeps(Enqueue sent, State state) =>
+    private static bool ShouldKeepExisting(Enqueue sent, State state) =>
         state switch
         {
             State.Waiting => !sent.ReplacesWaiting,
@@ -87,7 +87,7 @@ internal sealed partial class ClaimCommandBatch
 
             // A deleted job lingers until its continuations have been processed.
             bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
-            if (!isDeleted && Keeps(sent, state))
+            if (!isDeleted && ShouldKeepExisting(sent, state))
             {
                 if (
                     state is State.Waiting or State.Running
@@ -103,7 +103,7 @@ internal sealed partial class ClaimCommandBatch
                     AddToBatch(stored, command);
                 }
 
-                return Keep(stored, state, sent.UniqueUntil);
+                return KeepExisting(stored, state, sent.UniqueUntil);
             }
 
             hasReplaced = state != State.Running && !isDeleted;
@@ -111,7 +111,7 @@ internal sealed partial class ClaimCommandBatch
 
         work.Limit = sent.Limit > 0 && caller.Role != CallerRole.RestrictedClient ? sent.Limit : work.Limit;
         bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
-        if ((isOneMore ? FindLimit(work, ClaimRules.Of(work.Work)) : FindLimitOfChange(work, stored!, job)) is { } limit)
+        if ((isOneMore ? GetLimitError(work, ClaimRules.Of(work.Work)) : GetReplacementLimitError(work, stored!, job)) is { } limit)
         {
             return ToResult(limit);
         }
@@ -170,19 +170,19 @@ internal sealed partial class ClaimCommandBatch
         return GetWork(id);
     }
 
-    private ClaimResult Keep(Claim stored, State state, Uniqueness rule)
+    private ClaimResult KeepExisting(Claim stored, State state, Uniqueness rule)
     {
         // UniqueUntil.Started guarantees a full attempt that starts after this call.
         if (rule == Uniqueness.Started && stored.State == State.Waiting && stored.NodeId.Length + stored.Job.Checkpoint.Length > 0)
         {
-            ClaimTransaction.ForgetAttempts(stored);
+            ClaimTransaction.ResetAttempts(stored);
             claims.Write(stored);
         }
 
         return new ClaimResult { ExistingState = state };
     }
 
-    private SwarmException? FindLimitOfChange(WorkStatus work, Claim stored, JobSpec job)
+    private SwarmException? GetReplacementLimitError(WorkStatus work, Claim stored, JobSpec job)
     {
         JobRecord old = stored.Job;
         int? replacedBytes =
@@ -190,7 +190,7 @@ internal sealed partial class ClaimCommandBatch
                 ? old.Next?.Arguments.Length + old.Next?.Headers.Length
                 : old.Arguments.Length + old.Headers.Length;
         bool grows = replacedBytes is null || job.Arguments.Length + job.Headers.Length > replacedBytes;
-        return grows ? FindByteLimit(work, ClaimRules.Of(work.Work)) : null;
+        return grows ? GetByteLimitError(work, ClaimRules.Of(work.Work)) : null;
     }
 
     private void ReplaceOpenJob(WorkStatus work, Claim stored, JobSpec job, Enqueue sent)
@@ -208,7 +208,7 @@ internal sealed partial class ClaimCommandBatch
         }
         else
         {
-            ClaimTransaction.TakeOver(stored, job);
+            ClaimTransaction.ReplaceSettings(stored, job);
             stored.Stop = Stop.None;
             claims.Enqueue(stored);
         }
@@ -291,7 +291,7 @@ internal sealed partial class ClaimCommandBatch
             string id = ToJobId(sent.After);
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"{ClaimIds.Describe(claim)} cannot run after '{ForeignText.Clean(id)}': that job does not exist, "
+                $"{ClaimIds.Describe(claim)} cannot run after '{UntrustedText.Sanitize(id)}': that job does not exist, "
                     + "and there is no record that it succeeded. Enqueue it first, with a UniqueKey and a long enough Retention"
             );
         }
@@ -304,7 +304,7 @@ internal sealed partial class ClaimCommandBatch
         };
     }
 
-    private void FollowAgain(Claim cancelled)
+    private void RelinkToPredecessor(Claim cancelled)
     {
         if (cancelled.Job.After.Length == 0)
         {
@@ -386,7 +386,7 @@ internal sealed partial class ClaimCommandBatch
         string id = ToJobId(sent.Batch);
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            $"the batch '{ForeignText.Clean(id)}' has completed, was canceled, or never existed. "
+            $"the batch '{UntrustedText.Sanitize(id)}' has completed, was canceled, or never existed. "
                 + "Add jobs before closing the batch, or from one of its jobs"
         );
     }

@@ -113,7 +113,7 @@ internal sealed partial class ClaimCommandBatch
 
         // Jobs in a full queue must still be able to finish.
         bool mayGrow = rules.IsJob && !Space.IsOverfull(work.Bytes, claims.Counters.JobBytes);
-        if (growth > 0 && !mayGrow && FindByteLimit(work, rules) is { } limit)
+        if (growth > 0 && !mayGrow && GetByteLimitError(work, rules) is { } limit)
         {
             throw limit;
         }
@@ -148,7 +148,7 @@ internal sealed partial class ClaimCommandBatch
     }
 
     // During a deployment, only upgraded hosts may be able to deserialize a new job.
-    private bool TryPassOn(Claim stored)
+    private bool TryPassToAnotherHost(Claim stored)
     {
         if (stored.Job.UnreadableBy.Count == MaxUnreadableBy || ClaimRecords.FindLease(claims.Store, stored.LeaseId) is not { } holder)
         {
@@ -195,7 +195,7 @@ internal sealed partial class ClaimCommandBatch
         attempt.Outcome = Outcome.Running;
         attempt.DurationMs = measured is not null && IsValidDelay(measured.DurationMs) ? measured.DurationMs : 0;
         attempt.TraceId = measured?.TraceId is { Length: TraceIdLength } id && id.All(char.IsAsciiHexDigitLower) ? id : "";
-        attempt.StackTraceId = claims.AddStackTrace(claim.Work, ForeignText.CleanLines(stackTrace));
+        attempt.StackTraceId = claims.AddStackTrace(claim.Work, UntrustedText.SanitizeLines(stackTrace));
         return attempt;
     }
 
@@ -207,7 +207,7 @@ internal sealed partial class ClaimCommandBatch
         // If there was no space for the error, keep the attempt only in the history too.
         bool hasRoom = claim.Error.Length > 0;
         claim.Job.LastRun = hasRoom ? attempt : null;
-        return (hasRoom ? new JobRun() : attempt).WithError(ForeignText.CleanLines(measured?.Error ?? ""));
+        return (hasRoom ? new JobRun() : attempt).WithError(UntrustedText.SanitizeLines(measured?.Error ?? ""));
     }
 
     private void OnSucceeded(Claim stored, ClaimCommand.Types.Success success)
@@ -278,7 +278,7 @@ internal sealed partial class ClaimCommandBatch
 
     private void OnFailed(Claim stored, Failure failure, bool isUnreadable)
     {
-        if (isUnreadable && TryPassOn(stored))
+        if (isUnreadable && TryPassToAnotherHost(stored))
         {
             stored.NodeId = "";
             claims.Release(stored);
@@ -288,7 +288,7 @@ internal sealed partial class ClaimCommandBatch
         stored.FailedNodeId = stored.NodeId;
         stored.NodeId = "";
         stored.Failures = failure.Failures;
-        SetError(stored, ForeignText.Clean(failure.Error), stored.Job is null ? "" : ForeignText.Clean(failure.ErrorType));
+        SetError(stored, UntrustedText.Sanitize(failure.Error), stored.Job is null ? "" : UntrustedText.Sanitize(failure.ErrorType));
         if (stored.Job is not { } job)
         {
             // A key that keeps throwing exceptions never runs long enough to pass its probation.

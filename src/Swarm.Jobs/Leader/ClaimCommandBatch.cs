@@ -200,7 +200,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             Action.Cancel => job.State == State.Waiting || GetEffectiveState(job) is State.Waiting or State.Running,
             Action.DeleteIfFailed => job.State == State.Failed,
             Action.Retry when job.State == State.Waiting => job is not { DelayMs: 0, Job: { RunAtMs: 0, UnreadableBy.Count: 0 } }
-                || job.CountLostHosts() >= ClaimLimits.MaxDeaths,
+                || job.CountLostHosts() >= ClaimLimits.MaxCrashes,
             _ => job.State != State.Running,
         };
         return changes ? Success : new ClaimResult { Change = ClaimResult.Types.Change.Unchanged };
@@ -254,7 +254,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             Reason = ClaimReasons.WorkNotFound,
         };
 
-    private WorkStatus GetWorkWithFreeKeys(string id, ClaimRules rules)
+    private WorkStatus GetWorkWithDynamicKeys(string id, ClaimRules rules)
     {
         WorkStatus work = GetWork(id);
         if (work.Shards > 0 || rules.IsSingleton)
@@ -271,7 +271,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     private ClaimResult Add(ClaimCommand command, Claim? stored, ClaimRules rules)
     {
         ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
-        WorkStatus work = GetWorkWithFreeKeys(command.Work, rules);
+        WorkStatus work = GetWorkWithDynamicKeys(command.Work, rules);
         if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
         {
             // The removed key's owner is still stopping. The re-added key starts afterward, without the old checkpoint.
@@ -286,7 +286,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             return Success;
         }
 
-        if (FindLimit(work, rules) is { } limit)
+        if (GetLimitError(work, rules) is { } limit)
         {
             return ToResult(limit);
         }
@@ -327,12 +327,12 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         };
     }
 
-    private SwarmException? FindLimit(WorkStatus work, ClaimRules rules)
+    private SwarmException? GetLimitError(WorkStatus work, ClaimRules rules)
     {
         long count = WorkProblems.CountOpen(work);
         if (!rules.IsHeldByCaller)
         {
-            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : FindByteLimit(work, rules);
+            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : GetByteLimitError(work, rules);
         }
 
         // Locks must remain available even when jobs and keys have used up their space.
@@ -346,7 +346,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             );
     }
 
-    private SwarmException? FindByteLimit(WorkStatus work, ClaimRules rules) =>
+    private SwarmException? GetByteLimitError(WorkStatus work, ClaimRules rules) =>
         work.Bytes < Space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(claims.Counters, rules))
             ? null
             : GetFullError(work, isByCount: false);
@@ -379,7 +379,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
     private void Cancel(string work, Claim? stored, ClaimRules rules)
     {
-        GetWorkWithFreeKeys(work, rules);
+        GetWorkWithDynamicKeys(work, rules);
         if (stored is not null && rules.IsHeldByCaller && stored.NodeId != caller.NodeId)
         {
             // The requester would not be notified and would wait forever.
@@ -429,7 +429,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
         if (stored.State == State.Waiting)
         {
-            if (stored.CountLostHosts() >= ClaimLimits.MaxDeaths)
+            if (stored.CountLostHosts() >= ClaimLimits.MaxCrashes)
             {
                 // The lost hosts may never return. Dropping the oldest allows one more attempt while keeping the job a suspect.
                 stored.Crashes.LostLeaseIds.RemoveAt(0);
@@ -437,13 +437,13 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
             claims.Release(stored);
         }
-        else if (stored.State == State.Failed && ClaimRules.Of(stored.Work).IsEndless)
+        else if (stored.State == State.Failed && ClaimRules.Of(stored.Work).RunsIndefinitely)
         {
             claims.EndQuarantine(stored);
         }
         else if (stored.State != State.Running)
         {
-            FollowAgain(stored);
+            RelinkToPredecessor(stored);
             claims.ReturnToBatch(stored);
             stored.Failures = 0;
             stored.Crashes?.Deaths = 0;

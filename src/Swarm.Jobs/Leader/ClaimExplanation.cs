@@ -75,7 +75,7 @@ internal static class ClaimExplanation
     private static WaitReason FindWaitReason(Claim claim, WorkStatus work, DateTimeOffset now)
     {
         int suspicions = claim.CountLostHosts();
-        if (suspicions >= ClaimLimits.MaxDeaths)
+        if (suspicions >= ClaimLimits.MaxCrashes)
         {
             return WaitReason.LostHosts;
         }

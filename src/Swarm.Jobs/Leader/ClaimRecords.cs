@@ -153,14 +153,14 @@ internal static class ClaimRecords
         ClaimRules.Of(claim.Work) switch
         {
             { IsJob: true } => claim.Job is not null,
-            { IsEndless: true } => claim.Keyed is not null,
+            { RunsIndefinitely: true } => claim.Keyed is not null,
             _ => claim.Lock is not null,
         };
 
     private static SwarmException Incompatible(Resource resource) =>
         new(
             SwarmErrorCode.FailedPrecondition,
-            $"'{ForeignText.Clean(resource.Id)}' was stored by an incompatible version. "
+            $"'{UntrustedText.Sanitize(resource.Id)}' was stored by an incompatible version. "
                 + "Run that version to drain its queues, and then start this one with empty state directories"
         );
 

@@ -51,7 +51,7 @@ internal static class ClaimRestore
     }
 
     /// <summary>Keeps fencing tokens and positions ahead of the backup's, even if this cluster's clock is behind.</summary>
-    public static void RaiseNumbers(IStoreTransaction tx, IStoreReader backup)
+    public static void AdvanceCounters(IStoreTransaction tx, IStoreReader backup)
     {
         ClaimCounters counters = ClaimRecords.GetCounters(tx);
         long last = ClaimRecords.GetCounters(backup).LastNumber;

@@ -44,7 +44,7 @@ internal sealed class ClaimRules
     )
     {
         IsKeySet = true,
-        Spreads = true,
+        IsRebalanced = true,
         IsInBackups = true,
     };
 
@@ -58,17 +58,17 @@ internal sealed class ClaimRules
     )
     {
         IsSingleton = true,
-        Spreads = true,
+        IsRebalanced = true,
     };
 
     private static readonly ClaimRules Lock = new(WorkKind.Lock, Action.AcquireLock) { IsHeldByCaller = true };
 
-    private readonly Action[] _ownActions;
+    private readonly Action[] _kindActions;
 
     private ClaimRules(WorkKind kind, params Action[] ownActions)
     {
         Kind = kind;
-        _ownActions = ownActions;
+        _kindActions = ownActions;
     }
 
     public WorkKind Kind { get; }
@@ -93,10 +93,10 @@ internal sealed class ClaimRules
     public bool IsHeldByCaller { get; private init; }
 
     /// <summary>Gets whether claims run indefinitely. After a crash, they either pass probation or are quarantined.</summary>
-    public bool IsEndless => IsKeySet || IsSingleton;
+    public bool RunsIndefinitely => IsKeySet || IsSingleton;
 
     /// <summary>Gets whether running claims are rebalanced to less loaded hosts.</summary>
-    public bool Spreads { get; private init; }
+    public bool IsRebalanced { get; private init; }
 
     /// <summary>Gets whether claims are included in backups. Claims that are meaningful only to running hosts are not.</summary>
     public bool IsInBackups { get; private init; }
@@ -114,5 +114,5 @@ internal sealed class ClaimRules
     /// <summary>Gets whether this kind of work supports an action.</summary>
     public bool Has(Action action) =>
         action is Action.Get or Action.Cancel or Action.Revoke or Action.RemoveWork or Action.Failed or Action.Released
-        || _ownActions.Contains(action);
+        || _kindActions.Contains(action);
 }

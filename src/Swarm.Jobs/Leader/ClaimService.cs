@@ -14,7 +14,7 @@ namespace Swarm.Jobs;
 internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDisposable
 {
     // Keeps one caller from filling the writer's queue. A host needs only two writes in flight.
-    private const int MaxCallsOfCaller = 16;
+    private const int MaxCallsPerCaller = 16;
 
     private static readonly TimeSpan MaxReportDelay = TimeSpan.FromMilliseconds(30);
     private readonly ClaimStreamsMachine _streams = new();
@@ -320,7 +320,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         lock (_calls)
         {
             int calls = _calls.GetValueOrDefault(caller);
-            if (calls == MaxCallsOfCaller)
+            if (calls == MaxCallsPerCaller)
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,

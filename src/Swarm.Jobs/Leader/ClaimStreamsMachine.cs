@@ -30,7 +30,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
     private IStoreReader? _view;
 
     // Continuations can be added after a job starts, in which case its host does not know that its report is urgent.
-    private int _heldWithFollowers;
+    private int _heldWithContinuations;
     private volatile IEnumerator<Resource>? _unloaded;
 
     public DateTimeOffset? NextTimer => _unloaded is null ? null : DateTimeOffset.MinValue;
@@ -65,7 +65,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         _assignedAt.Clear();
         _held.Clear();
         _heldOfGroup.Clear();
-        _heldWithFollowers = 0;
+        _heldWithContinuations = 0;
         _progress.Clear();
         _workWithWaiters.Clear();
         _newestOfNode.Clear();
@@ -86,14 +86,14 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
             && (held.NodeId, held.FencingToken) == (nodeId, sent.FencingToken)
         )
         {
-            _progress[id] = new() { Fraction = progress.Fraction, Text = ForeignText.Clean(progress.Text) };
+            _progress[id] = new() { Fraction = progress.Fraction, Text = UntrustedText.Sanitize(progress.Text) };
         }
     }
 
     /// <summary>Gets whether a call contains only success reports, and nothing is waiting on them or on the host's next report.</summary>
     public bool CanDelay(IEnumerable<ClaimCommand> commands) =>
         _workWithWaiters.Count == 0
-        && _heldWithFollowers == 0
+        && _heldWithContinuations == 0
         && commands.All(IsPlainSuccess)
         && _byLease.Values.All(static stream => stream.Watched.Count == 0);
 
@@ -341,8 +341,8 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
 
         CountInGroup(before, -1);
         CountInGroup(after, 1);
-        _heldWithFollowers -= before is { Job.HasFollowers: true } ? 1 : 0;
-        _heldWithFollowers += after is { Job.HasFollowers: true } ? 1 : 0;
+        _heldWithContinuations -= before is { Job.HasFollowers: true } ? 1 : 0;
+        _heldWithContinuations += after is { Job.HasFollowers: true } ? 1 : 0;
 
         // The holder need not receive its own checkpoints.
         if (

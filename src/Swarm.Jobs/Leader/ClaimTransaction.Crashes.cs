@@ -39,9 +39,9 @@ internal sealed partial class ClaimTransaction
         {
             SuspectJob(claim, loss);
         }
-        else if (mayHaveRun && rules.IsEndless)
+        else if (mayHaveRun && rules.RunsIndefinitely)
         {
-            SuspectEndlessWork(claim, loss);
+            SuspectIndefiniteWork(claim, loss);
         }
 
         EndRun(claim, Outcome.Lost);
@@ -49,10 +49,10 @@ internal sealed partial class ClaimTransaction
     }
 
     /// <summary>Updates a suspect once it is known whether a lost lease's process crashed.</summary>
-    public void Settle(Claim claim, string leaseId, bool hasDied)
+    public void ResolveLostLease(Claim claim, string leaseId, bool hasCrashed)
     {
         CrashRecord crashes = claim.Crashes;
-        if (!hasDied)
+        if (!hasCrashed)
         {
             DropLostHost(claim, leaseId);
             if (claim.CountLostHosts() == 0)
@@ -67,12 +67,12 @@ internal sealed partial class ClaimTransaction
 
         crashes.LostLeaseIds.Remove(leaseId);
         crashes.DeadLeaseIds.Add(leaseId);
-        CountDeaths(crashes);
-        if (crashes.DeadLeaseIds.Count < ClaimLimits.MaxDeaths)
+        UpdateCrashCount(crashes);
+        if (crashes.DeadLeaseIds.Count < ClaimLimits.MaxCrashes)
         {
             Write(claim);
         }
-        else if (ClaimRules.Of(claim.Work).IsEndless)
+        else if (ClaimRules.Of(claim.Work).RunsIndefinitely)
         {
             Quarantine(claim);
         }
@@ -80,14 +80,14 @@ internal sealed partial class ClaimTransaction
         {
             Fail(
                 claim,
-                $"{ClaimLimits.MaxDeaths} processes died while holding this job, and at least {crashes.Deaths} had started it. "
+                $"{ClaimLimits.MaxCrashes} processes died while holding this job, and at least {crashes.Deaths} had started it. "
                     + "Check whether its handler exits the process, runs out of memory or overflows the stack"
             );
         }
     }
 
     /// <summary>Clears a suspect job of crashes that were attributed to other work.</summary>
-    public void Acquit(Claim claim, IReadOnlySet<string> leaseIds)
+    public void ClearAttributedCrashes(Claim claim, IReadOnlySet<string> leaseIds)
     {
         foreach (string leaseId in claim.Crashes.DeadLeaseIds.Where(leaseIds.Contains).ToList())
         {
@@ -107,9 +107,9 @@ internal sealed partial class ClaimTransaction
         Release(claim);
     }
 
-    private static bool IsUndecided(Claim claim) => claim.CountLostHosts() >= ClaimLimits.MaxDeaths && ClaimRules.Of(claim.Work).IsEndless;
+    private static bool IsUndecided(Claim claim) => claim.CountLostHosts() >= ClaimLimits.MaxCrashes && ClaimRules.Of(claim.Work).RunsIndefinitely;
 
-    private static void CountDeaths(CrashRecord crashes) =>
+    private static void UpdateCrashCount(CrashRecord crashes) =>
         crashes.Deaths = (uint)crashes.DeadLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);
 
     private static void DropLostHost(Claim claim, string leaseId)
@@ -117,7 +117,7 @@ internal sealed partial class ClaimTransaction
         claim.DelayMs = IsUndecided(claim) ? 0 : claim.DelayMs;
         claim.Crashes.LostLeaseIds.Remove(leaseId);
         claim.Crashes.DeadLeaseIds.Remove(leaseId);
-        CountDeaths(claim.Crashes);
+        UpdateCrashCount(claim.Crashes);
     }
 
     private static void ForgetLostHosts(Claim claim)
@@ -156,7 +156,7 @@ internal sealed partial class ClaimTransaction
         }
     }
 
-    private void SuspectEndlessWork(Claim claim, HostLoss loss)
+    private void SuspectIndefiniteWork(Claim claim, HostLoss loss)
     {
         CrashRecord crashes = claim.Crashes ??= new();
         if (!crashes.IsOnProbation && !(loss.HadTrial && CrashPolicy.IsRecent(crashes.LastCrashMs, NowMs)))

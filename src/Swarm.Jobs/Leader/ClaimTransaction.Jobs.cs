@@ -18,7 +18,7 @@ internal sealed partial class ClaimTransaction
     private SortedDictionary<string, RateUse>? _rateUses;
 
     /// <summary>Replaces a waiting job's settings with those of a newer job with the same key.</summary>
-    public static void TakeOver(Claim claim, JobSpec later)
+    public static void ReplaceSettings(Claim claim, JobSpec later)
     {
         JobClaims.Apply(claim, later);
         claim.Job.Next = null;
@@ -28,11 +28,11 @@ internal sealed partial class ClaimTransaction
         claim.Error = "";
         claim.Job.ErrorType = "";
         claim.Job.UnreadableBy.Clear();
-        ForgetAttempts(claim);
+        ResetAttempts(claim);
     }
 
     /// <summary>Makes a waiting job start from scratch, discarding its checkpoint and any late result from a lost host.</summary>
-    public static void ForgetAttempts(Claim claim)
+    public static void ResetAttempts(Claim claim)
     {
         claim.NodeId = "";
         claim.Job.Checkpoint = ByteString.Empty;

@@ -11,7 +11,7 @@ namespace Swarm.Jobs;
 /// <summary>Applies claim state transitions within one transaction. Shared by commands and the controller. Not thread-safe.</summary>
 internal sealed partial class ClaimTransaction
 {
-    private const long MinCancelledKeepMs = TimeSpan.MillisecondsPerMinute;
+    private const long MinCanceledKeepMs = TimeSpan.MillisecondsPerMinute;
 
     private ClaimCounters? _counters;
     private int _bytes;
@@ -120,7 +120,7 @@ internal sealed partial class ClaimTransaction
     {
         bool hadNext = claim.Job?.Next is not null;
         claim.Job?.Next = null;
-        if (claim.State == State.Waiting || (claim.State == State.Failed && ClaimRules.Of(claim.Work).IsEndless))
+        if (claim.State == State.Waiting || (claim.State == State.Failed && ClaimRules.Of(claim.Work).RunsIndefinitely))
         {
             End(claim, State.Cancelled);
         }
@@ -177,7 +177,7 @@ internal sealed partial class ClaimTransaction
         if (claim.Job?.Next is { } next)
         {
             // Only one job per key may be waiting. The successor inherits this job's position and crash count.
-            TakeOver(claim, next);
+            ReplaceSettings(claim, next);
             claim.DelayMs = Math.Max(delayMs, next.DelayMs);
         }
 
@@ -226,7 +226,7 @@ internal sealed partial class ClaimTransaction
         if (state == State.Cancelled)
         {
             // Keep it long enough for callers to observe the cancellation, or to retry the job.
-            job.KeepMs = Math.Max(job.KeepMs, MinCancelledKeepMs);
+            job.KeepMs = Math.Max(job.KeepMs, MinCanceledKeepMs);
         }
 
         if (state != State.Failed && job.KeepMs == 0 && !job.HasFollowers)

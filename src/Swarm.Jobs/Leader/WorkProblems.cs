@@ -10,7 +10,7 @@ namespace Swarm.Jobs;
 /// <summary>Finds work that is nearly full or stuck. Stateless.</summary>
 internal static class WorkProblems
 {
-    private const double WarningShare = 0.8;
+    private const double WarningThreshold = 0.8;
 
     /// <summary>Gets all problems, ordered by work id.</summary>
     public static IEnumerable<WorkProblem> Find(IStoreReader state, IEnumerable<ManagerMember> managers)
@@ -24,8 +24,8 @@ internal static class WorkProblems
             bool hasLimits = rules.IsJob || (rules.IsKeySet && work.Bytes > 0);
 
             // With a small limit, running jobs alone are expected to reach it, so warn only if some are waiting or failed.
-            bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningShare * GetMaxCount(work);
-            if (hasLimits && (isCrowded || work.Bytes >= WarningShare * maxBytes))
+            bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningThreshold * GetMaxCount(work);
+            if (hasLimits && (isCrowded || work.Bytes >= WarningThreshold * maxBytes))
             {
                 bool isFull = CountOpen(work) >= GetMaxCount(work) || work.Bytes >= maxBytes;
                 bool isByCount = isCrowded && (double)CountOpen(work) / GetMaxCount(work) >= (double)work.Bytes / maxBytes;

@@ -121,7 +121,7 @@ public sealed class JobPipeline
         // A relay can crash between enqueuing a job and deleting its row. The cluster must still know the id when the next relay retries.
         private const long MinKeepMs = 5 * TimeSpan.MillisecondsPerMinute;
 
-        internal override bool StoresLater => true;
+        internal override bool IsDeferred => true;
 
         public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {

@@ -43,8 +43,8 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
             StartNode = context.EnsureNodeStartedAsync,
             StartTimeout = options.StartTimeout,
             IsClusterFragile = () => context.IsClusterFragile,
-            IsAlone = leaseId => context.FindManagerFeature<JobsFeature>()?.IsLeaseOfOnlyNode(leaseId) == true,
-            FindWebEndpoint = new OwnWebServer(services, options.Addresses.HttpPort).Find,
+            IsAlone = leaseId => context.FindManagerFeature<JobsFeature>()?.IsSingleNodeLease(leaseId) == true,
+            FindWebEndpoint = new LocalWebServer(services, options.Addresses.HttpPort).Find,
         };
     }
 

@@ -13,7 +13,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     private static readonly AsyncLocal<ClaimRun?> Running = new();
 
     private volatile bool _hasBegun;
-    private volatile bool _isGone;
+    private volatile bool _isNoLongerHeld;
 
     /// <summary>Gets or sets the job running in the current async context, or null outside a job handler.</summary>
     public static ClaimRun? Current
@@ -35,7 +35,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     public LeaseDeadline? Lease { get; set; }
 
     /// <summary>Gets whether this host still holds the claim exclusively, according to the local clock. Thread-safe.</summary>
-    public bool IsHeld => !_isGone && Lease is { IsValid: true };
+    public bool IsHeld => !_isNoLongerHeld && Lease is { IsValid: true };
 
     /// <summary>Gets or sets whether the application code has been given a thread. Thread-safe.</summary>
     public bool HasBegun
@@ -81,7 +81,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     public TaskCompletionSource<ClaimResult>? Reported { get; set; }
 
     /// <summary>Records that this run no longer holds the claim.</summary>
-    public void SetGone() => _isGone = true;
+    public void MarkNotHeld() => _isNoLongerHeld = true;
 
     /// <summary>Creates a command that identifies this holder. The caller adds the action. Thread-safe.</summary>
     public ClaimCommand CreateReport() =>

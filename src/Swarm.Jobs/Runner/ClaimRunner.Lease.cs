@@ -16,7 +16,7 @@ internal sealed partial class ClaimRunner
     private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
 
     // A process pause is blamed for at most one lost lease, and only within this window.
-    private static readonly TimeSpan PauseMemory = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan PauseBlameWindow = TimeSpan.FromSeconds(10);
     private static readonly ByteString Padding = ByteString.CopyFrom(new byte[ClaimLimits.RenewalPaddingBytes]);
 
     private long? _blamedPause;
@@ -26,7 +26,7 @@ internal sealed partial class ClaimRunner
     private LeaseDeadline _longDeadline;
     private IReadOnlyList<string> _stoppedProcesses = [];
     private IReadOnlyList<WorkProblem> _clusterProblems = [];
-    private bool _hasSaidStarting;
+    private bool _hasReportedStarting;
     private CancellationTokenSource? _stream;
 
     private string _problem = "the node has not started";
@@ -40,7 +40,7 @@ internal sealed partial class ClaimRunner
 
     // Work can't finish while the thread pool is starved. During shutdown that would leave it running nowhere, so give up much sooner.
     private bool MustGiveUpLease =>
-        Host?.Load.ThreadPoolDelay >= (_phase == Phase.Running ? LeaseTimes.MaxStandstill : LeaseTimes.MaxStandstillAtStop)
+        Host?.Load.ThreadPoolDelay >= (_phase == Phase.Running ? LeaseTimes.MaxStarvation : LeaseTimes.MaxStarvationAtShutdown)
         && _phase is Phase.Running or Phase.HandingOver or Phase.Stopping
         && !IsAlone(_lease.LeaseId);
 
@@ -125,7 +125,7 @@ internal sealed partial class ClaimRunner
         }
 
         OnLeaseLost();
-        if (_runs.NextKeptEnd is { } end)
+        if (_runs.NextKeptExpiry is { } end)
         {
             ClaimLog.LongJobsContinue(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
         }
@@ -146,14 +146,14 @@ internal sealed partial class ClaimRunner
         if (
             Host?.RefreshLoad() is { LastPauseTimestamp: { } resumed } sample
             && resumed != _blamedPause
-            && Mailbox.Time.GetElapsedTime(resumed) < PauseMemory
+            && Mailbox.Time.GetElapsedTime(resumed) < PauseBlameWindow
         )
         {
             _blamedPause = resumed;
             return sample.LastPauseReason;
         }
 
-        if (!_deadline.HasRunOut && !_deadline.IsValid)
+        if (!_deadline.HasElapsed && !_deadline.IsValid)
         {
             return "the clock was set forward, or the machine was suspended";
         }
@@ -189,7 +189,7 @@ internal sealed partial class ClaimRunner
             Web = FindWebEndpoint(),
             Overload = Host?.Load.Cause ?? Overload.None,
         };
-        _hasSaidStarting = request.IsStarting;
+        _hasReportedStarting = request.IsStarting;
 
         // Don't let the leader hold the response if a failure has left the lease short of time, or if we need the response to open a
         // stream.
@@ -299,7 +299,7 @@ internal sealed partial class ClaimRunner
         {
             if (!wasHeld && HostStarted.IsCancellationRequested)
             {
-                _lease.Hurry();
+                _lease.Expedite();
             }
 
             SetDeadlines();
@@ -381,9 +381,9 @@ internal sealed partial class ClaimRunner
         [
             .. _clusterProblems
                 .Where(static p => !IsQuarantine(p))
-                .Select(static p => ($"{p.Kind} {p.Work}", ForeignText.Clean(p.Message))),
+                .Select(static p => ($"{p.Kind} {p.Work}", UntrustedText.Sanitize(p.Message))),
         ];
-        problems.AddRange(Waits.FindEndless(_work, _runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
+        problems.AddRange(Waits.FindDeadlocks(_work, _runs.Executing, isStarting: !HostStarted.IsCancellationRequested));
         if (
             !HostStarted.IsCancellationRequested
             && _clock.Now - _startedAt >= MaxApplicationStartTime
@@ -460,7 +460,7 @@ internal sealed partial class ClaimRunner
         Wake();
         if (hasWorked)
         {
-            _lease.Hurry();
+            _lease.Expedite();
             PostStep();
         }
     }

@@ -18,7 +18,7 @@ internal sealed partial class ClaimRunner
     private bool IsIdle =>
         _phase == Phase.Running
         && _lease is { IsHeld: true, Failures: 0 }
-        && !_hasSaidStarting
+        && !_hasReportedStarting
         && _stream is { IsCancellationRequested: false }
         && _healthProblem.Length == 0
         && _calls.IsEmpty

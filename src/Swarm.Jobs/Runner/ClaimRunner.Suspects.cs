@@ -10,7 +10,7 @@ internal sealed partial class ClaimRunner
 {
     /// <summary>Gets the descriptions of the cluster's quarantined work. Thread-safe.</summary>
     public IEnumerable<string> Quarantines =>
-        Volatile.Read(ref _clusterProblems).Where(IsQuarantine).Select(static problem => ForeignText.Clean(problem.Message));
+        Volatile.Read(ref _clusterProblems).Where(IsQuarantine).Select(static problem => UntrustedText.Sanitize(problem.Message));
 
     private static bool IsQuarantine(WorkProblem problem) => problem.Kind == WorkProblem.Types.Kind.Quarantined;
 

@@ -20,7 +20,7 @@ internal sealed partial class ClaimRunner
     private const int MaxFailuresAtShutdown = 3;
 
     // How long final reports may take after the shutdown timeout expires.
-    private static readonly TimeSpan LastChance = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan FinalReportTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly IReadOnlyList<ClaimWork> _work;
@@ -66,7 +66,7 @@ internal sealed partial class ClaimRunner
         _mailboxes = mailboxes;
         _times = times;
         Logger = logger;
-        Mailbox = mailboxes.CreateVital("claims");
+        Mailbox = mailboxes.CreateDedicated("claims");
         _clock = new LeaseClock(Mailbox.Time);
         _lease = new LeaseMachine(hostId, times);
         _stalls = new StallMachine(times);
@@ -159,7 +159,7 @@ internal sealed partial class ClaimRunner
                 _startedAt = _clock.Now;
                 _stoppedProcesses = stoppedProcesses;
                 _problem = "the node has not reached a leader yet";
-                WarnOfShortenedGrace();
+                WarnIfGraceShortened();
                 Step();
             }
         });
@@ -167,9 +167,9 @@ internal sealed partial class ClaimRunner
             Mailbox.Post(() =>
             {
                 // Renew early only if the leader was told that the host is still starting.
-                if (_hasSaidStarting)
+                if (_hasReportedStarting)
                 {
-                    _lease.Hurry();
+                    _lease.Expedite();
                     Step();
                 }
             })
@@ -258,13 +258,13 @@ internal sealed partial class ClaimRunner
         else if (_phase == Phase.Running)
         {
             _phase = Phase.HandingOver;
-            _lease.Hurry();
+            _lease.Expedite();
             _runs.OnHandover(_clock.Now);
             Step();
         }
     }
 
-    private void WarnOfShortenedGrace()
+    private void WarnIfGraceShortened()
     {
         foreach (ClaimWork queue in _work.Where(static work => work.Rules.IsJob))
         {
@@ -287,7 +287,7 @@ internal sealed partial class ClaimRunner
         if (_phase < Phase.Stopping)
         {
             _phase = Phase.Stopping;
-            _lease.Hurry();
+            _lease.Expedite();
             _runs.OnShutdown(_clock.Now);
             Step();
         }
@@ -302,7 +302,7 @@ internal sealed partial class ClaimRunner
 
         void GiveUp()
         {
-            limit.Change(LastChance, Timeout.InfiniteTimeSpan);
+            limit.Change(FinalReportTimeout, Timeout.InfiniteTimeSpan);
             OnOutOfTime();
         }
     }
@@ -366,7 +366,7 @@ internal sealed partial class ClaimRunner
         }
 
         CheckLease();
-        _runs.EndKept(_clock.Now);
+        _runs.ExpireKept(_clock.Now);
         _runs.StartDelayed(_clock.Now);
         ExecuteOutputs();
         ContinueShutdown();
@@ -389,7 +389,7 @@ internal sealed partial class ClaimRunner
         _timer.Set(null);
         if (!TrySleep())
         {
-            _timer.Set(Earliest(Earliest(_lease.NextTimer, _runs.NextStart), _runs.NextKeptEnd));
+            _timer.Set(Earliest(Earliest(_lease.NextTimer, _runs.NextStart), _runs.NextKeptExpiry));
         }
     }
 
@@ -397,7 +397,7 @@ internal sealed partial class ClaimRunner
 
     private void ContinueShutdown()
     {
-        if (_phase >= Phase.Stopping && Reports.IsEmpty && _runs.MustLeaveWork(_clock.Now))
+        if (_phase >= Phase.Stopping && Reports.IsEmpty && _runs.MustAbandonWork(_clock.Now))
         {
             End();
             return;
@@ -418,7 +418,7 @@ internal sealed partial class ClaimRunner
         // Wait for the requested lease so that we can release it. Otherwise its work would be stuck until it expires.
         if (_lease.IsRequested && _lease.Failures < MaxFailuresAtShutdown)
         {
-            _lease.Hurry();
+            _lease.Expedite();
             return;
         }
 
@@ -431,7 +431,7 @@ internal sealed partial class ClaimRunner
             // Releasing the lease drops all its claims, so no lock may be granted from here on.
             _phase = Phase.Releasing;
             CloseStream();
-            _lease.Hurry();
+            _lease.Expedite();
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     private readonly HashSet<ClaimRun> _inHandover = [];
     private readonly HashSet<ClaimRun> _shortJobs = [];
     private readonly HashSet<ClaimRun> _kept = [];
-    private readonly StartPace _pace = new();
+    private readonly StartThrottle _throttle = new();
     private Queue<ClaimRun> _keysToHandOver = [];
     private DateTimeOffset? _handoverAt;
     private DateTimeOffset? _shutdownAt;
@@ -49,13 +49,13 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     public IReadOnlyCollection<ClaimRun> SlowStarts => _slowStarts;
 
     /// <summary>Gets when to call <see cref="StartDelayed"/>, or null if no key is being throttled.</summary>
-    public DateTimeOffset? NextStart => _pace.NextTimer;
+    public DateTimeOffset? NextStart => _throttle.NextTimer;
 
     /// <summary>Gets the number of long-running jobs that have outlived their lease.</summary>
     public int Kept => _kept.Count;
 
-    /// <summary>Gets when to call <see cref="EndKept"/>, or null if no job has outlived its lease.</summary>
-    public DateTimeOffset? NextKeptEnd => _kept.Min(static run => run.KeptUntil);
+    /// <summary>Gets when to call <see cref="ExpireKept"/>, or null if no job has outlived its lease.</summary>
+    public DateTimeOffset? NextKeptExpiry => _kept.Min(static run => run.KeptUntil);
 
     /// <summary>Gets whether no run needs a timer. Started keys, leader-only work and held locks need none.</summary>
     public bool IsIdle =>
@@ -68,7 +68,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     /// <summary>Gets whether a stopping host can still wait for a leader to take its reports.</summary>
     public bool HasTimeToReport(DateTimeOffset now) =>
-        now < _handoverAt + stopTimes.LeaveWork || (stopTimes.Timeout is null && now < _shutdownAt + WorkDeadlines.DefaultTimeout);
+        now < _handoverAt + stopTimes.AbandonWork || (stopTimes.Timeout is null && now < _shutdownAt + WorkDeadlines.DefaultTimeout);
 
     /// <summary>Gets whether the host's other services can shut down without waiting any longer for work.</summary>
     public bool IsDrained(DateTimeOffset now) =>
@@ -77,11 +77,11 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         || _executing.All(static run => run.IsOverdue || run.Work.Rules.IsHeldByCaller);
 
     /// <summary>Gets whether jobs or keys are still running past the shutdown deadline.</summary>
-    public bool MustLeaveWork(DateTimeOffset now) =>
-        now >= _handoverAt + stopTimes.LeaveWork && _executing.Any(static run => !run.Work.Rules.IsHeldByCaller);
+    public bool MustAbandonWork(DateTimeOffset now) =>
+        now >= _handoverAt + stopTimes.AbandonWork && _executing.Any(static run => !run.Work.Rules.IsHeldByCaller);
 
     /// <summary>Stops long-running jobs that were not picked up by a new lease in time.</summary>
-    public void EndKept(DateTimeOffset now)
+    public void ExpireKept(DateTimeOffset now)
     {
         if (_kept.Count > 0)
         {
@@ -92,9 +92,9 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     /// <summary>Starts keys that were delayed by throttling.</summary>
     public void StartDelayed(DateTimeOffset now)
     {
-        if (_pace.NextTimer <= now)
+        if (_throttle.NextTimer <= now)
         {
-            _pace.OnTimer(now);
+            _throttle.OnTimer(now);
             foreach (StartQueue queue in _work.Values)
             {
                 StartNext(queue, now);
@@ -157,9 +157,9 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
             }
         }
 
-        EndKept(now);
+        ExpireKept(now);
 
-        _pace.Restart();
+        _throttle.Restart();
 
         // The next lease may come from a new cluster.
         _index = 0;
@@ -261,7 +261,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         run.Stage = report.ActionCase == ClaimAction.Returned ? RunStage.Returned : RunStage.Ended;
         if (run.Stage == RunStage.Ended)
         {
-            run.SetGone();
+            run.MarkNotHeld();
         }
 
         if (run.Stage == RunStage.Returned && run.Stop is not null)
@@ -383,7 +383,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         bool isClosed = _handoverAt is not null && !queue.Work.Rules.IsHeldByCaller;
         while ((isClosed || queue.Starting.Count < queue.Work.MaxStarting) && queue.Waiting.TryPeek(out ClaimRun? run))
         {
-            if (run is { Stage: RunStage.Queued, Work.Rules.HasManyKeys: true } && !isClosed && !_pace.TryStart(run, now))
+            if (run is { Stage: RunStage.Queued, Work.Rules.HasManyKeys: true } && !isClosed && !_throttle.TryStart(run, now))
             {
                 return;
             }
@@ -412,7 +412,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     {
         if (_assigned.Remove(id, out ClaimRun? run))
         {
-            run.SetGone();
+            run.MarkNotHeld();
             _inHandover.Remove(run);
             _shortJobs.Remove(run);
             _kept.Remove(run);
@@ -422,7 +422,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
 
     private void Release(ClaimRun run, bool isHostFull = false)
     {
-        run.SetGone();
+        run.MarkNotHeld();
         run.Stage = RunStage.Ended;
         ClaimCommand report = run.CreateRelease();
         report.Released.IsHostFull = isHostFull;

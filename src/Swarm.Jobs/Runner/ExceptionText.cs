@@ -12,7 +12,7 @@ internal class ExceptionText
     private const int MaxInSummary = 4;
     private const string Arrow = " ---> ";
 
-    private static readonly string[] OwnFrames = ["   at Swarm.Jobs.", "   at Swarm.Hosting.", "   at Swarm.Core.", "--- "];
+    private static readonly string[] LibraryFrames = ["   at Swarm.Jobs.", "   at Swarm.Hosting.", "   at Swarm.Core.", "--- "];
 
     public static ExceptionText Default { get; } = new();
 
@@ -46,7 +46,7 @@ internal class ExceptionText
         // Trim our frames below the handler. They never vary and would crowd out the inner exceptions.
         string[] lines = (error.StackTrace ?? "").Split('\n');
         int last = Array.FindLastIndex(lines, static line =>
-            !Array.Exists(OwnFrames, own => line.StartsWith(own, StringComparison.Ordinal))
+            !Array.Exists(LibraryFrames, own => line.StartsWith(own, StringComparison.Ordinal))
         );
         return string.Join('\n', last < 0 ? lines : lines[..(last + 1)]);
     }
@@ -86,7 +86,7 @@ internal class ExceptionText
         int left = texts.Length;
         foreach (int i in Enumerable.Range(0, texts.Length).OrderBy(i => texts[i].Length).ToList())
         {
-            texts[i] = ForeignText.Cut(texts[i], room / left--).ReplaceLineEndings("\n");
+            texts[i] = UntrustedText.Truncate(texts[i], room / left--).ReplaceLineEndings("\n");
             room -= texts[i].Length;
         }
 

@@ -22,7 +22,7 @@ internal sealed class LongWaits
     public void Remove(object call) => _waits.TryRemove(call, out _);
 
     /// <summary>Describes the waits that are deadlocked on this host. Must be called on the runner's mailbox.</summary>
-    public IEnumerable<(string Key, string Text)> FindEndless(
+    public IEnumerable<(string Key, string Text)> FindDeadlocks(
         IEnumerable<ClaimWork> work,
         IReadOnlyCollection<ClaimRun> executing,
         bool isStarting

@@ -15,7 +15,7 @@ internal sealed record WorkDeadlines(TimeSpan? Timeout, TimeSpan? CancelLocks)
     public TimeSpan? CancelWork => CancelLocks - Reserve;
 
     /// <summary>Gets when the node stops even if work ignores its token.</summary>
-    public TimeSpan? LeaveWork => Timeout - (Reserve / 2);
+    public TimeSpan? AbandonWork => Timeout - (Reserve / 2);
 
     private TimeSpan? Reserve => Timeout - CancelLocks;
 }

@@ -6,7 +6,7 @@ namespace Swarm.Jobs;
 /// <summary>Logs each problem once, even if it flaps or its message changes. Not thread-safe.</summary>
 internal sealed class WorkProblemLog(ILogger logger)
 {
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan SuppressionWindow = TimeSpan.FromMinutes(10);
 
     private readonly Dictionary<string, DateTimeOffset> _lastSeen = new(StringComparer.Ordinal);
 
@@ -14,7 +14,7 @@ internal sealed class WorkProblemLog(ILogger logger)
     {
         foreach ((string key, DateTimeOffset seen) in _lastSeen)
         {
-            if (now - seen >= Memory)
+            if (now - seen >= SuppressionWindow)
             {
                 _lastSeen.Remove(key);
             }

@@ -259,7 +259,7 @@ internal static class ControlRules
     );
 
     // Secret, config, extension and resource rules.
-    public static readonly SpecRule DataFixed = new("data-fixed", InvalidArgument, SwarmKitTexts.DataFixed);
+    public static readonly SpecRule DataFixed = new("data-fixed", InvalidArgument, SwarmKitTexts.DataImmutable);
 
     public static readonly SpecRule DataVersionFixed = new(
         "data-version-fixed",

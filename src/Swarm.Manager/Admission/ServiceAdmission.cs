@@ -83,7 +83,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
             change = feature.AdjustSpec(state, change);
         }
 
-        return KeepStoredForm(change);
+        return PreserveStoredForm(change);
     }
 
     private SpecViolations FindViolations(IStoreReader state, SpecRequest change)
@@ -116,7 +116,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
             ? FindViolations(backup, change with { Managers = [] })
             : FindViolations(state, change with { Spec = change.Service.Spec });
 
-    private static SpecRequest KeepStoredForm(SpecRequest change)
+    private static SpecRequest PreserveStoredForm(SpecRequest change)
     {
         if (change.Cause != SpecCause.Update)
         {
@@ -124,7 +124,7 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         }
 
         ServiceSpec spec = change.Spec.Clone();
-        SpecForm.Keep(spec, change.Service.Spec);
+        SpecNormalizer.Keep(spec, change.Service.Spec);
         return change with { Spec = spec };
     }
 

@@ -19,7 +19,7 @@ internal static class SpecVersions
             SpecCause.Update => Update(tx, change.Service, change.Spec).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.Rollback => RollBack(tx, change).WithJobStatus(GetJobStatus(tx, change)),
             SpecCause.AutomaticRollback => RollBack(tx, change).WithPreviousSpec(null).WithPreviousSpecVersion(null),
-            SpecCause.NewVersion when IsNew(tx, change.Service) && !LeavesZero(change.Service, change.Spec) => change.Service.WithSpec(
+            SpecCause.NewVersion when IsNew(tx, change.Service) && !ScalesFromZero(change.Service, change.Spec) => change.Service.WithSpec(
                 change.Spec
             ),
             SpecCause.NewVersion => Update(tx, change.Service, change.Spec),
@@ -74,15 +74,15 @@ internal static class SpecVersions
             // Redeploying the previous spec needs no canaries, because most tasks already run it.
             updated.UpdateStatus = StartUpdate(tx, StatusReason.CanariesPromoted);
         }
-        else if (LeavesZero(stored, spec))
+        else if (ScalesFromZero(stored, spec))
         {
             // With no outdated tasks, the orchestrator wouldn't start an update, so failures would go unnoticed.
-            updated.UpdateStatus = StartUpdate(tx, Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStart : StatusReason.UpdateFromZero);
+            updated.UpdateStatus = StartUpdate(tx, Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStarting : StatusReason.UpdateFromZero);
         }
         else if (spec.Global is not null && Canaries.GetCount(spec) > 0 && !spec.HasSameTasks(stored.Spec))
         {
             // Otherwise new constraints would stop the old tasks before the orchestrator starts the update.
-            updated.UpdateStatus = StartUpdate(tx, StatusReason.CanariesStart);
+            updated.UpdateStatus = StartUpdate(tx, StatusReason.CanariesStarting);
         }
 
         return updated;
@@ -96,12 +96,12 @@ internal static class SpecVersions
             Message = StatusText.Create(reason),
         };
 
-    private static bool LeavesZero(Service stored, ServiceSpec spec) =>
+    private static bool ScalesFromZero(Service stored, ServiceSpec spec) =>
         stored.Spec.Replicated?.Replicas == 0 && spec.Replicated.Replicas > 0 && !spec.HasSameTasks(stored.Spec);
 
     // These updates keep state in their status, which must survive a change to the replica count or labels.
     private static bool ContinuesUpdate(SpecRequest change) =>
-        (change.Service.TestsAllNewTasks() || Canaries.ArePromoted(change.Service)) && change.Spec.HasSameTasks(change.Service.Spec);
+        (change.Service.MonitorsAllNewTasks() || Canaries.ArePromoted(change.Service)) && change.Spec.HasSameTasks(change.Service.Spec);
 
     // If a service is scaled during a canary deployment, the new replica count must survive a rollback.
     private static Service Continue(Service stored, ServiceSpec spec)

@@ -82,7 +82,7 @@ internal static class BackupContent
         Cluster? cluster = state.All<Cluster>().FirstOrDefault();
         return new BackupHead
         {
-            ContentVersion = BackupCheck.ContentVersion,
+            ContentVersion = BackupValidator.ContentVersion,
             ClusterId = cluster?.Id ?? "",
             ClusterName = cluster?.Spec?.Annotations?.Name ?? "",
             Index = state.Index,

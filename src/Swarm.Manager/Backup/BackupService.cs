@@ -63,7 +63,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     public override async Task Save(SaveRequest request, IServerStreamWriter<BackupPart> responseStream, ServerCallContext context)
     {
         StoreView state = await _read(context.CancellationToken);
-        using var check = new BackupCheck();
+        using var check = new BackupValidator();
         BackupHead head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program);
         head.MaxObjectBytes = (uint)RestoreObjects.GetMaxSize(_options.MaxEntryBytes);
         await WriteAsync(new BackupPart { Head = head });
@@ -95,7 +95,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait for it to complete")
             {
-                Reason = RetryProtocol.RestoreRunsReason,
+                Reason = RetryProtocol.RestoreInProgressReason,
             };
         }
 

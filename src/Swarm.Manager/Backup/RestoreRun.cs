@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission, RestoreSet set, bool merge, int maxEntryBytes)
 {
-    private const string UnfinishedLabel = ClusterFacts.UnfinishedRestoreLabel;
+    private const string UnfinishedLabel = ClusterStateLabels.UnfinishedRestoreLabel;
     private const int MaxDifferences = 100;
 
     // Space for the cluster label and whatever features write in the last entry.
@@ -102,7 +102,7 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
 
         if (!tx.IsRestored() && tx.All<Cluster>().FirstOrDefault() is { } cluster)
         {
-            tx.Update(cluster.WithSpec(WithLabel(cluster.Spec ?? new ClusterSpec(), ClusterFacts.RestoredLabel)));
+            tx.Update(cluster.WithSpec(WithLabel(cluster.Spec ?? new ClusterSpec(), ClusterStateLabels.RestoredLabel)));
         }
     }
 
@@ -319,8 +319,8 @@ internal sealed class RestoreRun(StoreWriter writer, ServiceAdmission admission,
         }
 
         IEnumerable<KeyValuePair<string, string>> labels = annotations
-            .Labels.Where(static l => ClusterFacts.IsFact(l.Key) && l.Key != UnfinishedLabel)
-            .Concat((desired.Annotations?.Labels ?? []).Where(static l => !ClusterFacts.IsFact(l.Key)));
+            .Labels.Where(static l => ClusterStateLabels.IsStateLabel(l.Key) && l.Key != UnfinishedLabel)
+            .Concat((desired.Annotations?.Labels ?? []).Where(static l => !ClusterStateLabels.IsStateLabel(l.Key)));
         ClusterSpec spec = desired.WithAnnotations(annotations.WithLabels(labels)).WithEncryptionConfig(own.EncryptionConfig);
         spec.CaConfig = desired.CaConfig?.NodeCertExpiry is { } expiry
             ? (own.CaConfig ?? new CAConfig()).WithNodeCertExpiry(expiry)

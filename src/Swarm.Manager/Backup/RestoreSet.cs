@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// <param name="maxBytes">The maximum size of all objects in bytes.</param>
 internal sealed class RestoreSet(long maxBytes) : IDisposable
 {
-    private readonly BackupCheck _check = new();
+    private readonly BackupValidator _check = new();
 
     // Kept serialized, because small objects take three times as much memory once parsed.
     private readonly Queue<ByteString> _chunks = new();

@@ -13,6 +13,6 @@ internal sealed class BroadcastFeature : BuiltInFeature
     {
         var relay = new RelayService(manager.CreateMailbox("relay"), manager.Ids, () => manager.Writer.Committed.Count<Node>() == 1);
         manager.Parts.Add(static () => { }, relay.DisposeAsync);
-        manager.OwnServices.Add("swarm.ext.v1.BroadcastRelay", () => BroadcastRelay.BindService(relay));
+        manager.PerManagerServices.Add("swarm.ext.v1.BroadcastRelay", () => BroadcastRelay.BindService(relay));
     }
 }

@@ -36,7 +36,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
         {
             _isStopped = true;
             _timer?.Dispose();
-            _calls.Values.ToList().ForEach(static call => call.End.Cancel());
+            _calls.Values.ToList().ForEach(static call => call.Abort.Cancel());
             return true;
         });
 
@@ -88,7 +88,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
 
     private void Wake(Call call)
     {
-        if (call.Writing.IsCompleted && !call.End.IsCancellationRequested)
+        if (call.Writing.IsCompleted && !call.Abort.IsCancellationRequested)
         {
             call.Writing = WriteAsync(call);
         }
@@ -100,29 +100,29 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
         {
             while (_calls.ContainsKey(call.Caller) && Machine.Read(call.Caller, Now) is { } response)
             {
-                await call.Responses.WriteAsync(response, call.End.Token);
+                await call.Responses.WriteAsync(response, call.Abort.Token);
             }
         }
         catch (Exception e)
             when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException or SwarmException)
         {
             // The host will reconnect and, if it is no longer authorized, get the error then.
-            mailbox.Post(() => End(call.Caller));
+            mailbox.Post(() => Abort(call.Caller));
         }
     }
 
-    private void End(RelayCaller caller) => _calls.GetValueOrDefault(caller)?.End.Cancel();
+    private void Abort(RelayCaller caller) => _calls.GetValueOrDefault(caller)?.Abort.Cancel();
 
     private void StartTimer()
     {
         if (_timer is null && !_isStopped)
         {
-            ExcuseSilence();
+            ResetLastHeard();
             _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Tick), null, BroadcastLimits.Tick, BroadcastLimits.Tick);
         }
     }
 
-    private void ExcuseSilence()
+    private void ResetLastHeard()
     {
         foreach (RelayCaller caller in _calls.Keys)
         {
@@ -136,10 +136,10 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
         bool isAlone = _calls.Count == 1 && isOnlyNode();
         if (isAlone)
         {
-            ExcuseSilence();
+            ResetLastHeard();
         }
 
-        Machine.Tick(Now).ForEach(End);
+        Machine.Tick(Now).ForEach(Abort);
         foreach (Call call in _calls.Values)
         {
             if (call.Caller.NeedsResponse)
@@ -155,7 +155,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
         }
     }
 
-    private sealed record Call(RelayCaller Caller, IServerStreamWriter<RelayResponse> Responses, CancellationTokenSource End)
+    private sealed record Call(RelayCaller Caller, IServerStreamWriter<RelayResponse> Responses, CancellationTokenSource Abort)
     {
         public Task Writing { get; set; } = Task.CompletedTask;
     }

@@ -25,7 +25,7 @@ internal sealed class CaOptions
     /// How long a root rotation waits for an unavailable node. The node can still reconnect later, because managers accept the last
     /// certificate issued to it. Must not be negative. The default is 30 seconds.
     /// </summary>
-    public TimeSpan RootRotationPatience { get; set; } = TimeSpan.FromSeconds(30);
+    public TimeSpan RootRotationGracePeriod { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The maximum size of a certificate request in bytes.</summary>
     internal const int MaxRequestBytes = 16 * 1024;
@@ -37,6 +37,6 @@ internal sealed class CaOptions
         OptionCheck.AtLeast(MaxSignaturesInFlight, 1, nameof(MaxSignaturesInFlight));
         OptionCheck.AtLeast(MaxWaiters, 1, nameof(MaxWaiters));
         OptionCheck.Positive(RetryDelay, nameof(RetryDelay));
-        OptionCheck.NotNegative(RootRotationPatience, nameof(RootRotationPatience));
+        OptionCheck.NotNegative(RootRotationGracePeriod, nameof(RootRotationGracePeriod));
     }
 }

@@ -15,7 +15,7 @@ internal sealed class CertificateFeature : BuiltInFeature
     public override void AddTo(BuiltInContext manager)
     {
         CaOptions options = manager.Options.Ca;
-        IExternalAuthority? external = manager.Options.ExternalAuthority;
+        IExternalCaClient? external = manager.Options.ExternalCaClient;
         var nodes = new NodeCaService(
             manager.Writer,
             options,

@@ -98,7 +98,7 @@ internal static class CertificateWrites
         }
 
         Node updated = KnownCertificates
-            .Keep(node, digest)
+            .RecordCurrent(node, digest)
             .WithCertificate(
                 new Certificate
                 {

@@ -7,17 +7,17 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Internal;
 
-/// <summary>A request to an <see cref="IExternalAuthority"/>.</summary>
+/// <summary>A request to an <see cref="IExternalCaClient"/>.</summary>
 /// <param name="RequestPem">The certificate request, which supplies the public key.</param>
 /// <param name="Subject">The new certificate's subject, or null to use the subject in the request.</param>
 /// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
-/// <param name="IsAuthority">True if the new certificate must be able to sign other certificates.</param>
+/// <param name="IsCa">True if the new certificate must be able to sign other certificates.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ExternalCertificateRequest(
     ByteString RequestPem,
     CertificateSubject? Subject,
     IReadOnlyList<string> ServerNames,
-    bool IsAuthority = false
+    bool IsCa = false
 )
 {
     /// <summary>Creates a request for a node certificate.</summary>

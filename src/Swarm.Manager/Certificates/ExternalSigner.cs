@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// <summary>Signs certificates through a cluster's external CAs. Thread-safe.</summary>
 /// <param name="authority">The client for external CAs, or null if this manager doesn't support them.</param>
 /// <param name="issuer">Verifies the issued certificates.</param>
-internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateIssuer issuer)
+internal sealed class ExternalSigner(IExternalCaClient? authority, CertificateIssuer issuer)
 {
     /// <summary>Gets the addresses of the external CAs that currently sign the cluster's certificates.</summary>
     /// <returns>The addresses in the order to try them, or an empty list if the cluster signs with its own key.</returns>
@@ -84,13 +84,13 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         CancellationToken cancellationToken
     )
     {
-        ByteString roots = ClusterAuthority.GetClientRoots(cluster);
+        ByteString roots = ClusterCaLoader.GetClientRoots(cluster);
         return await TryEachAsync(GetAddresses(cluster), async address =>
         {
             ByteString signed = PemCertificates.Normalize(await Require().SignAsync(address, roots, request, cancellationToken));
             ByteString chain = ByteString.CopyFrom([
                 .. signed.Span,
-                .. ClusterAuthority.GetCrossCertificates(cluster, crossCertificates).Span,
+                .. ClusterCaLoader.GetCrossCertificates(cluster, crossCertificates).Span,
             ]);
             Check(address, chain, cluster.RootCa.CaCert, request.Subject, now);
             return chain;
@@ -111,12 +111,12 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         CancellationToken cancellationToken
     )
     {
-        var request = new ExternalCertificateRequest(issuer.CreateAuthorityRequest(newRoot), Subject: null, [], IsAuthority: true);
-        ByteString subject = issuer.ReadAuthority(newRoot.CertificatePem).Subject;
+        var request = new ExternalCertificateRequest(issuer.CreateCaRequest(newRoot), Subject: null, [], IsCa: true);
+        ByteString subject = issuer.ReadCaCertificate(newRoot.CertificatePem).Subject;
         return await TryEachAsync(addresses, async address =>
         {
             ByteString cross = PemCertificates.Normalize(await Require().SignAsync(address, currentRoot, request, cancellationToken));
-            return issuer.ReadAuthority(cross).Subject.Equals(subject)
+            return issuer.ReadCaCertificate(cross).Subject.Equals(subject)
                 ? cross
                 : throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
@@ -157,10 +157,10 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateI
         }
     }
 
-    private IExternalAuthority Require() =>
+    private IExternalCaClient Require() =>
         authority
         ?? throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            $"this manager cannot use external CAs. Set SwarmManagerOptions.{nameof(SwarmManagerOptions.ExternalAuthority)}"
+            $"this manager cannot use external CAs. Set SwarmManagerOptions.{nameof(SwarmManagerOptions.ExternalCaClient)}"
         );
 }

@@ -83,7 +83,7 @@ internal static class KnownCertificates
     /// The digest of the certificate that the node authenticated with. If empty, the last known certificate is assumed.
     /// </param>
     /// <returns>The updated node, or the same instance if nothing changed.</returns>
-    public static Node Keep(Node node, string digest)
+    public static Node RecordCurrent(Node node, string digest)
     {
         if (node.Description is not { } description)
         {

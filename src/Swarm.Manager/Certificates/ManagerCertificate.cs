@@ -29,7 +29,7 @@ public static class ManagerCertificate
     /// </exception>
     public static async Task<NodeCredentials> IssueAsync(
         CertificateIssuer issuer,
-        IExternalAuthority? external,
+        IExternalCaClient? external,
         StoreView state,
         NodeCredentials expired,
         DateTimeOffset now,
@@ -49,7 +49,7 @@ public static class ManagerCertificate
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
             TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
-            return ClusterAuthority.Open(issuer, cluster, state).IssueCredentials(expired.NodeId, NodeRole.Manager, cluster.Id, life, now);
+            return ClusterCaLoader.Open(issuer, cluster, state).IssueCredentials(expired.NodeId, NodeRole.Manager, cluster.Id, life, now);
         }
 
         CertificateKeyPair request = issuer.CreateRequest();

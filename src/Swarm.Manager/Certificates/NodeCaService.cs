@@ -26,7 +26,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     private readonly LeaderMachineRunner _runner;
     private readonly ExternalSigner _external;
     private readonly ILogger _logger;
-    private readonly AuthorityCache _authority;
+    private readonly ClusterCaCache _caCache;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The store writer.</param>
@@ -42,7 +42,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         CertificateIssuer issuer,
         Mailbox mailbox,
         ILogger? logger = null,
-        IExternalAuthority? external = null
+        IExternalCaClient? external = null
     )
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -50,7 +50,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         _writer = writer;
         _options = options;
         _issuer = issuer;
-        _authority = new AuthorityCache(issuer);
+        _caCache = new ClusterCaCache(issuer);
         _external = new ExternalSigner(external, issuer);
         _logger = logger ?? NullLogger.Instance;
         _machine = new CaMachine(options);
@@ -162,7 +162,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         {
             Cluster cluster = request.Cluster;
             TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
-            ByteString certificate = _authority
+            ByteString certificate = _caCache
                 .Get(cluster, request.CrossCertificates)
                 .IssueNodeCertificate(request.Request, request.NodeId, request.Role, cluster.Id, life, _runner.Mailbox.Time.GetUtcNow());
             _machine.OnSigned(request, certificate, "");
@@ -197,8 +197,8 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         }
         catch (Exception e)
         {
-            // A custom IExternalAuthority can throw anything, and there is no caller to propagate it to.
-            RootsLog.NotSigned(_logger, request.NodeId, e.Message);
+            // A custom IExternalCaClient can throw anything, and there is no caller to propagate it to.
+            RootsLog.SigningFailed(_logger, request.NodeId, e.Message);
             _runner.Step(now => _machine.OnSignatureDelayed(request, now));
         }
     }

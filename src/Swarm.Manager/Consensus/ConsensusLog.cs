@@ -26,7 +26,7 @@ internal static partial class ConsensusLog
         Level = LogLevel.Warning,
         Message = "Failed to save the manager list for the next startup: {Reason}"
     )]
-    public static partial void MembersNotKept(ILogger logger, string reason);
+    public static partial void SaveMembersFailed(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 210,
@@ -51,7 +51,7 @@ internal static partial class ConsensusLog
         Level = LogLevel.Information,
         Message = "A quorum of managers is reachable again. The cluster had no leader for {Time}"
     )]
-    public static partial void QuorumBack(ILogger logger, string time);
+    public static partial void QuorumRestored(ILogger logger, string time);
 
     [LoggerMessage(EventId = 213, Level = LogLevel.Information, Message = "Found manager {NodeId} at its new address {Address}")]
     public static partial void ManagerFound(ILogger logger, string nodeId, string address);
@@ -89,7 +89,7 @@ internal static partial class ConsensusLog
     public static partial void ManagersNotFound(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 216, Level = LogLevel.Warning, Message = "Raft log: {Loss}")]
-    public static partial void DataRemoved(ILogger logger, string loss);
+    public static partial void LogDataLost(ILogger logger, string loss);
 
     [LoggerMessage(
         EventId = 238,
@@ -104,7 +104,7 @@ internal static partial class ConsensusLog
         Message = "This manager's log is unusable: {Reason}. The manager will not vote until it has received the log from the other managers. "
             + "Check the disk, and delete the old files once the cluster is healthy"
     )]
-    public static partial void LogDamaged(ILogger logger, string reason);
+    public static partial void LogCorrupted(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 226, Level = LogLevel.Information, Message = "This manager's log has been repaired, and it can vote again")]
     public static partial void LogRepaired(ILogger logger);
@@ -113,21 +113,21 @@ internal static partial class ConsensusLog
     public static partial void StateNotTrusted(ILogger logger, string problem);
 
     [LoggerMessage(EventId = 228, Level = LogLevel.Warning, Message = "The managers disagree about the time: {Problem}")]
-    public static partial void ClockDiffers(ILogger logger, string problem);
+    public static partial void ClockSkewDetected(ILogger logger, string problem);
 
     [LoggerMessage(
         EventId = 701,
         Level = LogLevel.Warning,
         Message = "Failed to send a snapshot to manager {NodeId} at {Address}: {Error}"
     )]
-    public static partial void SnapshotNotSent(ILogger logger, string nodeId, string address, string error);
+    public static partial void SnapshotSendFailed(ILogger logger, string nodeId, string address, string error);
 
     [LoggerMessage(
         EventId = 702,
         Level = LogLevel.Error,
         Message = "Unexpected error while sending to manager {NodeId} at {Address}"
     )]
-    public static partial void Defect(ILogger logger, string nodeId, string address, Exception error);
+    public static partial void UnexpectedSendError(ILogger logger, string nodeId, string address, Exception error);
 
     [LoggerMessage(
         EventId = 703,
@@ -143,7 +143,7 @@ internal static partial class ConsensusLog
             + "starting the same services. After --force-new-cluster, stop the other old managers, delete their state directories and "
             + "rejoin them"
     )]
-    public static partial void OtherCluster(ILogger logger, string nodeId);
+    public static partial void SplitBrainDetected(ILogger logger, string nodeId);
 
     [LoggerMessage(EventId = 704, Level = LogLevel.Information, Message = "Manager {NodeId} sent a snapshot up to entry {Index}")]
     public static partial void SnapshotReceived(ILogger logger, string nodeId, ulong index);

@@ -41,7 +41,7 @@ internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsync
     public static RaftWorkQueues CreateAll(IMailboxFactory mailboxes)
     {
         ArgumentNullException.ThrowIfNull(mailboxes);
-        MailboxWorkQueue WorkQueue(string name) => new(mailboxes.CreateVital(name));
+        MailboxWorkQueue WorkQueue(string name) => new(mailboxes.CreateDedicated(name));
         return new RaftWorkQueues(WorkQueue("raft"), WorkQueue("raft-log"), WorkQueue("raft-apply"), WorkQueue("raft-snapshot"));
     }
 }

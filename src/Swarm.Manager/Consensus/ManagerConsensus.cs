@@ -74,14 +74,14 @@ public sealed class ManagerConsensus : IAsyncDisposable
         Node = new RaftNode(
             node,
             disk.TakeInitial(),
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = _storage,
                 StateMachine = Proposer,
                 Transport = Transport,
                 Observer = Proposer,
                 WorkQueues = workQueues,
-                Time = mailboxes.CreateVital("raft-clock").Time,
+                Time = mailboxes.CreateDedicated("raft-clock").Time,
             }
         );
         ConnectParts();
@@ -228,7 +228,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         _isStarted = true;
 
         // The previous run may have stopped before recording which implementation each member runs.
-        AskUnknownMembers();
+        ProbeUnknownMembers();
         if (_isOnlyMember)
         {
             Node.Campaign();
@@ -236,7 +236,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
 
         if (Keys.IsRotating)
         {
-            _storage.RotateSoon();
+            _storage.BeginRotation();
         }
     }
 
@@ -244,7 +244,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
     internal void OnUnlockKey(UnlockKeyChange change)
     {
         UnlockKeyChanged(change);
-        _storage.RotateSoon();
+        _storage.BeginRotation();
     }
 
     /// <summary>Deletes any old data keys that only the previous state backup needed. Thread-safe.</summary>
@@ -263,7 +263,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
     internal void OnRaftConfig(RaftConfig config)
     {
         ulong entries = config.SnapshotInterval == 0 ? (ulong)Options.Node.SnapshotEntries : config.SnapshotInterval;
-        Node.SetSnapshots((long)Math.Min(entries, long.MaxValue), (long)Math.Min(config.LogEntriesForSlowFollowers, long.MaxValue));
+        Node.SetSnapshotLimits((long)Math.Min(entries, long.MaxValue), (long)Math.Min(config.LogEntriesForSlowFollowers, long.MaxValue));
         _disk.Log.KeepOldSnapshots = (int)Math.Min(config.KeepOldSnapshots, RaftDiskOptions.MaxKeepOldSnapshots);
     }
 
@@ -275,22 +275,22 @@ public sealed class ManagerConsensus : IAsyncDisposable
             return MailboxWorkQueue.CreateAll(mailboxes);
         }
 
-        var threads = RaftWorkQueues.OfThreads(member);
-        var deciding = new MailboxWorkQueue(mailboxes.CreateVital("raft"));
-        var applying = new MailboxWorkQueue(mailboxes.CreateVital("raft-apply"));
-        return new RaftWorkQueues(deciding, threads.Writing, applying, threads.Snapshots) { RunListeners = VitalThread.PostMeasurement };
+        var threads = RaftWorkQueues.CreateDedicated(member);
+        var deciding = new MailboxWorkQueue(mailboxes.CreateDedicated("raft"));
+        var applying = new MailboxWorkQueue(mailboxes.CreateDedicated("raft-apply"));
+        return new RaftWorkQueues(deciding, threads.Writing, applying, threads.Snapshots) { DispatchListeners = DedicatedThread.PostMeasurement };
     }
 
     private void LogLosses(ManagerDisk disk)
     {
         foreach (string loss in disk.Losses)
         {
-            ConsensusLog.DataRemoved(_logger, loss);
+            ConsensusLog.LogDataLost(_logger, loss);
         }
 
         if (disk.RepairReason.Length > 0)
         {
-            ConsensusLog.LogDamaged(_logger, disk.RepairReason);
+            ConsensusLog.LogCorrupted(_logger, disk.RepairReason);
         }
     }
 
@@ -298,7 +298,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         new(
             Members,
             Connector,
-            mailboxes.CreateVital("raft-peers"),
+            mailboxes.CreateDedicated("raft-peers"),
             mailboxes.Create("raft-snapshots"),
             loggers.CreateLogger<RaftTransport>()
         );
@@ -308,7 +308,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         Transport.Attach(Node);
         Proposer.Attach(Node);
         _storage.SnapshotRequired += (_, _) => Node.TakeSnapshot();
-        _storage.RotationEnded += (_, _) => _mailbox.Post(RetireKeys);
+        _storage.RotationCompleted += (_, _) => _mailbox.Post(RetireKeys);
         Members.Changed += OnMembersChanged;
     }
 
@@ -378,7 +378,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
             return;
         }
 
-        AskUnknownMembers();
+        ProbeUnknownMembers();
         Node.SetTickInterval(GetTickInterval());
         try
         {
@@ -387,13 +387,13 @@ public sealed class ManagerConsensus : IAsyncDisposable
         catch (LogIOException reason)
         {
             // Not fatal: membership is also recorded in the log, and peer kinds are detected again on the next contact.
-            ConsensusLog.MembersNotKept(_logger, reason.Message);
+            ConsensusLog.SaveMembersFailed(_logger, reason.Message);
         }
     }
 
     // The tick interval depends on which implementation each member runs. Probe for it now, because followers only talk to each other
     // during elections and a member without a log sends nothing.
-    private void AskUnknownMembers()
+    private void ProbeUnknownMembers()
     {
         foreach (RaftMember unknown in Members.All.Where(m => m.RaftId != RaftId && Members.Find(m.RaftId)?.Kind == RaftPeerKind.Unknown))
         {

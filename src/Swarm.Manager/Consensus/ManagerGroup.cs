@@ -39,7 +39,7 @@ internal sealed class ManagerGroup : IOtherManagers
         _forwarding = new LeaderForwarding(
             leaders,
             consensus.Connector,
-            context.CreateVitalMailbox("forwarding"),
+            context.CreateDedicatedMailbox("forwarding"),
             consensus.Options.Forwarding,
             context.CreateLogger<LeaderForwarding>()
         )
@@ -49,7 +49,7 @@ internal sealed class ManagerGroup : IOtherManagers
             OnSlowCall = () => consensus.Transport.Mailbox.Observe(consensus.Transport.ProbeAsync(consensus.Node.Leader)),
             IdempotentMethods = [.. context.Admission.Kinds.Features.SelectMany(static feature => feature.IdempotentMethods)],
         };
-        Mailbox roster = context.CreateVitalMailbox("roster");
+        Mailbox roster = context.CreateDedicatedMailbox("roster");
         _detours = new DetourMonitor(consensus, _forwarding, roster, _logger);
 
         var statuses = new ManagerStatusUpdater(context.Statuses, consensus, context.Writer, leaders, roster, _logger)
@@ -87,7 +87,7 @@ internal sealed class ManagerGroup : IOtherManagers
     public DateTimeOffset? NoLeaderSince => _forwarding.NoLeaderSince;
 
     /// <summary>Gets whether the replicated log is operational. If not, this manager must stop.</summary>
-    public bool IsWorking => _consensus.Proposer.Failure is null;
+    public bool IsOperational => _consensus.Proposer.Failure is null;
 
     /// <inheritdoc cref="Raft.HardState.IsRepairing"/>
     public bool IsRepairing => _consensus.Node.IsRepairing;
@@ -136,18 +136,18 @@ internal sealed class ManagerGroup : IOtherManagers
         }
     }
 
-    public async Task<string?> FindEndedLeaderAsync() =>
-        _consensus.Members.Find(Volatile.Read(ref _otherLeader)) is { } former && await _consensus.Transport.HasEndedAsync(former.Id)
+    public async Task<string?> FindExitedLeaderAsync() =>
+        _consensus.Members.Find(Volatile.Read(ref _otherLeader)) is { } former && await _consensus.Transport.HasExitedAsync(former.Id)
             ? former.NodeId
             : null;
 
-    public async Task<bool> HasEndedAsync(string nodeId) =>
-        _consensus.Members.FindByNode(nodeId) is { } member && await _consensus.Transport.HasEndedAsync(member.RaftId);
+    public async Task<bool> HasExitedAsync(string nodeId) =>
+        _consensus.Members.FindByNode(nodeId) is { } member && await _consensus.Transport.HasExitedAsync(member.RaftId);
 
     public async Task<bool> HasLostQuorumAsync()
     {
         ulong[] voters = [.. _consensus.Node.Members.Voters];
-        Task<bool>[] checks = [.. voters.Where(id => id != _consensus.RaftId).Select(_consensus.Transport.HasEndedAsync)];
+        Task<bool>[] checks = [.. voters.Where(id => id != _consensus.RaftId).Select(_consensus.Transport.HasExitedAsync)];
         int running = voters.Length;
         foreach (Task<bool> check in checks)
         {

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 internal sealed partial class AdmittedTransaction
 {
     // A feature cannot update or remove these definitions, so they stay valid for the whole transaction.
-    private readonly List<Extension> _ownKinds = [];
+    private readonly List<Extension> _ownedKinds = [];
 
     // An update usually follows a read, and a second read would unpack the resource again.
     private Resource? _lastRead;
@@ -19,7 +19,7 @@ internal sealed partial class AdmittedTransaction
     /// <summary>Gets the underlying transaction, for records that the manager itself keeps about a call.</summary>
     public IStoreTransaction? UnwrapFor(ManagerFeature feature) => feature == owner ? tx : null;
 
-    private bool TryCreateOwn(IStoreObject o)
+    private bool TryCreateOwned(IStoreObject o)
     {
         if (o is Resource resource && Owns(resource.Kind))
         {
@@ -39,7 +39,7 @@ internal sealed partial class AdmittedTransaction
         return o is Extension && Owns(o.Name);
     }
 
-    private bool TryUpdateOwn(IStoreObject o)
+    private bool TryUpdateOwned(IStoreObject o)
     {
         if (o is Resource resource && Owns(resource.Kind) && OwnsStored(o.Id))
         {
@@ -54,9 +54,9 @@ internal sealed partial class AdmittedTransaction
     private bool OwnsStored(string id) =>
         owner is not null && (_lastRead?.Id == id ? _lastRead : tx.Get<Resource>(id)) is { } stored && Owns(stored.Kind);
 
-    private Extension? FindOwnKind(string kind)
+    private Extension? FindOwnedKind(string kind)
     {
-        foreach (Extension definition in _ownKinds)
+        foreach (Extension definition in _ownedKinds)
         {
             if (definition.Annotations.Name == kind)
             {
@@ -70,7 +70,7 @@ internal sealed partial class AdmittedTransaction
     // The first check for a kind also stores its definition.
     private bool Owns(string kind)
     {
-        if (FindOwnKind(kind) is not null)
+        if (FindOwnedKind(kind) is not null)
         {
             return true;
         }
@@ -80,7 +80,7 @@ internal sealed partial class AdmittedTransaction
             return false;
         }
 
-        _ownKinds.Add(definition);
+        _ownedKinds.Add(definition);
         return true;
     }
 }

@@ -26,7 +26,7 @@ internal sealed partial class AdmittedTransaction
     }
 
     public T? GetByName<T>(string name)
-        where T : class, IStoreObject => FindOwnKind(name) as T ?? tx.GetByName<T>(name);
+        where T : class, IStoreObject => FindOwnedKind(name) as T ?? tx.GetByName<T>(name);
 
     public int Count<T>()
         where T : class, IStoreObject => tx.Count<T>();

@@ -46,7 +46,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(o);
-        if (TryCreateOwn(o))
+        if (TryCreateOwned(o))
         {
             return;
         }
@@ -105,7 +105,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(o);
-        if (TryUpdateOwn(o))
+        if (TryUpdateOwned(o))
         {
             return;
         }

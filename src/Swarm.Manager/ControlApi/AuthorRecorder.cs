@@ -59,7 +59,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             Stack = CallOrigin.Clean(subject.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel) ?? ""),
         };
         ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "Recent changes and their authors. Maintained by the managers.");
-        string id = Ring.MakeRoom(tx);
+        string id = Ring.AllocateSlot(tx);
 
         // Resource names are shared across kinds, so use an unpredictable suffix that cannot be claimed in advance.
         string name = ChangeRecords.GetNamePrefix(subject.Id) + tx.Ids.NewId();

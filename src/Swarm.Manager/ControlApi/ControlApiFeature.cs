@@ -19,7 +19,7 @@ internal sealed class ControlApiFeature : BuiltInFeature
             options,
             manager.Statuses,
             manager.Group.ReadAsync,
-            manager.Options.ExternalAuthority,
+            manager.Options.ExternalCaClient,
             manager.Time
         );
         manager.LeaderServices.Add("docker.swarmkit.v1.Control", () => Control.BindService(control), new TraceFilter(manager.Time));

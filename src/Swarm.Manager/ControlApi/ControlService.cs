@@ -51,7 +51,7 @@ internal sealed class ControlService : Control.ControlBase
         ControlServiceOptions? options = null,
         ManagerStatusList? managers = null,
         Func<CancellationToken, Task<StoreView>>? read = null,
-        IExternalAuthority? external = null,
+        IExternalCaClient? external = null,
         TimeProvider? time = null
     )
     {
@@ -457,7 +457,7 @@ internal sealed class ControlService : Control.ControlBase
     private Service ReadServiceForUpdate(IStoreReader state, string id, ObjectVersion? version)
     {
         Service stored = Read<Service>(state, id);
-        bool isCurrent = version is not null && _admission.Features.Any(f => f.HasMadeAllChanges(state, stored, since: version.Index));
+        bool isCurrent = version is not null && _admission.Features.Any(f => f.MadeAllChangesSince(state, stored, since: version.Index));
         return isCurrent ? stored : ReadForUpdate<Service>(state, id, version);
     }
 

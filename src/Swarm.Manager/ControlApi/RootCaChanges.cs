@@ -106,7 +106,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
         CertificateAuthorityInfo authority;
         try
         {
-            authority = issuer.ReadAuthority(certificate);
+            authority = issuer.ReadCaCertificate(certificate);
         }
         catch (SwarmException e)
         {
@@ -114,7 +114,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
         }
 
         ControlRules.ClusterSigningCertificate.Require(
-            issuer.FindDamage(certificate, null) is null,
+            issuer.FindCorruption(certificate, null) is null,
             "it must be a well-formed, self-signed certificate. Its signature must use SHA-256, SHA-384 or SHA-512, with ECDSA or RSA (at "
                 + "least 2048 bits). RSA-PSS is not supported"
         );
@@ -128,11 +128,11 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
             return;
         }
 
-        ControlRules.ClusterSigningKey.Require(issuer.IsKeyOf(certificate, config.SigningCaKey));
+        ControlRules.ClusterSigningKey.Require(issuer.MatchesKey(certificate, config.SigningCaKey));
 
         // With the same key, nodes could not tell the new root from the old one.
         ControlRules.ClusterSigningCertificate.Require(
-            certificate.Equals(PemCertificates.Normalize(root.CaCert)) || !issuer.IsKeyOf(root.CaCert, config.SigningCaKey),
+            certificate.Equals(PemCertificates.Normalize(root.CaCert)) || !issuer.MatchesKey(root.CaCert, config.SigningCaKey),
             "it must use a different key from the current root certificate"
         );
     }

@@ -19,7 +19,7 @@ internal static class ServiceDefaults
             return service;
         }
 
-        ServiceSpec filled = spec.WithTask(SpecForm.WithDefaults(spec.Task ?? new TaskSpec()));
+        ServiceSpec filled = spec.WithTask(SpecNormalizer.WithDefaults(spec.Task ?? new TaskSpec()));
         filled.Endpoint ??= new EndpointSpec();
         if (spec.ModeCase is ServiceSpec.ModeOneofCase.Replicated or ServiceSpec.ModeOneofCase.Global)
         {

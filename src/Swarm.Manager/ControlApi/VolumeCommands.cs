@@ -29,7 +29,7 @@ internal static class VolumeCommands
     public static Volume Update(Volume stored, VolumeSpec desired)
     {
         SpecValidator.Validate(desired);
-        RequireFixed(stored.Spec, desired);
+        RequireImmutableFieldsUnchanged(stored.Spec, desired);
         VolumeSpec spec = stored.Spec.WithAnnotations(stored.Spec.Annotations.WithLabels(desired.Annotations.Labels));
         spec.Availability = desired.Availability;
         return stored.WithSpec(spec);
@@ -50,7 +50,7 @@ internal static class VolumeCommands
         tx.Update(removed);
     }
 
-    private static void RequireFixed(VolumeSpec stored, VolumeSpec desired)
+    private static void RequireImmutableFieldsUnchanged(VolumeSpec stored, VolumeSpec desired)
     {
         (string Field, bool IsSame)[] fields =
         [

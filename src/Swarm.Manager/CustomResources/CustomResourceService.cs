@@ -81,7 +81,7 @@ internal sealed class CustomResourceService(StoreWriter writer, CustomResourceUs
             throw new SwarmException(SwarmErrorCode.AlreadyExists, $"{request.Kind} {request.Name} {problem}");
         }
 
-        usage.RequireRoom(isNew: true);
+        usage.RequireCapacity(isNew: true);
         string id = tx.Ids.NewId();
         var data = new CustomResourceData { Spec = request.Spec, Generation = 1 };
         ManagedKinds.Write(tx, CustomResourceData.StoredKind, "The application's custom resources.", storedName, data, id);
@@ -106,7 +106,7 @@ internal sealed class CustomResourceService(StoreWriter writer, CustomResourceUs
 
         if (Encoding.UTF8.GetByteCount(request.Spec) > Encoding.UTF8.GetByteCount(data.Spec))
         {
-            usage.RequireRoom(isNew: false);
+            usage.RequireCapacity(isNew: false);
         }
 
         // Allowed during deletion too, because a bad spec may be what blocks the cleanup.
@@ -149,7 +149,7 @@ internal sealed class CustomResourceService(StoreWriter writer, CustomResourceUs
 
     private static string GetStoredName(string kind, string name)
     {
-        string? problem = SwarmNames.FindResourceNameProblem("kind", kind) ?? SwarmNames.FindResourceNameProblem("name", name);
+        string? problem = SwarmNames.FindResourceNameError("kind", kind) ?? SwarmNames.FindResourceNameError("name", name);
         return problem is null
             ? CustomResourceData.GetStoredName(kind, name)
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);

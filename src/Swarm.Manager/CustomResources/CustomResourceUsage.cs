@@ -38,7 +38,7 @@ internal sealed class CustomResourceUsage : IController
     public bool Reconcile(IControllerContext context) => false;
 
     /// <summary>Rejects a write that adds or enlarges a resource once a limit has been reached.</summary>
-    public void RequireRoom(bool isNew)
+    public void RequireCapacity(bool isNew)
     {
         if ((isNew && _count >= MaxCount) || _bytes >> 20 >= MaxMebibytes)
         {

@@ -247,7 +247,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
             {
                 if (Encoding.UTF8.GetByteCount(status) > Encoding.UTF8.GetByteCount(data.Status))
                 {
-                    usage.RequireRoom(isNew: false);
+                    usage.RequireCapacity(isNew: false);
                 }
 
                 data.Status = status;
@@ -275,7 +275,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     private void Fail(string name, Exception error) =>
         manager.Faults.Report(_extension, error, _queue.OnFailed(name, Describe(error), _clock.Now), $"{kind.Name} {name}");
 
-    private static string Describe(Exception error) => ForeignText.Clean(ForeignText.Cut(ExtensionFaults.Describe(error), MaxErrorLength));
+    private static string Describe(Exception error) => UntrustedText.Sanitize(UntrustedText.Truncate(ExtensionFaults.Describe(error), MaxErrorLength));
 
     private Task<Resource?> UpdateAsync(string id, Action<CustomResourceData> change) => WriteAsync(id, (tx, stored) =>
         {

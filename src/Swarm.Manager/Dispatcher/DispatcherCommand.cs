@@ -93,7 +93,7 @@ internal abstract record DispatcherCommand(string Name)
                 : HostnameReservations.Complete(
                     state,
                     node,
-                    KnownCertificates.Complete(node, NodeInstances.Complete(node, KeepLast(node, write.Description)))
+                    KnownCertificates.Complete(node, NodeInstances.Complete(node, MergeWithPrevious(node, write.Description)))
                 );
             var status = new NodeStatus
             {
@@ -118,14 +118,14 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         // Fill gaps from the previous description, since an agent may report before its container engine responds.
-        private static NodeDescription KeepLast(Node node, NodeDescription next) =>
+        private static NodeDescription MergeWithPrevious(Node node, NodeDescription next) =>
             next.IsComplete() ? next : next.Complete(node.Description);
     }
 
     /// <summary>Writes task statuses. Ignores a status that is unchanged, or that would move the task back to an earlier state.</summary>
     public sealed record WriteStatuses(string AppliedBy, IReadOnlyList<StatusWrite> Statuses) : ForNodes("dispatcher.statuses")
     {
-        private static readonly TimeSpan MaxRepeatTime = TimeSpan.FromSeconds(20);
+        private static readonly TimeSpan MaxRetryDuration = TimeSpan.FromSeconds(20);
 
         public override ServedNodeWrites ToRequest() =>
             new()
@@ -150,7 +150,7 @@ internal abstract record DispatcherCommand(string Name)
                     && task.NodeId == write.NodeId
                     && write.Status.State >= task.ObservedState()
                     && !SameReport(task.Status, write.Status)
-                    && !IsOvertaken(task.Status, write.Status, transaction.Now)
+                    && !IsSuperseded(task.Status, write.Status, transaction.Now)
                 )
                 {
                     ClusterTaskStatus status = write.Status.ShallowCopy();
@@ -168,10 +168,10 @@ internal abstract record DispatcherCommand(string Name)
 
         // A follower retries a write for several seconds, so a newer report can overtake it. Outside that window, an older timestamp just
         // means the node's clock was adjusted.
-        private static bool IsOvertaken(ClusterTaskStatus? stored, ClusterTaskStatus reported, Timestamp now) =>
+        private static bool IsSuperseded(ClusterTaskStatus? stored, ClusterTaskStatus reported, Timestamp now) =>
             stored?.State == reported.State
             && reported.Timestamp.ToTime() < stored.Timestamp.ToTime()
-            && now.ToTime() - stored.AppliedAt.ToTime() < MaxRepeatTime;
+            && now.ToTime() - stored.AppliedAt.ToTime() < MaxRetryDuration;
 
         // Ignore the fields that the manager adds.
         private static bool SameReport(ClusterTaskStatus? stored, ClusterTaskStatus reported)

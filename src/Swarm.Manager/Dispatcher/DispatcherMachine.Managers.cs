@@ -20,7 +20,7 @@ internal sealed partial class DispatcherMachine
     /// <summary>
     /// Gets or sets whether this manager can serve nodes as a follower, keeping its sessions as long as it is in contact with a leader.
     /// </summary>
-    public bool CanFollow { get; set; }
+    public bool CanServeAsFollower { get; set; }
 
     /// <summary>
     /// Gets how many times a node timed out without announcing a shutdown, across all of this manager's leadership terms.
@@ -56,7 +56,7 @@ internal sealed partial class DispatcherMachine
         _liveness.CloseLinks();
         _lostInEarlierTerms = LostNodes;
         _liveness = null;
-        if (CanFollow)
+        if (CanServeAsFollower)
         {
             _outputs.Add(new DispatcherOutput.ExpectLeader());
         }
@@ -82,11 +82,11 @@ internal sealed partial class DispatcherMachine
         StopServing(new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager"));
     }
 
-    /// <inheritdoc cref="NodeLiveness.OnFormerLeaderEnded"/>
-    public void OnFormerLeaderEnded(string nodeId, DateTimeOffset now) => _liveness?.OnFormerLeaderEnded(nodeId, _view, now);
+    /// <inheritdoc cref="NodeLiveness.OnFormerLeaderExited"/>
+    public void OnFormerLeaderExited(string nodeId, DateTimeOffset now) => _liveness?.OnFormerLeaderExited(nodeId, _view, now);
 
-    /// <inheritdoc cref="NodeLiveness.OnManagerEnded"/>
-    public void OnManagerEnded(IEnumerable<string> nodeIds, DateTimeOffset now) => _liveness?.OnManagerEnded(nodeIds, _view, now);
+    /// <inheritdoc cref="NodeLiveness.OnManagerExited"/>
+    public void OnManagerExited(IEnumerable<string> nodeIds, DateTimeOffset now) => _liveness?.OnManagerExited(nodeIds, _view, now);
 
     /// <summary>Called when a follower opens a link to this manager.</summary>
     /// <exception cref="SwarmException">This manager is not the leader.</exception>
@@ -109,7 +109,7 @@ internal sealed partial class DispatcherMachine
                     MissingManagerIds = { _missingAtLeader },
                 }
             );
-            Disconnect(liveness.OnReport(NodeLiveness.OwnLink, [], _view, now), now);
+            Disconnect(liveness.OnReport(NodeLiveness.LocalLink, [], _view, now), now);
         }
     }
 
@@ -185,7 +185,7 @@ internal sealed partial class DispatcherMachine
         }
         else
         {
-            Disconnect(_liveness.OnReport(NodeLiveness.OwnLink, [session.TakeChange()], _view, now), now);
+            Disconnect(_liveness.OnReport(NodeLiveness.LocalLink, [session.TakeChange()], _view, now), now);
         }
     }
 

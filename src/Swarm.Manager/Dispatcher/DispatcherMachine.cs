@@ -160,7 +160,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
                 continue;
             }
 
-            NodeSession session = _sessions.End(nodeId);
+            NodeSession session = _sessions.Expire(nodeId);
             _assignments.Close(nodeId, LeaderErrors.MustDisconnect());
             Report(session, now);
         }
@@ -297,7 +297,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
 
             // The session can be resumed until its heartbeat times out. A closed stream need not mean the node exited: nodes also
             // disconnect when they get no response, such as while this manager is suspended.
-            session.MayHaveEnded = session.NodeId != _managerNodeId && !session.HasLateHeartbeat(now);
+            session.MayHaveExited = session.NodeId != _managerNodeId && !session.HasLateHeartbeat(now);
             Report(session, now);
         }
     }
@@ -390,7 +390,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     private static SwarmException NoLeader() =>
         new(SwarmErrorCode.NotLeader, "this manager is not in contact with a leader. Try another manager, or try again in a moment");
 
-    private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasEnded());
+    private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasExited());
 
     // In a single-node cluster, the node runs in this process and nothing could take over its tasks. Its heartbeat timer must be restarted
     // when the exemption no longer applies.
@@ -403,9 +403,9 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     {
         Node node = (_isServing ? _view.Get<Node>(nodeId) : throw NoLeader())
             ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{SwarmKitTexts.NodeNotRegistered}: {nodeId}");
-        if (NodeInstances.IsCopy(node, description))
+        if (NodeInstances.IsClone(node, description))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, NodeInstances.CopyMessage) { Reason = NodeInstances.CopyReason };
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, NodeInstances.CloneMessage) { Reason = NodeInstances.CloneReason };
         }
 
         return description?.CalculateSize() > MaxDescriptionBytes

@@ -75,7 +75,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     public ServerServiceDefinition UseGroup(IOtherManagers group)
     {
         _group = group;
-        _machine.CanFollow = true;
+        _machine.CanServeAsFollower = true;
         _link = new LeaderLink(group, _writer, _runner, _machine);
 
         return ServedNodes.BindService(new ServedNodesService(_writer, _runner, _machine, _managerNodeId));
@@ -315,17 +315,17 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 
     private async Task CheckManagerAsync(DispatcherOutput.CheckManager check)
     {
-        if (check.NodeIds.Count > 0 && _group is not null && await _group.HasEndedAsync(check.ManagerId))
+        if (check.NodeIds.Count > 0 && _group is not null && await _group.HasExitedAsync(check.ManagerId))
         {
-            _runner.Step(now => _machine.OnManagerEnded(check.NodeIds, now));
+            _runner.Step(now => _machine.OnManagerExited(check.NodeIds, now));
         }
     }
 
     private async Task CheckFormerLeaderAsync()
     {
-        if (_group is not null && await _group.FindEndedLeaderAsync() is { } nodeId)
+        if (_group is not null && await _group.FindExitedLeaderAsync() is { } nodeId)
         {
-            _runner.Step(now => _machine.OnFormerLeaderEnded(nodeId, now));
+            _runner.Step(now => _machine.OnFormerLeaderExited(nodeId, now));
         }
     }
 

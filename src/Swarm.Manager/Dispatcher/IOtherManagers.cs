@@ -17,10 +17,10 @@ internal interface IOtherManagers
 
     /// <summary>Checks whether the previous leader's process has exited.</summary>
     /// <returns>The previous leader's node ID if it has exited; otherwise, null.</returns>
-    Task<string?> FindEndedLeaderAsync();
+    Task<string?> FindExitedLeaderAsync();
 
     /// <summary>Checks whether another manager's process has exited.</summary>
-    Task<bool> HasEndedAsync(string nodeId);
+    Task<bool> HasExitedAsync(string nodeId);
 
     /// <summary>Checks whether enough manager processes have exited to break quorum.</summary>
     Task<bool> HasLostQuorumAsync();

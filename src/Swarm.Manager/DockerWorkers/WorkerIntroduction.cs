@@ -32,7 +32,7 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
     private readonly List<IPAddress> _addresses = [];
     private readonly Dictionary<IPAddress, (int Position, int Workers)> _uses = [];
     private readonly Dictionary<IPAddress, int> _connections = [];
-    private HashSet<IPAddress> _own = [];
+    private HashSet<IPAddress> _localAddresses = [];
     private int _total;
     private int _loopbackWorkers;
 
@@ -43,11 +43,11 @@ public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong 
     /// Gets whether the manager should listen on the gossip port. Returns false if there are no workers, or if a local worker needs the
     /// port and will handle introductions itself.
     /// </summary>
-    public bool MustListen => HasWorkers && _loopbackWorkers == 0 && !_own.Any(_uses.ContainsKey);
+    public bool MustListen => HasWorkers && _loopbackWorkers == 0 && !_localAddresses.Any(_uses.ContainsKey);
 
     /// <summary>Sets the addresses of the manager's machine.</summary>
     /// <param name="addresses">The local addresses. Loopback addresses are always treated as local.</param>
-    public void SetOwnAddresses(IEnumerable<IPAddress> addresses) => _own = [.. addresses];
+    public void SetLocalAddresses(IEnumerable<IPAddress> addresses) => _localAddresses = [.. addresses];
 
     /// <summary>Rebuilds the worker list from the full set of nodes.</summary>
     public void Reset(IEnumerable<Node> nodes)

@@ -156,9 +156,9 @@ internal sealed class AcmeClient : IDisposable
         };
     }
 
-    private static string Text(JsonNode? node, string name) => (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
+    private static string GetRequiredString(JsonNode? node, string name) => (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
 
-    private static string OneLine(string text) => ForeignText.Clean(text[..Math.Min(text.Length, MaxDetail)]).TrimEnd('.', ' ');
+    private static string OneLine(string text) => UntrustedText.Sanitize(text[..Math.Min(text.Length, MaxDetail)]).TrimEnd('.', ' ');
 
     private static string Detail(JsonNode? problem) => OneLine((string?)problem?["detail"] ?? "no reason given");
 
@@ -178,10 +178,10 @@ internal sealed class AcmeClient : IDisposable
         }
 
         JsonNode directory = RequireSuccess(first).Json;
-        _newNonce = Text(directory, "newNonce");
-        await RegisterAsync(Text(directory, "newAccount"));
+        _newNonce = GetRequiredString(directory, "newNonce");
+        await RegisterAsync(GetRequiredString(directory, "newAccount"));
         Response created = await PostAsync(
-            Text(directory, "newOrder"),
+            GetRequiredString(directory, "newOrder"),
             new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) }
         );
         string orderUrl = created.Location;
@@ -196,10 +196,10 @@ internal sealed class AcmeClient : IDisposable
         names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build(critical: true));
         JsonNode order = await PollAsync(orderUrl, "pending");
-        await FinalizeAsync(orderUrl, Text(order, "finalize"), Base64Url.EncodeToString(request.CreateSigningRequest()));
-        order = await RepeatAsync(() => PollAsync(orderUrl, "processing", "ready"));
-        return Text(order, "status") == "valid"
-            ? $"{(await RepeatAsync(() => PostAsync(Text(order, "certificate"), null))).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
+        await FinalizeAsync(orderUrl, GetRequiredString(order, "finalize"), Base64Url.EncodeToString(request.CreateSigningRequest()));
+        order = await RetryAsync(() => PollAsync(orderUrl, "processing", "ready"));
+        return GetRequiredString(order, "status") == "valid"
+            ? $"{(await RetryAsync(() => PostAsync(GetRequiredString(order, "certificate"), null))).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
             : throw Failure($"the CA did not issue the certificate: {Detail(order["error"])}");
     }
 
@@ -217,7 +217,7 @@ internal sealed class AcmeClient : IDisposable
             catch (Exception e) when (e is HttpRequestException || (e is SwarmException && _retryAfter <= TimeSpan.Zero))
             {
                 bool isLost = e is HttpRequestException;
-                string status = Text(await RepeatAsync(() => PollAsync(orderUrl)), "status");
+                string status = GetRequiredString(await RetryAsync(() => PollAsync(orderUrl)), "status");
                 if (status is "processing" or "valid" || (isLost && status != "ready"))
                 {
                     return;
@@ -232,7 +232,7 @@ internal sealed class AcmeClient : IDisposable
     }
 
     // The certificate already counts against the CA's rate limits, so don't lose it to a transient failure.
-    private async Task<T> RepeatAsync<T>(Func<Task<T>> read)
+    private async Task<T> RetryAsync<T>(Func<Task<T>> read)
     {
         var delay = new ExponentialBackoff(_time, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20));
         for (int failed = 0; ; failed++)
@@ -275,19 +275,19 @@ internal sealed class AcmeClient : IDisposable
             authorization["challenges"]?.AsArray().FirstOrDefault(static c => (string?)c?["type"] == "http-01");
 
         JsonNode authorization = (await PostAsync(url, null)).Json;
-        if (Text(authorization, "status") == "pending")
+        if (GetRequiredString(authorization, "status") == "pending")
         {
             JsonNode challenge = FindChallenge(authorization)
                 ?? throw Failure("the CA does not offer the HTTP-01 challenge. Use a different CA or your own certificate");
-            if (Text(challenge, "status") == "pending")
+            if (GetRequiredString(challenge, "status") == "pending")
             {
-                await PostAsync(Text(challenge, "url"), new JsonObject());
+                await PostAsync(GetRequiredString(challenge, "url"), new JsonObject());
             }
 
             authorization = await PollAsync(url, "pending");
         }
 
-        if (Text(authorization, "status") != "valid")
+        if (GetRequiredString(authorization, "status") != "valid")
         {
             JsonNode? problem = FindChallenge(authorization)?["error"];
             throw Failure(
@@ -305,7 +305,7 @@ internal sealed class AcmeClient : IDisposable
         while (true)
         {
             JsonNode state = (await PostAsync(url, null)).Json;
-            if (!waiting.Contains(Text(state, "status")))
+            if (!waiting.Contains(GetRequiredString(state, "status")))
             {
                 return state;
             }

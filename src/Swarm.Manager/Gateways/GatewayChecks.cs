@@ -36,7 +36,7 @@ internal static class GatewayChecks
         GatewayRules.HostTaken.Require(taken is null, taken?.Address, taken?.Service);
         if (published.Certificate is { } name and not GatewayLabels.NoCertificate)
         {
-            Secret? secret = HostCertificateSecrets.FindOwn(state, name);
+            Secret? secret = HostCertificateSecrets.FindUserProvided(state, name);
             string? host = published.GetHosts().FirstOrDefault(h => HostCertificateSecrets.Read(secret, h) is null);
             GatewayRules.Setting.Require(host is null, HostCertificateSecrets.DescribeUnusable(secret, name, host ?? ""));
         }
@@ -84,7 +84,7 @@ internal static class GatewayChecks
             .All<Service>()
             .Where(s =>
                 LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
-                && (HostCertificateSecrets.FindOwn(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret)))
+                && (HostCertificateSecrets.FindUserProvided(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret)))
             );
 
     private static bool IsServed(IStoreReader state, Service service, Secret secret) =>

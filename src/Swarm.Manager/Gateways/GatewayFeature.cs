@@ -58,7 +58,7 @@ internal sealed class GatewayFeature : BuiltInFeature
         manager.LeaderServices.Add("swarm.ext.v1.Gateways", () => Api.Ext.Gateways.BindService(service));
 
         Mailbox mailbox = manager.CreateMailbox("hosts");
-        ILogger logger = manager.CreateLogger<HostKeeper>();
-        manager.AddReactor(mailbox, () => new HostKeeper(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger));
+        ILogger logger = manager.CreateLogger<HostCertificateReactor>();
+        manager.AddReactor(mailbox, () => new HostCertificateReactor(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger));
     }
 }

@@ -53,14 +53,14 @@ internal sealed class HostCertificatePlanner
 
     // Parsed certificates. Each plan carries over only the entries it uses, which evicts the rest. Stored secrets are immutable, so
     // reference equality is enough to validate an entry.
-    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _previousCache = new(StringComparer.Ordinal);
-    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _cache = new(StringComparer.Ordinal);
+    private Dictionary<string, (Secret Secret, ValidityPeriod? Validity)> _previousCache = new(StringComparer.Ordinal);
+    private Dictionary<string, (Secret Secret, ValidityPeriod? Validity)> _cache = new(StringComparer.Ordinal);
 
     /// <summary>Creates the failure record for an order, including when to retry.</summary>
     /// <param name="before">The previous failure, if any.</param>
-    /// <param name="authority">The CA's directory URL.</param>
+    /// <param name="caUrl">The CA's directory URL.</param>
     /// <param name="result">The result of the failed order.</param>
-    public static FailedOrder Fail(FailedOrder? before, string authority, AcmeResult result, DateTimeOffset now)
+    public static FailedOrder Fail(FailedOrder? before, string caUrl, AcmeResult result, DateTimeOffset now)
     {
         uint count = (before?.Count ?? 0) + 1;
         TimeSpan delay = count > MaxHourlyAttempts ? TimeSpan.FromDays(1) : RetryDelays[Math.Min(count, RetryDelays.Length) - 1];
@@ -75,7 +75,7 @@ internal sealed class HostCertificatePlanner
 
         return new FailedOrder
         {
-            Authority = authority,
+            Authority = caUrl,
             Reason = result.Error,
             IsRateLimit = result.IsRateLimit,
             Count = count,
@@ -121,7 +121,7 @@ internal sealed class HostCertificatePlanner
     {
         _previousCache = _cache;
         _cache = new(StringComparer.Ordinal);
-        string authority = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
+        string caUrl = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
         var plan = new List<HostStatus>();
         IEnumerable<IGrouping<string, PublishedService>> servicesByHost = LabelReader
             .ReadAll(state.All<Service>())
@@ -154,16 +154,16 @@ internal sealed class HostCertificatePlanner
 
             Secret? secret = own is null
                 ? state.GetByName<Secret>(HostCertificateSecrets.Prefix + status.Host)
-                : HostCertificateSecrets.FindOwn(state, own);
-            HostValidity? validity = Use(status, secret);
+                : HostCertificateSecrets.FindUserProvided(state, own);
+            ValidityPeriod? validity = Use(status, secret);
             if (own is null)
             {
                 // When the CA changes, keep serving the old certificate until the new one is issued.
                 PlanOrder(
                     status,
                     stored,
-                    HostCertificateSecrets.GetAuthority(secret) == authority ? validity : null,
-                    authority,
+                    HostCertificateSecrets.GetCaUrl(secret) == caUrl ? validity : null,
+                    caUrl,
                     now,
                     hasGateway
                 );
@@ -215,7 +215,7 @@ internal sealed class HostCertificatePlanner
             }
 
             string host = secret.Spec.Annotations.Name[HostCertificateSecrets.Prefix.Length..];
-            HostValidity? validity = Read(secret, host);
+            ValidityPeriod? validity = Read(secret, host);
             if (validity is null || validity.Value.End <= now)
             {
                 unused.Add(secret);
@@ -228,8 +228,8 @@ internal sealed class HostCertificatePlanner
     private static void PlanOrder(
         HostStatus status,
         HostStatus? stored,
-        HostValidity? validity,
-        string authority,
+        ValidityPeriod? validity,
+        string caUrl,
         DateTimeOffset now,
         bool hasGateway
     )
@@ -243,8 +243,8 @@ internal sealed class HostCertificatePlanner
             return;
         }
 
-        status.Failure = stored?.Failure?.Authority == authority ? stored.Failure : null;
-        string? obstacle = FindObstacle(status.Host, authority);
+        status.Failure = stored?.Failure?.Authority == caUrl ? stored.Failure : null;
+        string? obstacle = FindIneligibilityReason(status.Host, caUrl);
         if (obstacle is null && !hasGateway)
         {
             obstacle = NoGateway;
@@ -272,7 +272,7 @@ internal sealed class HostCertificatePlanner
     // A future-dated failure must have been recorded with an incorrect clock.
     private static bool IsPlausible(FailedOrder failure, DateTimeOffset now) => failure.FailedAt.ToTime() < now + AcmeClient.MaxClockSkew;
 
-    private static string? FindObstacle(string host, string authority)
+    private static string? FindIneligibilityReason(string host, string caUrl)
     {
         const string Advice =
             $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
@@ -283,7 +283,7 @@ internal sealed class HostCertificatePlanner
             return $"the cluster does not request certificates for wildcard names or IP addresses. {Advice}";
         }
 
-        if (isPrivate && authority == AcmeSettings.LetsEncrypt)
+        if (isPrivate && caUrl == AcmeSettings.LetsEncrypt)
         {
             return $"Let's Encrypt does not issue certificates for private or example domains. {Advice}";
         }
@@ -291,15 +291,15 @@ internal sealed class HostCertificatePlanner
         return null;
     }
 
-    private HostValidity? Use(HostStatus status, Secret? secret)
+    private ValidityPeriod? Use(HostStatus status, Secret? secret)
     {
-        HostValidity? validity = secret is null ? null : Read(secret, status.Host);
+        ValidityPeriod? validity = secret is null ? null : Read(secret, status.Host);
         status.SecretId = validity is null ? "" : secret!.Id;
         status.ExpiresAt = validity?.End.ToTimestamp();
         return validity;
     }
 
-    private HostValidity? Read(Secret secret, string host)
+    private ValidityPeriod? Read(Secret secret, string host)
     {
         string key = $"{secret.Id} {host}";
         if (!_previousCache.TryGetValue(key, out var entry) || !ReferenceEquals(entry.Secret, secret))

@@ -12,7 +12,7 @@ using Swarm.Unix;
 namespace Swarm.Manager;
 
 /// <summary>A certificate's validity period.</summary>
-internal readonly record struct HostValidity(DateTimeOffset Start, DateTimeOffset End)
+internal readonly record struct ValidityPeriod(DateTimeOffset Start, DateTimeOffset End)
 {
     /// <summary>Gets the renewal time, which leaves a third of the validity period for retries.</summary>
     public DateTimeOffset RenewAt => End - ((End - Start) / 3);
@@ -34,24 +34,24 @@ internal static class HostCertificateSecrets
     public const string Prefix = "https:";
 
     /// <summary>Finds the latest version of a user-provided secret.</summary>
-    public static Secret? FindOwn(IStoreReader state, string name) =>
+    public static Secret? FindUserProvided(IStoreReader state, string name) =>
         DataVersions.FindLatest(state, new Secret { Spec = new SecretSpec { Annotations = new Annotations { Name = name } } })
             is Secret { Id.Length: > 0 } found
             ? found
             : null;
 
     /// <summary>Returns the certificate's validity period, or null if there is no certificate and matching key for the host name.</summary>
-    public static HostValidity? Read(Secret? secret, string host) =>
+    public static ValidityPeriod? Read(Secret? secret, string host) =>
         secret?.Spec?.Data is { } data ? ReadPem(data.ToStringUtf8(), host) : null;
 
     /// <inheritdoc cref="Read"/>
-    public static HostValidity? ReadPem(string pem, string host)
+    public static ValidityPeriod? ReadPem(string pem, string host)
     {
         try
         {
             using X509Certificate2 certificate = TlsKeys.LoadPem(pem, pem);
             return certificate.MatchesHostname(host.Replace("*", "any-name", StringComparison.Ordinal))
-                ? new HostValidity(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime())
+                ? new ValidityPeriod(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime())
                 : null;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
@@ -68,7 +68,7 @@ internal static class HostCertificateSecrets
                 + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM format";
 
     /// <summary>Gets the directory URL of the CA that issued a secret's certificate.</summary>
-    public static string? GetAuthority(Secret? secret) => LabelValues.Find(secret?.Spec?.Annotations, AcmeSettings.UrlLabel);
+    public static string? GetCaUrl(Secret? secret) => LabelValues.Find(secret?.Spec?.Annotations, AcmeSettings.UrlLabel);
 
     /// <summary>
     /// Creates a secret or updates it in place. The ID is preserved so that gateways are never left without a certificate.

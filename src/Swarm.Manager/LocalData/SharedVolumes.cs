@@ -23,7 +23,7 @@ internal static class SharedVolumes
         }
 
         IEnumerable<string> sources = LocalVolumes.GetSources(spec.Task).Where(LocalVolumes.IsShareable);
-        foreach (string source in sources.Where(s => LocalVolumes.MustStay(spec, s)))
+        foreach (string source in sources.Where(s => LocalVolumes.IsPinned(spec, s)))
         {
             bool isOneVolume = LocalVolumes.HasOneReplica(spec) && !LocalVolumes.HasTemplate(source);
             IEnumerable<Known> all =
@@ -63,14 +63,14 @@ internal static class SharedVolumes
         }
 
         DataLocation[] read = [.. ExpectedData.FindRead(head, service, task)];
-        if (Array.Find(read, l => l.NodeId != node.Id && !DataLocationRecords.HasJoinedAgainAs(l, node)) is { } away)
+        if (Array.Find(read, l => l.NodeId != node.Id && !DataLocationRecords.HasRejoinedAs(l, node)) is { } away)
         {
             // Leave a task that cannot move, since rejecting it would only stop it. Its service reports the problem on the next start.
             bool canFollow =
                 task.Spec.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
-                && LocalVolumes.GetSources(task.Spec).All(source => !LocalVolumes.MustStay(service, source))
+                && LocalVolumes.GetSources(task.Spec).All(source => !LocalVolumes.IsPinned(service, source))
                 && read.All(l => l.NodeId == away.NodeId);
-            string reason = $"it reads the volume {away.Volume}, which {away.Service} writes on {ForeignText.Clean(away.Hostname)}";
+            string reason = $"it reads the volume {away.Volume}, which {away.Service} writes on {UntrustedText.Sanitize(away.Hostname)}";
             return !canFollow || context.TryUpdateOrSkip(task, tx => tx.Reject(task, reason));
         }
 
@@ -101,7 +101,7 @@ internal static class SharedVolumes
         {
             // A placement constraint that excludes this node means the user wants a separate volume with the same name.
             bool isOne = used.DistinctBy(static known => known.Location.NodeId).Count() == 1;
-            return isOne && LocalVolumes.MustStay(used[0].User!.Spec, used[0].Location.Source) && MayUse(head, service, used[0].Location)
+            return isOne && LocalVolumes.IsPinned(used[0].User!.Spec, used[0].Location.Source) && MayUse(head, service, used[0].Location)
                 ? used[0]
                 : null;
         }

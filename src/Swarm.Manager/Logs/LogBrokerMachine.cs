@@ -97,7 +97,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
             }
         }
 
-        EndFinished(now);
+        CloseFinished(now);
         FlushReaders(now);
     }
 
@@ -121,7 +121,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
     {
         if (_readers.TryGetValue(stream, out LogSubscription? subscription))
         {
-            End(subscription);
+            CloseSubscription(subscription);
         }
         else if (_listenerStreams.Remove(stream, out LogListener? listener))
         {
@@ -178,7 +178,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
             if (subscription.IsComplete)
             {
                 Outputs.Close(subscription.Stream, null);
-                End(subscription);
+                CloseSubscription(subscription);
             }
 
             return;
@@ -194,7 +194,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
         }
     }
 
-    private void End(LogSubscription subscription)
+    private void CloseSubscription(LogSubscription subscription)
     {
         _subscriptions.Remove(subscription.Id);
         _readers.Remove(subscription.Stream);
@@ -208,7 +208,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
         }
     }
 
-    private void EndFinished(DateTimeOffset now)
+    private void CloseFinished(DateTimeOffset now)
     {
         foreach (LogSubscription subscription in _subscriptions.Values)
         {
@@ -218,14 +218,14 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
                 _responseLimits.Set(subscription.Id, now + options.NodeResponseTimeout);
                 foreach ((string nodeId, LogNode node) in subscription.Nodes)
                 {
-                    RequestEnd(subscription, nodeId, node, now);
+                    StopFollowing(subscription, nodeId, node, now);
                 }
             }
         }
     }
 
     // Resends the subscription with follow turned off, so that the node sends its remaining lines and closes its stream.
-    private void RequestEnd(LogSubscription subscription, string nodeId, LogNode node, DateTimeOffset now)
+    private void StopFollowing(LogSubscription subscription, string nodeId, LogNode node, DateTimeOffset now)
     {
         switch (node.State)
         {

@@ -204,7 +204,7 @@ internal static class LogCompletion
     /// <returns>True if no selected task can write more lines.</returns>
     public static bool IsComplete(LogSubscription subscription, IStoreReader state)
     {
-        if (state.Get<ClusterTask>(subscription.ActiveTaskId) is { } known && !HasEnded(known))
+        if (state.Get<ClusterTask>(subscription.ActiveTaskId) is { } known && !HasTerminated(known))
         {
             return false;
         }
@@ -214,12 +214,12 @@ internal static class LogCompletion
             .TaskIds.Select(state.Get<ClusterTask>)
             .OfType<ClusterTask>()
             .Concat(selector.ServiceIds.SelectMany(state.TasksByService))
-            .FirstOrDefault(static task => !HasEnded(task));
+            .FirstOrDefault(static task => !HasTerminated(task));
         subscription.ActiveTaskId = active?.Id ?? "";
         return active is null
             && selector.NodeIds.All(id => state.Get<Node>(id) is null)
             && selector.ServiceIds.All(id => state.Get<Service>(id) is not { } service || ServiceCompletion.HasFinished(service, state));
     }
 
-    private static bool HasEnded(ClusterTask task) => task.ObservedState().IsTerminal() || ServiceCompletion.HasStopped(task);
+    private static bool HasTerminated(ClusterTask task) => task.ObservedState().IsTerminal() || ServiceCompletion.HasStopped(task);
 }

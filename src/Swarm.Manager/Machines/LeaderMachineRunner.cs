@@ -22,7 +22,7 @@ namespace Swarm.Manager;
 internal sealed class LeaderMachineRunner : IAsyncDisposable
 {
     // One change can fan out to thousands of nodes. Send in batches so that heartbeats are not stuck behind them in the mailbox.
-    private const int MaxStreamsAtOnce = 32;
+    private const int MaxStreamsPerBatch = 32;
 
     private readonly Queue<MachineOutput> _delayed = new();
     private readonly StoreWriter _writer;
@@ -347,7 +347,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
             {
                 switch (output)
                 {
-                    case MachineOutput.Send or MachineOutput.CloseStream when _delayed.Count == 0 && ++streams <= MaxStreamsAtOnce:
+                    case MachineOutput.Send or MachineOutput.CloseStream when _delayed.Count == 0 && ++streams <= MaxStreamsPerBatch:
                         ExecuteForStream(output);
                         break;
                     case MachineOutput.Send or MachineOutput.CloseStream:
@@ -374,7 +374,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
 
     private void ExecuteDelayed()
     {
-        for (int i = 0; i < MaxStreamsAtOnce && _delayed.TryDequeue(out MachineOutput? output); i++)
+        for (int i = 0; i < MaxStreamsPerBatch && _delayed.TryDequeue(out MachineOutput? output); i++)
         {
             ExecuteForStream(output);
         }

@@ -106,8 +106,8 @@ internal static class NetworkItems
         item.Networks.AddRange(task.Networks.Where(HasAddresses).Select(a => ToAddresses(a, withAliases: !hasService)));
         if (
             ClientAddresses.IsInIngress(task)
-            && ClientAddresses.WhyTranslated(node).Length == 0
-            && ClientAddresses.WhyTranslated(task).Length == 0
+            && ClientAddresses.GetSourceNatReason(node).Length == 0
+            && ClientAddresses.GetSourceNatReason(task).Length == 0
         )
         {
             item.AcceptsClientAddresses = true;

@@ -15,14 +15,14 @@ namespace Swarm.Manager;
 /// <param name="content">The item index, which the caller updates before reporting a change.</param>
 internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIndex content)
 {
-    private static readonly Comparer<FollowingNode> ById = Comparer<FollowingNode>.Create(
+    private static readonly Comparer<SubscribedNode> ById = Comparer<SubscribedNode>.Create(
         static (a, b) => string.CompareOrdinal(a.Id, b.Id)
     );
 
     // Nodes that are connected or expected to connect.
-    private readonly SortedDictionary<string, FollowingNode> _nodes = new(StringComparer.Ordinal);
-    private readonly Dictionary<long, FollowingNode> _byStream = [];
-    private readonly Dictionary<string, SortedSet<FollowingNode>> _byNetwork = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, SubscribedNode> _nodes = new(StringComparer.Ordinal);
+    private readonly Dictionary<long, SubscribedNode> _byStream = [];
+    private readonly Dictionary<string, SortedSet<SubscribedNode>> _byNetwork = new(StringComparer.Ordinal);
     private readonly TaskDrains _drains = new();
 
     // Keyed by node ID. Holds a connected node's next send time, or a disconnected node's reconnect deadline.
@@ -45,7 +45,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     {
         if (node.Status?.State != Api.NodeStatus.Types.State.Down)
         {
-            Add(new FollowingNode(node.Id, stream: 0), GetNetworks(node));
+            Add(new SubscribedNode(node.Id, stream: 0), GetNetworks(node));
             _timers.Set(node.Id, now + options.NodeConnectTimeout);
         }
     }
@@ -54,7 +54,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     public void Open(long number, Node node, IStoreReader view, DateTimeOffset now)
     {
         Disconnect(node.Id, LeaderErrors.MustDisconnect());
-        var opened = new FollowingNode(node.Id, number);
+        var opened = new SubscribedNode(node.Id, number);
         Add(opened, GetNetworks(node));
         _byStream.Add(number, opened);
         foreach (string network in opened.Networks.Union(view.All<Network>().Where(NetworkItems.IsOffered).Select(static n => n.Id)))
@@ -86,11 +86,11 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <summary>Handles a closed stream by giving its node time to reconnect. Unknown streams are ignored.</summary>
     public void OnStreamClosed(long number, DateTimeOffset now)
     {
-        if (_byStream.Remove(number, out FollowingNode? node))
+        if (_byStream.Remove(number, out SubscribedNode? node))
         {
             string[] networks = [.. node.Networks];
             Remove(node);
-            Add(new FollowingNode(node.Id, stream: 0), networks);
+            Add(new SubscribedNode(node.Id, stream: 0), networks);
             _timers.Set(node.Id, now + options.NodeConnectTimeout);
         }
     }
@@ -101,7 +101,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <param name="view">The latest state.</param>
     public void OnApplied(long number, ulong applied, IStoreReader view, DateTimeOffset now)
     {
-        if (_byStream.TryGetValue(number, out FollowingNode? node) && node.IsBusy && applied == node.Number)
+        if (_byStream.TryGetValue(number, out SubscribedNode? node) && node.IsBusy && applied == node.Number)
         {
             node.OnApplied();
             _markedNodes.Add(node.Id);
@@ -116,8 +116,8 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     public void OnItemChanged(NetworkItemKey key, IReadOnlyList<string> networks)
     {
         // At the start of a leadership term, all items are new, but no node is connected yet.
-        IEnumerable<FollowingNode> receivers = _byStream.Count == 0 ? [] : networks.SelectMany(GetNodesIn);
-        foreach (FollowingNode node in receivers)
+        IEnumerable<SubscribedNode> receivers = _byStream.Count == 0 ? [] : networks.SelectMany(GetNodesIn);
+        foreach (SubscribedNode node in receivers)
         {
             Mark(node, key);
         }
@@ -142,7 +142,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     {
         string id = (after ?? before!).Id;
         bool isForAll = (before is not null && NetworkItems.IsOffered(before)) || (after is not null && NetworkItems.IsOffered(after));
-        foreach (FollowingNode node in isForAll ? _nodes.Values : GetNodesIn(id))
+        foreach (SubscribedNode node in isForAll ? _nodes.Values : GetNodesIn(id))
         {
             Mark(node, new NetworkItemKey(ItemKind.Network, id));
         }
@@ -151,7 +151,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <summary>Handles a change to a node's networks or addresses.</summary>
     public void OnAttachmentsChanged(Node before, Node after)
     {
-        if (!_nodes.TryGetValue(after.Id, out FollowingNode? node))
+        if (!_nodes.TryGetValue(after.Id, out SubscribedNode? node))
         {
             return;
         }
@@ -180,7 +180,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     public void Flush(IStoreReader view, DateTimeOffset now) =>
         _markedNodes.RemoveWhere(nodeId =>
         {
-            if (_nodes.TryGetValue(nodeId, out FollowingNode? node))
+            if (_nodes.TryGetValue(nodeId, out SubscribedNode? node))
             {
                 Flush(node, view, now);
             }
@@ -193,7 +193,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     {
         while (_timers.TryTakeDue(now, out string nodeId))
         {
-            FollowingNode node = _nodes[nodeId];
+            SubscribedNode node = _nodes[nodeId];
             if (node.Stream != 0)
             {
                 Flush(node, view, now);
@@ -214,13 +214,13 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     private static IEnumerable<string> GetAddresses(Node node, string network) =>
         node.Attachments.Where(a => NetworkItems.HasAddresses(a) && a.Network.Id == network).SelectMany(static a => a.Addresses);
 
-    private IEnumerable<FollowingNode> GetNodesIn(string network) => GetNodesFrom(network, first: null);
+    private IEnumerable<SubscribedNode> GetNodesIn(string network) => GetNodesFrom(network, first: null);
 
-    private IEnumerable<FollowingNode> GetNodesFrom(string network, FollowingNode? first)
+    private IEnumerable<SubscribedNode> GetNodesFrom(string network, SubscribedNode? first)
     {
-        if (!_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes))
+        if (!_byNetwork.TryGetValue(network, out SortedSet<SubscribedNode>? nodes))
         {
-            return Enumerable.Empty<FollowingNode>();
+            return Enumerable.Empty<SubscribedNode>();
         }
 
         if (first is null)
@@ -230,13 +230,13 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
 
         if (ById.Compare(first, nodes.Max) > 0)
         {
-            return Enumerable.Empty<FollowingNode>();
+            return Enumerable.Empty<SubscribedNode>();
         }
 
         return nodes.GetViewBetween(first, nodes.Max);
     }
 
-    private void Mark(FollowingNode node, NetworkItemKey key)
+    private void Mark(SubscribedNode node, NetworkItemKey key)
     {
         if (node.Stream != 0)
         {
@@ -246,7 +246,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     }
 
     // Sends immediately if the batch delay has elapsed; otherwise, lets more changes accumulate.
-    private void Flush(FollowingNode node, IStoreReader view, DateTimeOffset now)
+    private void Flush(SubscribedNode node, IStoreReader view, DateTimeOffset now)
     {
         if (node.Stream == 0)
         {
@@ -286,7 +286,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         Outputs.Send(node.Stream, message);
     }
 
-    private void CheckDrainsThatWaitFor(string nodeId, FollowingNode? first = null)
+    private void CheckDrainsThatWaitFor(string nodeId, SubscribedNode? first = null)
     {
         foreach (string taskId in _drains.WaitingFor(nodeId))
         {
@@ -296,17 +296,17 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     }
 
     // Finds a node that may still send new connections to a task. If there is none, the task's node is notified.
-    private void CheckDrain(NetworkItemKey key, NetworkItem task, FollowingNode? first = null)
+    private void CheckDrain(NetworkItemKey key, NetworkItem task, SubscribedNode? first = null)
     {
         // Nodes often acknowledge in ID order, so resume the search from the one that just did.
-        string? Find(FollowingNode? start) =>
+        string? Find(SubscribedNode? start) =>
             task
                 .Networks.Select(network => GetNodesFrom(network, start).FirstOrDefault(node => !node.HasApplied(key))?.Id)
                 .Min(StringComparer.Ordinal);
 
         string? waitsFor = (first is null ? null : Find(first)) ?? Find(null);
         _drains.Set(key.Id, waitsFor ?? "");
-        if (waitsFor is null && _nodes.TryGetValue(task.TaskNodeId, out FollowingNode? own))
+        if (waitsFor is null && _nodes.TryGetValue(task.TaskNodeId, out SubscribedNode? own))
         {
             Mark(own, key);
         }
@@ -314,7 +314,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
 
     private void Disconnect(string nodeId, SwarmException error)
     {
-        if (_nodes.TryGetValue(nodeId, out FollowingNode? node))
+        if (_nodes.TryGetValue(nodeId, out SubscribedNode? node))
         {
             Remove(node);
             if (_byStream.Remove(node.Stream))
@@ -324,7 +324,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    private void Add(FollowingNode node, IEnumerable<string> networks)
+    private void Add(SubscribedNode node, IEnumerable<string> networks)
     {
         _nodes.Add(node.Id, node);
         foreach (string network in networks)
@@ -334,7 +334,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    private void Remove(FollowingNode node)
+    private void Remove(SubscribedNode node)
     {
         _nodes.Remove(node.Id);
         _timers.Cancel(node.Id);
@@ -344,13 +344,13 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
     }
 
-    private void SetMembership(FollowingNode node, string network, bool isMember)
+    private void SetMembership(SubscribedNode node, string network, bool isMember)
     {
         if (isMember)
         {
-            if (!_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes))
+            if (!_byNetwork.TryGetValue(network, out SortedSet<SubscribedNode>? nodes))
             {
-                nodes = new SortedSet<FollowingNode>(ById);
+                nodes = new SortedSet<SubscribedNode>(ById);
                 _byNetwork.Add(network, nodes);
             }
 
@@ -359,7 +359,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         }
 
         node.Networks.Remove(network);
-        SortedSet<FollowingNode> remaining = _byNetwork[network];
+        SortedSet<SubscribedNode> remaining = _byNetwork[network];
         remaining.Remove(node);
         if (remaining.Count == 0)
         {

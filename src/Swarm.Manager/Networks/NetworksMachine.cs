@@ -29,7 +29,7 @@ internal sealed class NetworksMachine : ILeaderMachine
     public DateTimeOffset? NextTimer => _streams.NextTimer;
 
     /// <summary>The number of nodes subscribed to network updates.</summary>
-    public int FollowingNodes => _streams.Count;
+    public int SubscribedNodes => _streams.Count;
 
     /// <summary>The total number of changes this manager has sent to nodes, across leadership terms.</summary>
     public long ChangesSent => _streams.ChangesSent;

@@ -22,7 +22,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     private readonly DispatcherService _dispatcher;
     private readonly NetworksMachine _machine;
     private readonly LeaderMachineRunner _runner;
-    private int _followingNodes;
+    private int _subscribedNodes;
     private long _changesSent;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
@@ -48,7 +48,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     }
 
     /// <summary>Gets the current stream statistics.</summary>
-    public NetworkStreamStatistics Statistics => new(Volatile.Read(ref _followingNodes), Volatile.Read(ref _changesSent));
+    public NetworkStreamStatistics Statistics => new(Volatile.Read(ref _subscribedNodes), Volatile.Read(ref _changesSent));
 
     /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
@@ -111,7 +111,7 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
 
     private void UpdateStatistics()
     {
-        Volatile.Write(ref _followingNodes, _machine.FollowingNodes);
+        Volatile.Write(ref _subscribedNodes, _machine.SubscribedNodes);
         Volatile.Write(ref _changesSent, _machine.ChangesSent);
     }
 }

@@ -80,8 +80,8 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         Require(network!.Spec is { Attachable: true }, SwarmErrorCode.PermissionDenied, $"network {target} not manually attachable");
         RequireAddresses(request.Config.Addresses, network);
         Require(tx.Get<Node>(nodeId) is not null, SwarmErrorCode.NotFound, $"node {nodeId} not found");
-        MakeRoom(tx, nodeId);
-        RequireShare(tx, network, nodeId);
+        EvictStaleAttachments(tx, nodeId);
+        RequireFairShare(tx, network, nodeId);
         var task = new ClusterTask
         {
             Id = tx.Ids.NewId(),
@@ -120,7 +120,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
 
     // To keep one node from exhausting the network, it can attach only while it holds fewer addresses than remain free. Single-node
     // clusters are exempt.
-    private static void RequireShare(IStoreTransaction tx, Network network, string nodeId)
+    private static void RequireFairShare(IStoreTransaction tx, Network network, string nodeId)
     {
         int bits = network
             .GetSubnets()
@@ -148,7 +148,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         task.Spec?.Attachment is not null && task.HoldsResources() && task.Spec.Networks.Any(n => n.Target == networkId);
 
     // Engines normally detach their containers, but a failure can leave stale attachments. Remove those only when the node hits its limit.
-    private void MakeRoom(IStoreTransaction tx, string nodeId)
+    private void EvictStaleAttachments(IStoreTransaction tx, string nodeId)
     {
         ClusterTask[] attachments = [.. tx.TasksByServiceAndNode("", nodeId).Where(static t => !TaskSettings.IsStandalone(t))];
         if (attachments.Length < maxAttachments)

@@ -24,6 +24,6 @@ internal sealed class NodeRequestFeature : BuiltInFeature
         var streams = new TaskStreamService(manager.Writer, nodes, mailbox, manager.CreateLogger<TaskStreamService>());
         Streams = streams;
         manager.Parts.Add(static () => { }, streams.DisposeAsync);
-        manager.OwnServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(streams));
+        manager.PerManagerServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(streams));
     }
 }

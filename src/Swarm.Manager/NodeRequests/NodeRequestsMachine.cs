@@ -42,7 +42,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
     {
         foreach (ImageCall call in _calls.Values)
         {
-            Outputs.Add(new ImageCallFailure(call.Id, new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)));
+            Outputs.Add(new ImageCallFailure(call.Id, new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedMessage)));
         }
 
         foreach (long stream in _nodeStreams.Keys.Concat(_usageReaders.Keys).Order())
@@ -192,7 +192,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
             if (_usageReaders.Count == 0)
             {
                 _measurements.Clear();
-                UpdateMeasuring();
+                UpdateSampling();
             }
         }
     }

@@ -69,7 +69,7 @@ internal sealed class ConstraintEnforcer : IController
     private static IEnumerable<(ClusterTask Task, string Reason)> Violations(Node node, IStoreReader head)
     {
         var nodes = new NodeSet();
-        nodes.AddOrUpdateNode(WithEnoughUnknownResources(node));
+        nodes.AddOrUpdateNode(TreatUnknownResourcesAsUnlimited(node));
         nodes.TryGetNode(node.Id, out NodeInfo? info);
         var resources = new ResourceFilter();
         foreach (ClusterTask task in head.TasksByNode(node.Id).Where(UsesNode).Order(Comparer<ClusterTask>.Create(SlotTasks.ByAge)))
@@ -138,7 +138,7 @@ internal sealed class ConstraintEnforcer : IController
     }
 
     // Zero CPU or memory means that the node could not read the value, so treat it as unlimited.
-    private static Node WithEnoughUnknownResources(Node node)
+    private static Node TreatUnknownResourcesAsUnlimited(Node node)
     {
         if (node.Description?.Resources is not { } resources || (resources.NanoCpus > 0 && resources.MemoryBytes > 0))
         {

@@ -38,13 +38,13 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         if (head.Get<Node>(key.NodeId) is not { } node)
         {
             // Node IDs are never reused, so remove every task in the slot.
-            return End(slot.All, TaskState.Remove);
+            return StopTasks(slot.All, TaskState.Remove);
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
         if (node.MustBeEmpty() && !Array.Exists(slot.Runnable, node.KeepsWhileDraining))
         {
-            return End(slot.Runnable, TaskState.Shutdown);
+            return StopTasks(slot.Runnable, TaskState.Shutdown);
         }
 
         bool isAllowed = NodeFit.Allows(service.Spec?.Task, node);
@@ -52,18 +52,18 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         {
             // The new constraints don't apply to non-canary tasks until the canaries are promoted.
             isAllowed = NodeFit.Allows(previous.Task, node);
-            fits = FindModel(service, node, head) is not null;
+            fits = FindTemplate(service, node, head) is not null;
         }
 
         if (!isAllowed && !slot.Runnable.Any(task => NodeFit.WaitsForApplication(task, service.Spec?.Task, node)))
         {
-            return End(slot.Runnable, TaskState.Shutdown);
+            return StopTasks(slot.Runnable, TaskState.Shutdown);
         }
 
         bool open = fits && NodeAvailabilityRules.AcceptsTasks(node);
         SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, time, Options);
         bool free =
-            step.Info.State == SlotState.Empty || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));
+            step.Info.State == SlotState.Empty || (step.Info.State == SlotState.Finished && !RestartSupervisor.TerminatedUnprompted(step.Main!));
         if (!free || !open)
         {
             return step;
@@ -71,17 +71,17 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
 
         // The node is new or has come back. The restart delay applies only after a failure on this node, but the new task always waits for
         // the old ones to stop.
-        bool failed = slot.Newest is { } newest && RestartSupervisor.EndedByItself(newest);
+        bool failed = slot.Newest is { } newest && RestartSupervisor.TerminatedUnprompted(newest);
         TaskState desired = slot.Newest is null
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: !failed, head);
-        ClusterTask? model = FindModel(service, node, head);
+        ClusterTask? model = FindTemplate(service, node, head);
         return step with { Write = tx => tx.CreateTask(service.Id, key, desired, model: model) };
     }
 
-    private static ClusterTask? FindModel(Service service, Node node, IStoreReader head) =>
+    private static ClusterTask? FindTemplate(Service service, Node node, IStoreReader head) =>
         OldSpecs.ForNewSlot(service, head) is { } old && NodeFit.Matches(old.Spec, node) ? old : null;
 
-    private static SlotDecision End(IReadOnlyList<ClusterTask> tasks, TaskState desired) =>
+    private static SlotDecision StopTasks(IReadOnlyList<ClusterTask> tasks, TaskState desired) =>
         tasks.Count == 0 ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = tx => tx.SetDesiredState(tasks[0].Id, desired) };
 }

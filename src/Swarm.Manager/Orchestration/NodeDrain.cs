@@ -68,10 +68,10 @@ internal sealed class NodeDrain : IController
             _nodes.Add(id);
         }
 
-        return !_nodes.TryProcessAll(context, TryEnd) || !_evicting.TryProcessAll(context, TryStopStandalone);
+        return !_nodes.TryProcessAll(context, TryCompleteDrain) || !_evicting.TryProcessAll(context, TryStopStandalone);
     }
 
-    private static bool Evicts(Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain || OtherCluster.Stops(node);
+    private static bool Evicts(Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain || OtherCluster.IsClusterStopped(node);
 
     private static bool TryStopStandalone(IControllerContext context, string nodeId)
     {
@@ -92,7 +92,7 @@ internal sealed class NodeDrain : IController
         return true;
     }
 
-    private bool TryEnd(IControllerContext context, string id)
+    private bool TryCompleteDrain(IControllerContext context, string id)
     {
         _waitingForOthers.Remove(id);
         if (context.Head.Get<Node>(id) is not { } node || !node.IsDraining())

@@ -15,7 +15,7 @@ internal static class RestartSupervisor
     private static readonly TimeSpan VolumeCheckInterval = TimeSpan.FromHours(1);
 
     /// <summary>Determines whether a task terminated without being asked to stop.</summary>
-    public static bool EndedByItself(ClusterTask task) =>
+    public static bool TerminatedUnprompted(ClusterTask task) =>
         task.ObservedState() switch
         {
             // Many containers exit with code 0 when their machine shuts down. Batch jobs aren't rerun in that case, since they may really
@@ -42,13 +42,13 @@ internal static class RestartSupervisor
         if (
             condition == RestartPolicy.Types.RestartCondition.OnFailure
             && task.ObservedState() == TaskState.Complete
-            && EndedByItself(task)
+            && TerminatedUnprompted(task)
         )
         {
             return false;
         }
 
-        return policy is not { MaxAttempts: > 0 } || !EndedByItself(task) || Attempts(task, policy, slot) < policy.MaxAttempts;
+        return policy is not { MaxAttempts: > 0 } || !TerminatedUnprompted(task) || Attempts(task, policy, slot) < policy.MaxAttempts;
     }
 
     /// <summary>
@@ -63,7 +63,7 @@ internal static class RestartSupervisor
     )
     {
         ClusterTask? before = NewestExcept(waiting, slot);
-        bool updated = before is not null && !EndedByItself(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
+        bool updated = before is not null && !TerminatedUnprompted(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
         DateTimeOffset made = time.GetStart(waiting.CreatedAt());
 
         // A first task that was waiting on another service isn't a replacement, so the restart delay doesn't apply.
@@ -101,7 +101,7 @@ internal static class RestartSupervisor
     /// </summary>
     public static int CountRestarts(ClusterTask ended)
     {
-        if (!EndedByItself(ended))
+        if (!TerminatedUnprompted(ended))
         {
             return 0;
         }
@@ -118,10 +118,10 @@ internal static class RestartSupervisor
         // spec changed.
         bool leaves =
             before is { NodeId.Length: > 0 }
-            && !EndedByItself(before)
+            && !TerminatedUnprompted(before)
             && head.Get<Node>(before.NodeId) is { } node
-            && (node.IsDrainedOrLeaving() || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
-        bool endedWithHost = before?.Status.HasEndedWithHost() == true;
+            && (node.IsDrainedOrLeaving() || node.HasExitedWith(before) || NodeReturn.HasContinued(before));
+        bool endedWithHost = before?.Status.HasExitedWithHost() == true;
         return leaves || endedWithHost || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 
@@ -174,7 +174,7 @@ internal static class RestartSupervisor
         {
             if (
                 earlier.Id == task.Id
-                || !EndedByItself(earlier)
+                || !TerminatedUnprompted(earlier)
                 || !Equals(earlier.SpecVersion, task.SpecVersion)
                 || SlotTasks.ByAge(earlier, task) > 0
             )

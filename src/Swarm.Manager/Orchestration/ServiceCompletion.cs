@@ -38,7 +38,7 @@ public static class ServiceCompletion
 
         if (service.IsBatchJob())
         {
-            return !BatchJobSchedule.Has(service.Spec) && HasRunEnded(service, state);
+            return !BatchJobSchedule.Has(service.Spec) && HasRunFinished(service, state);
         }
 
         var finished = tasks
@@ -65,7 +65,7 @@ public static class ServiceCompletion
     /// Tasks that have been told to stop are ignored, since a replaced task on a lost node may never report a final state.
     /// </remarks>
     /// <returns>True if the run has finished, even with failed tasks, or if no run has started.</returns>
-    public static bool HasRunEnded(Service batchJob, IStoreReader state) => BatchJobProgress.Of(batchJob, state).HasEnded;
+    public static bool HasRunFinished(Service batchJob, IStoreReader state) => BatchJobProgress.Of(batchJob, state).HasFinished;
 
     /// <summary>Determines whether a task has terminated or was stopped before reaching an agent.</summary>
     /// <returns>True if the task has stopped and no restart decision is pending.</returns>

@@ -81,7 +81,7 @@ internal static class TransactionExtensions
 
         if (last > tx.Now.ToDateTimeOffset().UtcTicks)
         {
-            (task.Annotations ??= new Annotations()).Labels[TaskFacts.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
+            (task.Annotations ??= new Annotations()).Labels[TaskQueries.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
         }
 
         tx.Create(NetworkAllocator.Prepare(SlotCrashes.Inherit(task, replaced ?? newest, tx), service));

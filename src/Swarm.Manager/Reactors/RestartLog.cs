@@ -41,7 +41,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         service?.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted;
 
     private static string NameOf(Node? node) =>
-        ForeignText.Clean(node?.Description?.Hostname is { Length: > 0 } name ? name : node?.Id ?? "no node");
+        UntrustedText.Sanitize(node?.Description?.Hostname is { Length: > 0 } name ? name : node?.Id ?? "no node");
 
     // Returns null during an update, which is logged once per service instead.
     private static string? ExplainStop(ClusterTask task, Node? node, Service? service)
@@ -56,7 +56,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
             return "its node is DOWN";
         }
 
-        if (node.HasEndedWith(task))
+        if (node.HasExitedWith(task))
         {
             return "its node's process exited or lost its connection";
         }
@@ -81,9 +81,9 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
 
     private void OnNode(Node old, Node node)
     {
-        if (NodeInstances.HasFoundCopy(old, node))
+        if (NodeInstances.HasDetectedClone(old, node))
         {
-            NodeCopied(logger, NameOf(node), old.Status?.Addr ?? "");
+            DuplicateNodeRejected(logger, NameOf(node), old.Status?.Addr ?? "");
         }
         else if (node.Status?.State == NodeState.Down && old.Status?.State != NodeState.Down)
         {
@@ -118,8 +118,8 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         string nodeName = NameOf(node);
         if (hasEnded)
         {
-            string reason = ForeignText.Clean(task.Status.Err.Length > 0 ? task.Status.Err : StatusText.WithoutTags(task.Status.Message));
-            TaskEnded(logger, taskName, nodeName, observed, reason);
+            string reason = UntrustedText.Sanitize(task.Status.Err.Length > 0 ? task.Status.Err : StatusText.WithoutTags(task.Status.Message));
+            TaskTerminated(logger, taskName, nodeName, observed, reason);
         }
         else if (ExplainStop(task, node, state.Get<Service>(task.ServiceId)) is { } reason)
         {
@@ -134,7 +134,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
     private static partial void NodeReturned(ILogger logger, string node);
 
     [LoggerMessage(EventId = 232, Level = LogLevel.Information, Message = "Task {Task} on {Node} terminated with state {State}: {Reason}")]
-    private static partial void TaskEnded(ILogger logger, string task, string node, TaskState state, string reason);
+    private static partial void TaskTerminated(ILogger logger, string task, string node, TaskState state, string reason);
 
     [LoggerMessage(EventId = 233, Level = LogLevel.Information, Message = "Stopping task {Task} on {Node} because {Reason}")]
     private static partial void TaskStopped(ILogger logger, string task, string node, string reason);
@@ -147,5 +147,5 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         Level = LogLevel.Warning,
         Message = "Two machines are running as node {Node}. The one at {Address} has a copy of the node's state directory and was rejected"
     )]
-    private static partial void NodeCopied(ILogger logger, string node, string address);
+    private static partial void DuplicateNodeRejected(ILogger logger, string node, string address);
 }

@@ -32,15 +32,15 @@ internal static class SandboxLifecycle
         bool isDown = node?.Status?.State == NodeStatus.Types.State.Down;
         if (node is null && info.NodeId.Length > 0)
         {
-            End(record, Outcome.NodeLost, "its node was removed from the cluster", now);
+            Terminate(record, Outcome.NodeLost, "its node was removed from the cluster", now);
         }
         else if (task is null)
         {
-            End(record, Outcome.NodeLost, isDown ? "its node was down for too long" : "its task was deleted", now);
+            Terminate(record, Outcome.NodeLost, isDown ? "its node was down for too long" : "its task was deleted", now);
         }
         else if ((info.Exit ?? FindExit(record, task, node)) is { } exit && !(isDown && HasOutput(info, exit)))
         {
-            End(record, exit, now);
+            Terminate(record, exit, now);
         }
         else if (isDown)
         {
@@ -80,7 +80,7 @@ internal static class SandboxLifecycle
         string limit = GoDuration.Format(GetTimeout(record)!.Value);
         if (info.State == State.Unreachable)
         {
-            End(record, Outcome.NodeLost, $"{info.Message}, and did not return within {limit}", now);
+            Terminate(record, Outcome.NodeLost, $"{info.Message}, and did not return within {limit}", now);
             return;
         }
 
@@ -89,7 +89,7 @@ internal static class SandboxLifecycle
         // Only the node knows whether a placed run has started in the meantime.
         if (info.State == State.Pending || !info.IsRun)
         {
-            End(record, Outcome.FailedToStart, record.StartFailure, now);
+            Terminate(record, Outcome.FailedToStart, record.StartFailure, now);
         }
     }
 
@@ -157,8 +157,8 @@ internal static class SandboxLifecycle
             _ => "waiting for its program to start and pass any health check",
         };
 
-    private static void End(SandboxRecord record, Outcome outcome, string message, Timestamp now) =>
-        End(
+    private static void Terminate(SandboxRecord record, Outcome outcome, string message, Timestamp now) =>
+        Terminate(
             record,
             new TaskExit
             {
@@ -169,9 +169,9 @@ internal static class SandboxLifecycle
             now
         );
 
-    private static void End(SandboxRecord record, TaskExit exit, Timestamp now)
+    private static void Terminate(SandboxRecord record, TaskExit exit, Timestamp now)
     {
-        exit.Message = ForeignText.Cut(exit.Message, MaxMessageLength);
+        exit.Message = UntrustedText.Truncate(exit.Message, MaxMessageLength);
         record.Info.Exit = exit;
         record.LifetimeSince ??= now;
         string message = exit.Message.Length > 0 ? exit.Message : $"its program exited with code {exit.ExitCode}";
@@ -181,7 +181,7 @@ internal static class SandboxLifecycle
     private static void Enter(SandboxRecord record, State state, string message, Timestamp now)
     {
         SandboxInfo info = record.Info;
-        message = ForeignText.Cut(message, MaxMessageLength);
+        message = UntrustedText.Truncate(message, MaxMessageLength);
         if (info.State != state || info.Message != message)
         {
             record.StateSince = info.State == state ? record.StateSince : now;

@@ -74,13 +74,13 @@ internal static class SandboxSpecs
     public static Dictionary<string, string> GetUserLabels(SandboxSpec spec) => spec.Labels.Where(static l => !IsSetting(l)).ToDictionary();
 
     public static string GetImage(SandboxSpec spec) =>
-        ForeignText.Cut(spec.Task.Container?.Image ?? spec.Task.GetProcess()?.Command ?? "", 2 * MaxNameLength);
+        UntrustedText.Truncate(spec.Task.Container?.Image ?? spec.Task.GetProcess()?.Command ?? "", 2 * MaxNameLength);
 
     private static bool IsSetting(KeyValuePair<string, string> label) => label.Key.StartsWith("swarm.ext.v1.", StringComparison.Ordinal);
 
     private static string Hash(string pool, SandboxSpec spec, IEnumerable<KeyValuePair<string, string>> labels)
     {
-        TaskSpec task = SpecForm.WithoutPullOptions(spec.Task)!.Clone();
+        TaskSpec task = SpecNormalizer.WithoutPullOptions(spec.Task)!.Clone();
         Sort(task.Placement?.Constraints, static constraint => constraint);
         Sort(task.Container?.Env, GetVariableName);
         if (task.GetProcess() is { } process)
@@ -144,7 +144,7 @@ internal static class SandboxSpecs
 
     private static void ValidateName(string value, string name) =>
         Require(
-            ForeignText.IsPrintable(value, MaxNameLength),
+            UntrustedText.IsPrintable(value, MaxNameLength),
             $"the {name} must have 1 to {MaxNameLength} characters and no control characters"
         );
 

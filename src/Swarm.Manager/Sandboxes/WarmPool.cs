@@ -14,7 +14,7 @@ internal sealed class WarmPool(string specHash)
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
     // Becoming ready does not reset the backoff, because the process may exit right afterward.
-    private static readonly TimeSpan FailureMemory = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan BackoffResetAfter = TimeSpan.FromMinutes(5);
 
     private readonly SortedSet<string>[] _instances =
     [
@@ -93,7 +93,7 @@ internal sealed class WarmPool(string specHash)
         // Instances that fail together count as one attempt.
         if (now >= RetryAt)
         {
-            _failures = now - RetryAt > FailureMemory ? 1 : _failures + 1;
+            _failures = now - RetryAt > BackoffResetAfter ? 1 : _failures + 1;
             RetryAt = now + ExponentialBackoff.GetDelay(MinRetryDelay, MaxRetryDelay, _failures);
         }
     }

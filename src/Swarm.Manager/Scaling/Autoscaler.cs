@@ -25,10 +25,10 @@ internal sealed class Autoscaler
     private readonly Queue<(DateTimeOffset At, int Added)> _steps = new();
 
     /// <summary>Creates the autoscaler. With no history to go on, it doesn't scale down during the first window.</summary>
-    public Autoscaler(int replicas, DateTimeOffset now) => Keep(replicas, now);
+    public Autoscaler(int replicas, DateTimeOffset now) => RecordRecommendation(replicas, now);
 
     /// <summary>Records a replica recommendation, which prevents scaling below it for one window.</summary>
-    public void Keep(int replicas, DateTimeOffset now)
+    public void RecordRecommendation(int replicas, DateTimeOffset now)
     {
         _needs.RemoveAll(need => need.Replicas <= replicas);
         _needs.Add((now, replicas));
@@ -51,7 +51,7 @@ internal sealed class Autoscaler
         DateTimeOffset now
     )
     {
-        (int need, string reason) = GetNeed(current, loads);
+        (int need, string reason) = GetDesiredReplicas(current, loads);
 
         // Even an idle task uses some CPU and memory, so only clients and custom metrics determine whether to stop the last one.
         bool isIdle = !isInUse && loads.All(load => load.Target.Metric is null || current == 0 || load is { IsKnown: true, Sum: 0 });
@@ -62,7 +62,7 @@ internal sealed class Autoscaler
         }
 
         _needs.RemoveAll(old => old.At < now && now - old.At >= settings.Window);
-        Keep(need, now);
+        RecordRecommendation(need, now);
         while (_steps.TryPeek(out (DateTimeOffset At, int Added) step) && now - step.At >= StepPeriod)
         {
             _steps.Dequeue();
@@ -95,10 +95,10 @@ internal sealed class Autoscaler
     }
 
     // The highest recommendation wins. A source with no data recommends the current count.
-    private static (int Replicas, string Reason) GetNeed(int current, IReadOnlyList<SourceLoad> loads) =>
-        loads.Select(load => (Replicas: GetNeed(current, load), Reason: Describe(current, load))).MaxBy(static need => need.Replicas);
+    private static (int Replicas, string Reason) GetDesiredReplicas(int current, IReadOnlyList<SourceLoad> loads) =>
+        loads.Select(load => (Replicas: GetDesiredReplicas(current, load), Reason: Describe(current, load))).MaxBy(static need => need.Replicas);
 
-    private static int GetNeed(int current, SourceLoad load)
+    private static int GetDesiredReplicas(int current, SourceLoad load)
     {
         double target = load.Target.Value;
         if (load.IsTotal)

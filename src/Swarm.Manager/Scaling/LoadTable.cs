@@ -14,18 +14,18 @@ internal sealed class LoadTable
     private const int MaxErrorLength = 300;
 
     // Idle processes still use some CPU. Usage up to this fraction of the target counts as idle.
-    private const double IdleShare = 0.1;
+    private const double IdleFraction = 0.1;
 
     // CPU usage during startup doesn't reflect load. Matches the default for Kubernetes'
     // --horizontal-pod-autoscaler-initial-readiness-delay.
-    private static readonly TimeSpan StartTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan StartupGracePeriod = TimeSpan.FromSeconds(30);
 
     // Nodes report every 5 s.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(15);
 
     // A DOWN node's kernel may still be forwarding connections, but a dead node must not block scale-to-zero forever.
-    private static readonly TimeSpan DownTime = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan DownTimeWithConnections = TimeSpan.FromHours(1);
+    private static readonly TimeSpan DownGracePeriod = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan DownGracePeriodWithConnections = TimeSpan.FromHours(1);
 
     private readonly HashSet<string> _nodesWithConnections = new(StringComparer.Ordinal);
     private Dictionary<string, DateTimeOffset> _downSince = new(StringComparer.Ordinal);
@@ -124,7 +124,7 @@ internal sealed class LoadTable
         {
             _downSince = nodes.Down.ToDictionary(static id => id, id => _downSince.GetValueOrDefault(id, now), StringComparer.Ordinal);
             IEnumerable<DateTimeOffset> ends = _downSince.Select(d =>
-                d.Value + (_nodesWithConnections.Contains(d.Key) ? DownTimeWithConnections : DownTime)
+                d.Value + (_nodesWithConnections.Contains(d.Key) ? DownGracePeriodWithConnections : DownGracePeriod)
             );
             _lostClientsUntil = ends.DefaultIfEmpty().Max();
         }
@@ -209,7 +209,7 @@ internal sealed class LoadTable
         foreach (ClusterTask task in running)
         {
             LoadValue? value = _values.TryGetValue($"{target.Source} {task.Id}", out var last) ? last.Value : null;
-            if (target.Source == ScalingTarget.Cpu && (now - task.StatusAt()).Duration() < StartTime)
+            if (target.Source == ScalingTarget.Cpu && (now - task.StatusAt()).Duration() < StartupGracePeriod)
             {
                 starting++;
             }
@@ -243,7 +243,7 @@ internal sealed class LoadTable
         target.Source != ScalingTarget.Memory
         && _values.TryGetValue($"{target.Source} {task.Id}", out var last)
         && last.Value.Error.Length == 0
-        && last.Value.Value > (target.Source == ScalingTarget.Cpu ? IdleShare * target.Value * GetUnit(target, task) : 0);
+        && last.Value.Value > (target.Source == ScalingTarget.Cpu ? IdleFraction * target.Value * GetUnit(target, task) : 0);
 
     private SilentNodes Refresh(SilentNodes? known, NodeSets nodes, ulong? version)
     {

@@ -34,7 +34,7 @@ internal sealed class ScalingFeature : BuiltInFeature
         {
             SpecCause.Create => DeployedReplicas.Deploy(change.Spec, stored: null),
             SpecCause.Update => DeployedReplicas.Update(change.Spec, change.Service.Spec, GetEarlierSpecs),
-            _ => WithoutEnteredNumber(change.Spec),
+            _ => WithoutManualReplicaCount(change.Spec),
         };
         SpecRequest resolved = change with { Spec = ScaledReplicas.Resolve(requested, change.StoredSpec) };
         return change.Cause == SpecCause.Update ? WakeForTest(resolved) : resolved;
@@ -55,7 +55,7 @@ internal sealed class ScalingFeature : BuiltInFeature
         }
     }
 
-    public override bool HasMadeAllChanges(IStoreReader state, Service service, ulong since) =>
+    public override bool MadeAllChangesSince(IStoreReader state, Service service, ulong since) =>
         ScalingWrite.HasOnlyScaledSince(state, service, since);
 
     // The busy slots are valid only for the scaling decision they were recorded with.
@@ -78,7 +78,7 @@ internal sealed class ScalingFeature : BuiltInFeature
     }
 
     // During a canary update, the previous spec tracks the replica count. A rollback must not mistake that for a manual override.
-    private static ServiceSpec WithoutEnteredNumber(ServiceSpec earlier) =>
+    private static ServiceSpec WithoutManualReplicaCount(ServiceSpec earlier) =>
         ScaledReplicas.FindRange(earlier) is null ? earlier : ScaledReplicas.WithChosen(earlier, earlier.Replicated.Replicas);
 
     // Start one replica to test the new spec. Otherwise, the next client would be the first to find out that it's broken.

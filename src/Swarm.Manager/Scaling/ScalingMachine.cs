@@ -201,7 +201,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         {
             // Canaries can await promotion for days, so allow scaling down to them plus one old task.
             int needed = entry.Service.HasWaitingCanaries() ? Canaries.GetCount(entry.Service.Spec) + 1 : current;
-            entry.Autoscaler.Keep(Math.Min(current, needed), now);
+            entry.Autoscaler.RecordRecommendation(Math.Min(current, needed), now);
         }
 
         // Let a slow start finish even if its client has left. Restarts don't count, since a task can crash-loop forever.
@@ -243,7 +243,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
         {
             if (entry.IsClientWaiting)
             {
-                entry.Autoscaler.Keep(1, now);
+                entry.Autoscaler.RecordRecommendation(1, now);
                 Scale(entry, 1, "a client is waiting", now);
             }
 

@@ -40,12 +40,12 @@ public abstract class CronPlanner
     public DateTimeOffset? Due { get; private set; }
 
     /// <summary>Gets whether to plan again when the current run finishes.</summary>
-    internal bool WaitsForEnd { get; private set; }
+    internal bool WaitsForCompletion { get; private set; }
 
     /// <summary>Gets the expression and time zone as a nonempty display string. When it changes, the schedule starts over.</summary>
     protected abstract string Rule { get; }
 
-    /// <summary>Gets whether an unfinished run would overlap the next one, in which case <see cref="CronRule.Overlap"/> applies.</summary>
+    /// <summary>Gets whether an unfinished run would overlap the next one, in which case <see cref="CronSchedule.Overlap"/> applies.</summary>
     protected abstract bool IsRunning { get; }
 
     /// <summary>Gets the number to assign to the next run.</summary>
@@ -86,11 +86,11 @@ public abstract class CronPlanner
         Status = stored.Clone();
         Starting = null;
         Due = null;
-        WaitsForEnd = false;
+        WaitsForCompletion = false;
         if (ReadSchedule(out string? problem) is { } schedule)
         {
             var history = new ScheduleHistory(Status, schedule, HasShortHistory ? ShortHistoryEntries : ScheduleHistory.MaxEntries);
-            EndRuns();
+            RecordFinishedRuns();
             Advance(schedule, history);
             problem ??= FindProblem(schedule, history);
         }
@@ -118,25 +118,25 @@ public abstract class CronPlanner
             warnings.Add(Status.Problem);
         }
 
-        return warnings.Count == 0 ? null : ForeignText.Clean(string.Join("; ", warnings));
+        return warnings.Count == 0 ? null : UntrustedText.Sanitize(string.Join("; ", warnings));
     }
 
-    /// <summary>Parses the rule, typically with <see cref="CronRule.TryParse"/>. A non-null zone overrides the rule's time zone.</summary>
+    /// <summary>Parses the rule, typically with <see cref="CronSchedule.TryParse"/>. A non-null zone overrides the rule's time zone.</summary>
     protected abstract bool TryReadRule(
         TimeZoneInfo? zone,
-        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(true)] out CronSchedule? rule,
         [NotNullWhen(false)] out string? problem
     );
 
     /// <summary>Checks whether a run has finished. The failure is null if it succeeded.</summary>
-    protected abstract bool HasEnded(PlannedRun run, out string? failure);
+    protected abstract bool HasFinished(PlannedRun run, out string? failure);
 
     /// <summary>Gets when the last run finished, or the minimum time if unknown.</summary>
-    private protected virtual DateTimeOffset GetLastEnd(DateTimeOffset now) => DateTimeOffset.MinValue;
+    private protected virtual DateTimeOffset GetLastFinishTime(DateTimeOffset now) => DateTimeOffset.MinValue;
 
-    private CronRule? ReadSchedule(out string? problem)
+    private CronSchedule? ReadSchedule(out string? problem)
     {
-        if (TryReadRule(zone: null, out CronRule? schedule, out problem))
+        if (TryReadRule(zone: null, out CronSchedule? schedule, out problem))
         {
             return schedule;
         }
@@ -156,32 +156,32 @@ public abstract class CronPlanner
         return null;
     }
 
-    private void EndRuns()
+    private void RecordFinishedRuns()
     {
         foreach (PlannedRun entry in Status.History)
         {
-            if (entry.Outcome == Outcome.Running && HasEnded(entry, out string? error))
+            if (entry.Outcome == Outcome.Running && HasFinished(entry, out string? error))
             {
                 (entry.Outcome, entry.Reason) = error is null ? (Outcome.Ran, "") : (Outcome.Failed, error);
             }
         }
     }
 
-    private void Advance(CronRule schedule, ScheduleHistory history)
+    private void Advance(CronSchedule schedule, ScheduleHistory history)
     {
-        DateTimeOffset? next = FindFirstOpen(schedule, history);
+        DateTimeOffset? next = FindFirstUnhandled(schedule, history);
         if (next <= _now)
         {
-            next = HandleDueTimes(schedule, history, next.Value);
+            next = HandleDueOccurrences(schedule, history, next.Value);
         }
 
         Status.Next = next?.ToTimestamp();
         Status.UtcOffsetMinutes = (int)schedule.TimeZone.GetUtcOffset(next ?? _now).TotalMinutes;
         Due ??= next;
-        WaitsForEnd |= history.Running is not null;
+        WaitsForCompletion |= history.Running is not null;
     }
 
-    private DateTimeOffset? FindFirstOpen(CronRule schedule, ScheduleHistory history)
+    private DateTimeOffset? FindFirstUnhandled(CronSchedule schedule, ScheduleHistory history)
     {
         string rule = Rule;
         if (Status.Rule != rule)
@@ -198,7 +198,7 @@ public abstract class CronPlanner
     }
 
     // Returns the first occurrence that is still unhandled.
-    private DateTimeOffset? HandleDueTimes(CronRule schedule, ScheduleHistory history, DateTimeOffset first)
+    private DateTimeOffset? HandleDueOccurrences(CronSchedule schedule, ScheduleHistory history, DateTimeOffset first)
     {
         bool runs = IsRunning;
         DateTimeOffset busyUntil;
@@ -212,11 +212,11 @@ public abstract class CronPlanner
         }
         else
         {
-            busyUntil = GetLastEnd(_now);
+            busyUntil = GetLastFinishTime(_now);
         }
 
         DateTimeOffset tooLate = _now - schedule.Deadline;
-        DateTimeOffset firstKept = history.FindFirstOfLast(first, _now, Math.Max(1, MaxCatchUp));
+        DateTimeOffset firstKept = history.FindEarliestOfLast(first, _now, Math.Max(1, MaxCatchUp));
         DateTimeOffset lastLost = tooLate < firstKept ? firstKept.AddSeconds(-1) : tooLate;
         DateTimeOffset? next = first;
         for (int count = 1; next is { } planned && planned <= _now; count++)
@@ -240,7 +240,7 @@ public abstract class CronPlanner
             {
                 DateTimeOffset? coming = history.GetNext(_now);
                 Due = !LacksHost || coming < possible + schedule.Deadline ? coming : possible + schedule.Deadline;
-                WaitsForEnd = true;
+                WaitsForCompletion = true;
                 return planned;
             }
             else
@@ -254,7 +254,7 @@ public abstract class CronPlanner
         return next;
     }
 
-    private (Outcome? Outcome, string? Reason) FindObstacle(CronRule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
+    private (Outcome? Outcome, string? Reason) FindObstacle(CronSchedule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
     {
         if (IsPaused)
         {
@@ -294,7 +294,7 @@ public abstract class CronPlanner
         Starting.Run = NextRunNumber;
     }
 
-    private string? FindProblem(CronRule schedule, ScheduleHistory history)
+    private string? FindProblem(CronSchedule schedule, ScheduleHistory history)
     {
         if (schedule.GetNext(_now) is { } coming && history.FindHandledUntil(coming) is { } until && until > _now + MaxClockSkew)
         {

@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 /// <summary>Records the outcome of each occurrence of a schedule, regardless of how runs are executed. Not thread-safe.</summary>
 /// <param name="status">The schedule status, which is modified in place.</param>
 /// <param name="maxEntries">The maximum history length. Unfinished runs are kept even beyond this limit.</param>
-internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, int maxEntries)
+internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedule, int maxEntries)
 {
     public const int MaxEntries = 20;
 
@@ -37,7 +37,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, 
     /// <param name="first">The first occurrence in the range.</param>
     /// <param name="now">The end of the range.</param>
     /// <param name="count">The number of trailing occurrences to consider.</param>
-    public DateTimeOffset FindFirstOfLast(DateTimeOffset first, DateTimeOffset now, int count)
+    public DateTimeOffset FindEarliestOfLast(DateTimeOffset first, DateTimeOffset now, int count)
     {
         for (TimeSpan window = TimeSpan.FromMinutes(1); ; window *= 4)
         {
@@ -93,7 +93,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, 
             Reason = reason,
         };
         status.History.Add(entry);
-        while (status.History.Count > maxEntries && status.History.SkipLast(1).FirstOrDefault(HasEnded) is { } oldest)
+        while (status.History.Count > maxEntries && status.History.SkipLast(1).FirstOrDefault(HasFinished) is { } oldest)
         {
             status.History.Remove(oldest);
         }
@@ -120,7 +120,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronRule schedule, 
         return null;
     }
 
-    private static bool HasEnded(PlannedRun entry) => entry.Outcome != Outcome.Running;
+    private static bool HasFinished(PlannedRun entry) => entry.Outcome != Outcome.Running;
 
     private bool FollowsHandled(DateTimeOffset time) =>
         status.Handled is [.., var range] && range.Last.ToTime() is { } last && schedule.GetNext(last) == time;

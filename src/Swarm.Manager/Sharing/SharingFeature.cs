@@ -8,7 +8,7 @@ internal sealed class SharingFeature : BuiltInFeature
 {
     public override void AddTo(BuiltInContext manager)
     {
-        manager.OwnServices.Add("swarm.ext.v1.SharedData", () =>
+        manager.PerManagerServices.Add("swarm.ext.v1.SharedData", () =>
             SharedData.BindService(new SharedDataService(manager.Writer, manager.Group.ReadAsync, manager.Time))
         );
         manager.LeaderServices.Add("swarm.ext.v1.SharedKeys", () => SharedKeys.BindService(new SharedKeysService(manager.Writer)));

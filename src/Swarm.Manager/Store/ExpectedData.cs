@@ -16,7 +16,7 @@ internal static class ExpectedData
         IEnumerable<DataLocation> written =
             from source in LocalVolumes.GetSources(task.Spec)
             let location = DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service, task, source)))
-            where location?.ServiceId == task.ServiceId && LocalVolumes.MustStay(service, source)
+            where location?.ServiceId == task.ServiceId && LocalVolumes.IsPinned(service, source)
             select location;
         bool IsListed(DataLocation location) => EngineVolumes.Has(node, location.Volume) == true;
         return
@@ -29,7 +29,7 @@ internal static class ExpectedData
     /// <summary>Finds the locations of the volumes that a task reads and other services write.</summary>
     public static IEnumerable<DataLocation> FindRead(IStoreReader state, ServiceSpec service, ClusterTask task) =>
         LocalVolumes
-            .GetFollowed(service, task.Spec)
+            .GetColocatedSources(service, task.Spec)
             .Select(source => DataLocationRecords.FindWritten(task, source, state.All<Service>(), state.Get<Resource>))
             .OfType<DataLocation>();
 }

@@ -111,7 +111,7 @@ internal static class Receipts
         tx.Create(
             new Resource
             {
-                Id = Ring.MakeRoom(tx),
+                Id = Ring.AllocateSlot(tx),
                 Annotations = annotations,
                 Kind = Kind,
                 Payload = Payloads.Pack(result),

@@ -18,7 +18,7 @@ internal sealed class ResourceRing(string idPrefix, int capacity)
 
     /// <summary>Removes the oldest resource if the ring is full.</summary>
     /// <returns>The ID for the next resource.</returns>
-    public string MakeRoom(IStoreTransaction tx)
+    public string AllocateSlot(IStoreTransaction tx)
     {
         long next = FindNewest(tx) - 1 ?? FirstNumber;
         Volatile.Write(ref _newest, next);

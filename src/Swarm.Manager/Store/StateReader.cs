@@ -18,6 +18,6 @@ internal sealed class StateReader(StoreWriter writer, Func<CancellationToken, Ta
     {
         // A manager that hasn't replayed its log yet has no state, which must not be reported as an empty cluster.
         StoreView earlier = writer.Committed;
-        return EarlierState.IsUsed(context) && earlier.All<Cluster>().Any() ? Task.FromResult(earlier) : read(context.CancellationToken);
+        return StaleReads.IsStale(context) && earlier.All<Cluster>().Any() ? Task.FromResult(earlier) : read(context.CancellationToken);
     }
 }

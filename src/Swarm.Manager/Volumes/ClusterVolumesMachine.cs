@@ -14,8 +14,8 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class ClusterVolumesMachine : ILeaderMachine
 {
-    private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan InitialRetryDelay = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
     private readonly TimerQueue<string> _timers = new();
     private readonly Dictionary<string, VolumeCall> _inFlight = new(StringComparer.Ordinal);
@@ -88,7 +88,7 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
     /// <summary>Handles completion of a call, once its result has been written.</summary>
     /// <param name="call">The call. Calls from an earlier leadership term are ignored.</param>
     /// <param name="isDone">False if the call or the write failed.</param>
-    public void OnEnded(VolumeCall call, bool isDone, DateTimeOffset now)
+    public void OnCallCompleted(VolumeCall call, bool isDone, DateTimeOffset now)
     {
         VolumeAction action = call.Action;
         if (!ReferenceEquals(_inFlight.GetValueOrDefault(action.VolumeId), call))
@@ -105,7 +105,7 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
         else
         {
             int attempts = _failed.GetValueOrDefault(action).Attempts + 1;
-            _failed[action] = (attempts, now + ExponentialBackoff.GetDelay(FirstDelay, LastDelay, attempts));
+            _failed[action] = (attempts, now + ExponentialBackoff.GetDelay(InitialRetryDelay, MaxRetryDelay, attempts));
         }
 
         Check(action.VolumeId, now);

@@ -89,7 +89,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     }
 
     /// <summary>Fails all current and future watches once this manager stops receiving changes. Returns immediately.</summary>
-    internal void End() => _mailbox.Post(_stopping.Cancel);
+    internal void AbortWatches() => _mailbox.Post(_stopping.Cancel);
 
     /// <summary>Terminates all watches and stops the service.</summary>
     /// <returns>A task that completes when the service has stopped.</returns>

@@ -96,7 +96,7 @@ internal sealed class DnsNameComparer : IEqualityComparer<byte[]>, IAlternateEqu
 {
     public static readonly DnsNameComparer Instance = new();
 
-    private const ulong Odd = 0x9E3779B97F4A7C15;
+    private const ulong GoldenRatio = 0x9E3779B97F4A7C15;
     private const ulong LowerCase = 0x2020202020202020;
 
     public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
@@ -126,7 +126,7 @@ internal sealed class DnsNameComparer : IEqualityComparer<byte[]>, IAlternateEqu
 
     private static ulong Mix(ulong value)
     {
-        value *= Odd;
+        value *= GoldenRatio;
         return value ^ (value >> 32);
     }
 }

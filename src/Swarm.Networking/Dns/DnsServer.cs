@@ -11,9 +11,9 @@ namespace Swarm.Networking.Dns;
 /// </summary>
 public sealed class DnsServer : IAsyncDisposable
 {
-    private const int ConnectionsWaiting = 128;
+    private const int ListenBacklog = 128;
     private const string NotBound = "The socket is not bound. Create the sockets with DnsServer.Listen.";
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
     private readonly Socket _udp;
     private readonly Socket _tcp;
     private readonly DnsServerState _responder;
@@ -127,7 +127,7 @@ public sealed class DnsServer : IAsyncDisposable
         {
             udp.Bind(endPoint);
             tcp.Bind(endPoint);
-            tcp.Listen(ConnectionsWaiting);
+            tcp.Listen(ListenBacklog);
             return (udp, tcp);
         }
         catch
@@ -169,7 +169,7 @@ public sealed class DnsServer : IAsyncDisposable
                 if (hasFailed)
                 {
                     // Back off to avoid spinning on a persistent error.
-                    await Task.Delay(Pause, _responder.Options.Time, _responder.Stop);
+                    await Task.Delay(RetryDelay, _responder.Options.Time, _responder.Stop);
                 }
 
                 hasFailed = true;

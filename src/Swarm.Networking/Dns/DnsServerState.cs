@@ -7,9 +7,9 @@ namespace Swarm.Networking.Dns;
 /// <summary>State shared by the UDP and TCP servers: the zone, forwarder, counters and in-flight operation count.</summary>
 internal sealed class DnsServerState : IDisposable
 {
-    private const ulong Odd = 0x9E3779B97F4A7C15;
+    private const ulong GoldenRatio = 0x9E3779B97F4A7C15;
     private readonly CancellationTokenSource _stop = new();
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly DnsForwarder _forwarder;
     private volatile DnsZone _zone;
     private volatile DnsClientZones _clientZones = DnsClientZones.None;
@@ -77,7 +77,7 @@ internal sealed class DnsServerState : IDisposable
     {
         if (Interlocked.Decrement(ref _running) == 0)
         {
-            _ended.SetResult();
+            _drained.SetResult();
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class DnsServerState : IDisposable
     public Task WaitAsync()
     {
         EndOperation();
-        return _ended.Task;
+        return _drained.Task;
     }
 
     public void Dispose() => _stop.Dispose();
@@ -97,7 +97,7 @@ internal sealed class DnsServerState : IDisposable
     // each query type would always get the same one first.
     private ulong NextRotation()
     {
-        ulong rotation = Interlocked.Add(ref _rotation, Odd);
+        ulong rotation = Interlocked.Add(ref _rotation, GoldenRatio);
         rotation = (rotation ^ (rotation >> 30)) * 0xBF58476D1CE4E5B9;
         rotation = (rotation ^ (rotation >> 27)) * 0x94D049BB133111EB;
         return rotation ^ (rotation >> 31);

@@ -7,8 +7,8 @@ namespace Swarm.Networking.Dns;
 /// <summary>Serves DNS over TCP (RFC 7766). A connection can carry any number of queries, which are answered in order.</summary>
 internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : IDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
-    private readonly SemaphoreSlim _free = new(responder.Options.MaxConnections);
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
+    private readonly SemaphoreSlim _connectionSlots = new(responder.Options.MaxConnections);
 
     /// <summary>Accepts connections until the server stops.</summary>
     public async Task AcceptAsync()
@@ -18,7 +18,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
         {
             try
             {
-                await _free.WaitAsync(responder.Stop);
+                await _connectionSlots.WaitAsync(responder.Stop);
                 _ = ServeAsync(await AcceptOneAsync());
             }
             catch (Exception) when (responder.Stop.IsCancellationRequested)
@@ -30,7 +30,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
         responder.EndOperation();
     }
 
-    public void Dispose() => _free.Dispose();
+    public void Dispose() => _connectionSlots.Dispose();
 
     private async ValueTask<Socket> AcceptOneAsync()
     {
@@ -44,7 +44,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
             {
                 // Back off to avoid spinning on a persistent error such as "too many open files".
                 responder.Counters.Error(e);
-                await Task.Delay(Pause, responder.Options.Time, responder.Stop);
+                await Task.Delay(AcceptRetryDelay, responder.Options.Time, responder.Stop);
             }
         }
     }
@@ -82,7 +82,7 @@ internal sealed class DnsTcpServer(Socket listener, DnsServerState responder) : 
         }
         finally
         {
-            _free.Release();
+            _connectionSlots.Release();
             responder.EndOperation();
         }
     }

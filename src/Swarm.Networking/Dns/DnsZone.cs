@@ -14,7 +14,7 @@ public sealed class DnsZone
     internal const int MinResponseBytes = DnsMessage.MinUdpBytes;
 
     // Types 249 to 254 request zone transfers and similar operations (RFC 6895 §3.1), which are not supported.
-    private const DnsRecordType FirstMeta = (DnsRecordType)249;
+    private const DnsRecordType FirstMetaType = (DnsRecordType)249;
 
     // The bytes after a question's labels: terminating zero (1), type (2) and class (2).
     private const int QuestionEnd = 5;
@@ -83,7 +83,7 @@ public sealed class DnsZone
         {
             problem = responseWriter.ErrorCode;
         }
-        else if (question.Type is (>= FirstMeta and < DnsRecordType.Any) or DnsRecordType.Opt)
+        else if (question.Type is (>= FirstMetaType and < DnsRecordType.Any) or DnsRecordType.Opt)
         {
             problem = DnsResponseCode.NotImplemented;
         }

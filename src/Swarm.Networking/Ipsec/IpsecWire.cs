@@ -43,7 +43,7 @@ internal static class IpsecWire
             {
                 Id = new AssociationId(AddressOf(association.Destination), BigEndian(association.Spi), Esp),
                 Source = AddressOf(association.Source),
-                Limits = Lifetime.Endless,
+                Limits = Lifetime.Unlimited,
                 RequestId = association.RequestId,
                 Family = LinkWire.FamilyOf(association.Destination),
                 Mode = Transport,
@@ -88,7 +88,7 @@ internal static class IpsecWire
             new PolicyInfo
             {
                 Selector = SelectorOf(policy),
-                Limits = Lifetime.Endless,
+                Limits = Lifetime.Unlimited,
                 Priority = policy.Priority,
                 Direction = (byte)policy.Direction,
                 Action = policy.Blocks ? Block : (byte)0,
@@ -322,7 +322,7 @@ internal static class IpsecWire
         ulong UsedHard
     )
     {
-        internal static Lifetime Endless => new(ulong.MaxValue, ulong.MaxValue, ulong.MaxValue, ulong.MaxValue, 0, 0, 0, 0);
+        internal static Lifetime Unlimited => new(ulong.MaxValue, ulong.MaxValue, ulong.MaxValue, ulong.MaxValue, 0, 0, 0, 0);
     }
 
     /// <summary><c>struct xfrm_lifetime_cur</c>.</summary>

@@ -27,7 +27,7 @@ public sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mt
 }
 
 /// <summary>A permanent neighbor entry that maps an IP address to a MAC address.</summary>
-internal readonly record struct Neighbour(int Link, IPAddress Address, PhysicalAddress LinkAddress);
+internal readonly record struct Neighbor(int Link, IPAddress Address, PhysicalAddress LinkAddress);
 
 /// <summary>A permanent VXLAN forwarding entry (<c>bridge fdb</c>) that maps a MAC address to a remote tunnel endpoint.</summary>
 /// <param name="Link">The index of the VXLAN link.</param>

@@ -86,20 +86,20 @@ internal sealed class LinkBatch
     public LinkBatch RemoveRoute(Route route) => PutRoute(Message.DeleteRoute, NetlinkFlags.None, "remove the route", route);
 
     /// <summary>Adds or replaces a permanent neighbor entry.</summary>
-    public LinkBatch SetNeighbour(Neighbour neighbour) => PutNeighbour(Message.NewNeighbour, Put, "set the neighbor", neighbour);
+    public LinkBatch SetNeighbor(Neighbor neighbor) => PutNeighbor(Message.NewNeighbor, Put, "set the neighbor", neighbor);
 
     /// <summary>Removes a neighbor entry.</summary>
-    /// <param name="neighbour">The entry. If it does not exist, the change fails (errno 2).</param>
-    public LinkBatch RemoveNeighbour(Neighbour neighbour) =>
-        PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbor", neighbour);
+    /// <param name="neighbor">The entry. If it does not exist, the change fails (errno 2).</param>
+    public LinkBatch RemoveNeighbor(Neighbor neighbor) =>
+        PutNeighbor(Message.DeleteNeighbor, NetlinkFlags.None, "remove the neighbor", neighbor);
 
     /// <summary>Adds or replaces a VXLAN forwarding entry, which maps a MAC address to a remote host.</summary>
-    public LinkBatch SetFdbEntry(FdbEntry entry) => PutFdbEntry(Message.NewNeighbour, Put, "set the forwarding entry", entry);
+    public LinkBatch SetFdbEntry(FdbEntry entry) => PutFdbEntry(Message.NewNeighbor, Put, "set the forwarding entry", entry);
 
     /// <summary>Removes a VXLAN forwarding entry.</summary>
     /// <param name="entry">The entry. If it does not exist, the change fails (errno 2).</param>
     public LinkBatch RemoveFdbEntry(FdbEntry entry) =>
-        PutFdbEntry(Message.DeleteNeighbour, NetlinkFlags.None, "remove the forwarding entry", entry);
+        PutFdbEntry(Message.DeleteNeighbor, NetlinkFlags.None, "remove the forwarding entry", entry);
 
     /// <summary>Describes a change for use in a "cannot ..." error message.</summary>
     /// <param name="index">The zero-based index of the change.</param>
@@ -183,12 +183,12 @@ internal sealed class LinkBatch
         return this;
     }
 
-    private LinkBatch PutNeighbour(Message type, NetlinkFlags flags, string operation, Neighbour neighbour)
+    private LinkBatch PutNeighbor(Message type, NetlinkFlags flags, string operation, Neighbor neighbor)
     {
-        Begin(type, flags, operation, neighbour)
-            .Header(new NeighbourHeader(FamilyOf(neighbour.Address), 0, 0, neighbour.Link, Permanent, 0, 0))
-            .Put(NeighbourAddress, Bytes(neighbour.Address))
-            .Put(NeighbourLinkAddress, neighbour.LinkAddress.GetAddressBytes())
+        Begin(type, flags, operation, neighbor)
+            .Header(new NeighborHeader(FamilyOf(neighbor.Address), 0, 0, neighbor.Link, Permanent, 0, 0))
+            .Put(NeighborAddress, Bytes(neighbor.Address))
+            .Put(NeighborLinkAddress, neighbor.LinkAddress.GetAddressBytes())
             .End();
         return this;
     }
@@ -196,9 +196,9 @@ internal sealed class LinkBatch
     private LinkBatch PutFdbEntry(Message type, NetlinkFlags flags, string operation, FdbEntry entry)
     {
         Begin(type, flags, operation, entry)
-            .Header(new NeighbourHeader(Bridge, 0, 0, entry.Link, Permanent, Self, 0))
-            .Put(NeighbourAddress, Bytes(entry.Remote))
-            .Put(NeighbourLinkAddress, entry.LinkAddress.GetAddressBytes())
+            .Header(new NeighborHeader(Bridge, 0, 0, entry.Link, Permanent, Self, 0))
+            .Put(NeighborAddress, Bytes(entry.Remote))
+            .Put(NeighborLinkAddress, entry.LinkAddress.GetAddressBytes())
             .End();
         return this;
     }

@@ -87,21 +87,21 @@ public sealed class LinkClient : IDisposable
     /// <summary>Gets the permanent neighbor entries, which map IP addresses to MAC addresses.</summary>
     /// <returns>The entries for all links.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    internal IReadOnlyList<Neighbour> GetNeighbours() =>
-        List<Neighbour, LinkWire.NeighbourHeader>(
+    internal IReadOnlyList<Neighbor> GetNeighbors() =>
+        List<Neighbor, LinkWire.NeighborHeader>(
             "list the neighbors",
-            LinkWire.Message.GetNeighbour,
+            LinkWire.Message.GetNeighbor,
             default,
-            static (in message, list) => Add(list, LinkWire.ReadNeighbour(message))
+            static (in message, list) => Add(list, LinkWire.ReadNeighbor(message))
         );
 
     /// <summary>Gets the permanent VXLAN forwarding entries.</summary>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal IReadOnlyList<FdbEntry> GetFdbEntries() =>
-        List<FdbEntry, LinkWire.NeighbourHeader>(
+        List<FdbEntry, LinkWire.NeighborHeader>(
             "list the forwarding entries",
-            LinkWire.Message.GetNeighbour,
-            new LinkWire.NeighbourHeader { Family = LinkWire.Bridge },
+            LinkWire.Message.GetNeighbor,
+            new LinkWire.NeighborHeader { Family = LinkWire.Bridge },
             static (in message, list) => Add(list, LinkWire.ReadFdbEntry(message))
         );
 

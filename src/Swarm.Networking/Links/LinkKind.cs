@@ -90,7 +90,7 @@ internal sealed record VethLink(string PeerName) : LinkKind("veth")
 
 /// <summary>
 /// A VXLAN tunnel (RFC 7348), which carries Ethernet frames over UDP, with no address learning or flooding. Map MAC addresses to hosts with
-/// <see cref="LinkBatch.SetFdbEntry"/>, and IP addresses to MAC addresses with <see cref="LinkBatch.SetNeighbour"/>. The tunnel then
+/// <see cref="LinkBatch.SetFdbEntry"/>, and IP addresses to MAC addresses with <see cref="LinkBatch.SetNeighbor"/>. The tunnel then
 /// answers ARP and neighbor discovery locally.
 /// </summary>
 /// <param name="NetworkId">

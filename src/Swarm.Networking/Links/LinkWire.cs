@@ -36,8 +36,8 @@ internal static class LinkWire
     internal const ushort RouteDestination = 1;
     internal const ushort RouteLink = 4;
     internal const ushort RouteGateway = 5;
-    internal const ushort NeighbourAddress = 1;
-    internal const ushort NeighbourLinkAddress = 2;
+    internal const ushort NeighborAddress = 1;
+    internal const ushort NeighborLinkAddress = 2;
     internal const byte Bridge = 7;
     internal const byte Unicast = 1;
     internal const byte LinkScope = 253;
@@ -57,9 +57,9 @@ internal static class LinkWire
         NewRoute = 24,
         DeleteRoute = 25,
         GetRoute = 26,
-        NewNeighbour = 28,
-        DeleteNeighbour = 29,
-        GetNeighbour = 30,
+        NewNeighbor = 28,
+        DeleteNeighbor = 29,
+        GetNeighbor = 30,
     }
 
     internal static byte FamilyOf(IPAddress address) => (byte)(address.AddressFamily == AddressFamily.InterNetworkV6 ? 10 : 2);
@@ -154,41 +154,41 @@ internal static class LinkWire
         return new Route(new IPNetwork(destination, bits), gateway, link);
     }
 
-    internal static Neighbour? ReadNeighbour(in NetlinkMessage message) =>
-        ReadPermanent(message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
+    internal static Neighbor? ReadNeighbor(in NetlinkMessage message) =>
+        ReadPermanent(message, out NeighborHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
         && header.Family != Bridge
-            ? new Neighbour(header.Link, address!, linkAddress!)
+            ? new Neighbor(header.Link, address!, linkAddress!)
             : null;
 
     internal static FdbEntry? ReadFdbEntry(in NetlinkMessage message) =>
-        ReadPermanent(message, out NeighbourHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
+        ReadPermanent(message, out NeighborHeader header, out IPAddress? address, out PhysicalAddress? linkAddress)
         && header.Family == Bridge
             ? new FdbEntry(header.Link, linkAddress!, address!)
             : null;
 
     private static bool ReadPermanent(
         in NetlinkMessage message,
-        out NeighbourHeader header,
+        out NeighborHeader header,
         out IPAddress? address,
         out PhysicalAddress? linkAddress
     )
     {
-        header = message.Read<NeighbourHeader>(out NetlinkAttributes attributes);
+        header = message.Read<NeighborHeader>(out NetlinkAttributes attributes);
         address = null;
         linkAddress = null;
         foreach (NetlinkAttribute attribute in attributes)
         {
-            if (attribute.Type == NeighbourAddress)
+            if (attribute.Type == NeighborAddress)
             {
                 address = AddressOf(attribute);
             }
-            else if (attribute.Type == NeighbourLinkAddress && attribute.Value.Length == 6)
+            else if (attribute.Type == NeighborLinkAddress && attribute.Value.Length == 6)
             {
                 linkAddress = new PhysicalAddress(attribute.Value.ToArray());
             }
         }
 
-        return message.Type == (ushort)Message.NewNeighbour
+        return message.Type == (ushort)Message.NewNeighbor
             && (header.State & Permanent) != 0
             && address is not null
             && linkAddress is not null;
@@ -254,7 +254,7 @@ internal static class LinkWire
 
     /// <summary><c>struct ndmsg</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    internal readonly record struct NeighbourHeader(
+    internal readonly record struct NeighborHeader(
         byte Family,
         byte Padding,
         ushort Padding2,

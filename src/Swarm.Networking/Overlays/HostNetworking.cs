@@ -115,7 +115,7 @@ public sealed class HostNetworking : IAsyncDisposable
     /// <summary>Gets the connection activity for services with <see cref="OverlayService.IsOnDemand"/> set.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ClientNotices Clients => _onDemand.Clients;
+    public ClientActivityTracker Clients => _onDemand.Clients;
 
     /// <summary>
     /// Updates the kernel to match the desired state. The first call reads the full kernel state; later calls compare against the previous
@@ -126,7 +126,7 @@ public sealed class HostNetworking : IAsyncDisposable
     /// <exception cref="ArgumentException">The desired state is invalid. Nothing was changed.</exception>
     public NetworkingReport Apply(HostNetworks desired)
     {
-        HostNetworksCheck.ThrowIfInvalid(desired);
+        HostNetworksValidator.ThrowIfInvalid(desired);
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -154,7 +154,7 @@ public sealed class HostNetworking : IAsyncDisposable
     /// <exception cref="ArgumentException">The desired state is invalid.</exception>
     public IReadOnlyList<string> Diff(HostNetworks desired)
     {
-        HostNetworksCheck.ThrowIfInvalid(desired);
+        HostNetworksValidator.ThrowIfInvalid(desired);
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
@@ -330,7 +330,7 @@ public sealed class HostNetworking : IAsyncDisposable
 
     private HostNetworks WithoutUnsupported(HostNetworks desired)
     {
-        bool keepsAddresses = desired.Networks.Any(static n => n.KeptAddresses is not null);
+        bool keepsAddresses = desired.Networks.Any(static n => n.ClientAddressPreservation is not null);
         if (!keepsAddresses || ClientAddressProblem.Length == 0)
         {
             return desired;
@@ -338,7 +338,7 @@ public sealed class HostNetworking : IAsyncDisposable
 
         return desired with
         {
-            Networks = [.. desired.Networks.Select(static n => n.KeptAddresses is null ? n : n with { KeptAddresses = null })],
+            Networks = [.. desired.Networks.Select(static n => n.ClientAddressPreservation is null ? n : n with { ClientAddressPreservation = null })],
         };
     }
 

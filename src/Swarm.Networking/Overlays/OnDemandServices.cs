@@ -19,14 +19,14 @@ namespace Swarm.Networking.Overlays;
 /// <param name="probe">A test override for the kernel support probe, called with the owner name.</param>
 internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBackend? backend, Action<string>? probe = null) : IDisposable
 {
-    private const string Waits = "wait:";
-    private const string Uses = "used:";
+    private const string WaitingPrefix = "wait:";
+    private const string UsedPrefix = "used:";
     private readonly Dictionary<ManagedNamespace, PacketLog> _logs = [];
     private bool _isSupported;
     private IOException? _unsupported;
 
     /// <summary>The connection activity detected so far.</summary>
-    public ClientNotices Clients { get; } = new();
+    public ClientActivityTracker Clients { get; } = new();
 
     /// <summary>Computes the rules for a network's namespace, which must precede the load-balancing rules. Performs no I/O.</summary>
     public static IEnumerable<PacketRule> CreateRules(OverlayNetwork network, AddressFamily family)
@@ -36,7 +36,7 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
             bool mustWait = SandboxRules.RedirectTo(service, family, 0) is null;
 
             // Only a connection's first packet hits this hook, so later packets incur no overhead.
-            var report = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report((mustWait ? Waits : Uses) + service.Id));
+            var report = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report((mustWait ? WaitingPrefix : UsedPrefix) + service.Id));
             IEnumerable<PacketRule> entrances =
             [
                 .. service
@@ -112,7 +112,7 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
         {
             try
             {
-                _logs.Add(sandbox, new PacketLog(sandbox.Kernel.Namespace, OnText));
+                _logs.Add(sandbox, new PacketLog(sandbox.Kernel.Namespace, OnLogPrefix));
             }
             catch (IOException e)
             {
@@ -157,14 +157,14 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
     {
         using NetworkNamespace empty = NetworkNamespace.Create();
         using var rules = new NamespaceRules(empty, owner, backend);
-        rules.Apply(new RulesEntry(IsIPv6: false, [new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report(Waits))]));
+        rules.Apply(new RulesEntry(IsIPv6: false, [new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report(WaitingPrefix))]));
     }
 
-    private void OnText(string text)
+    private void OnLogPrefix(string text)
     {
-        if (text.Length > Waits.Length)
+        if (text.Length > WaitingPrefix.Length)
         {
-            Clients.Add(text[Waits.Length..], text.StartsWith(Waits, StringComparison.Ordinal));
+            Clients.Add(text[WaitingPrefix.Length..], text.StartsWith(WaitingPrefix, StringComparison.Ordinal));
         }
     }
 }

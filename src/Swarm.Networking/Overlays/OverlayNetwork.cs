@@ -84,7 +84,7 @@ public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwor
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public KeptAddresses? KeptAddresses { get; init; }
+    public ClientAddressPreservation? ClientAddressPreservation { get; init; }
 
     /// <summary>Gets whether a veth pair connects the network to the host.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>

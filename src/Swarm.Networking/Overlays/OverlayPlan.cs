@@ -32,7 +32,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 
     // The first source port for unencrypted tunnels. It matches the start of Linux's default ephemeral range (see ip_local_port_range and
     // RFC 6056).
-    private const ushort FirstClearPort = 0x8000;
+    private const ushort FirstUnencryptedPort = 0x8000;
 
     // From Linux 5.9, a new connection that reuses a client port can be rescheduled to another task without delay (conn_reuse_mode in
     // ipvs-sysctl.rst).
@@ -279,7 +279,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
         {
             Port = desired.TunnelPort,
             LocalAddress = desired.Address,
-            FirstSourcePort = network.IsEncrypted ? VxlanEncryption.FirstSourcePort : FirstClearPort,
+            FirstSourcePort = network.IsEncrypted ? VxlanEncryption.FirstSourcePort : FirstUnencryptedPort,
             EndOfSourcePorts = network.IsEncrypted ? ushort.MaxValue : VxlanEncryption.FirstSourcePort,
         };
         yield return new LinkEntry(tunnel, "vxlan", mtu, null, Bridge)
@@ -294,7 +294,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             yield return new ForwardingEntry(tunnel, at, peer.Host);
             foreach (IPAddress address in peer.Addresses)
             {
-                yield return new NeighbourEntry(tunnel, address, at);
+                yield return new NeighborEntry(tunnel, address, at);
             }
         }
     }

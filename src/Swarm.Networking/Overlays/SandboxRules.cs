@@ -15,7 +15,7 @@ namespace Swarm.Networking.Overlays;
 internal static class SandboxRules
 {
     // These bits are set only in virtual IP marks.
-    private const uint AboveKinds = 0xff000000;
+    private const uint VirtualIpMarkBits = 0xff000000;
     private const ushort DnsPort = 53;
 
     public static IEnumerable<KernelEntry> CreateEntries(OverlayNetwork network, bool hasIpvs, HostPlan host)
@@ -204,7 +204,7 @@ internal static class SandboxRules
         {
             yield return toTask with
             {
-                Mark = (0, AboveKinds, true),
+                Mark = (0, VirtualIpMarkBits, true),
             };
         }
 

@@ -131,9 +131,9 @@ internal sealed record RouteEntry(IPNetwork Destination, IPAddress Gateway, stri
 
 /// <summary>Maps an IP address on the far side of a tunnel to its MAC address.</summary>
 /// <param name="Link">The tunnel interface name.</param>
-internal sealed record NeighbourEntry(string Link, IPAddress Address, PhysicalAddress LinkAddress) : KernelEntry
+internal sealed record NeighborEntry(string Link, IPAddress Address, PhysicalAddress LinkAddress) : KernelEntry
 {
-    public override object Key => (nameof(NeighbourEntry), Link, Address);
+    public override object Key => (nameof(NeighborEntry), Link, Address);
 
     public override int Order => 3;
 

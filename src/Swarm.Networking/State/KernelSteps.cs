@@ -23,7 +23,7 @@ internal sealed class KernelSteps(
     /// <param name="changes">The removals to apply.</param>
     public void Remove(IReadOnlyList<KernelChange> changes)
     {
-        if (!changes.Any(static c => c.Before is LinkEntry or AddressEntry or RouteEntry or NeighbourEntry or ForwardingEntry))
+        if (!changes.Any(static c => c.Before is LinkEntry or AddressEntry or RouteEntry or NeighborEntry or ForwardingEntry))
         {
             return;
         }
@@ -43,8 +43,8 @@ internal sealed class KernelSteps(
                 case RouteEntry route when _linkIndexes.TryGetValue(route.Link, out int link):
                     _batch.RemoveRoute(new Route(route.Destination, route.Gateway, link));
                     break;
-                case NeighbourEntry neighbour when _linkIndexes.TryGetValue(neighbour.Link, out int link):
-                    _batch.RemoveNeighbour(new Neighbour(link, neighbour.Address, neighbour.LinkAddress));
+                case NeighborEntry neighbor when _linkIndexes.TryGetValue(neighbor.Link, out int link):
+                    _batch.RemoveNeighbor(new Neighbor(link, neighbor.Address, neighbor.LinkAddress));
                     break;
                 case ForwardingEntry forwarding when _linkIndexes.TryGetValue(forwarding.Link, out int link):
                     _batch.RemoveFdbEntry(new FdbEntry(link, forwarding.LinkAddress, forwarding.Remote));
@@ -64,7 +64,7 @@ internal sealed class KernelSteps(
         IReadOnlyList<LinkEntry> missing = CreateLinks([
             .. changes.Where(static c => c.After is LinkEntry).Select(static c => ((LinkEntry?)c.Before, (LinkEntry)c.After!)),
         ]);
-        if (changes.Any(static c => c.After is AddressEntry or RouteEntry or NeighbourEntry or ForwardingEntry))
+        if (changes.Any(static c => c.After is AddressEntry or RouteEntry or NeighborEntry or ForwardingEntry))
         {
             ReadLinkIndexes();
             foreach (KernelChange change in changes)
@@ -245,8 +245,8 @@ internal sealed class KernelSteps(
             case RouteEntry route when _linkIndexes.TryGetValue(route.Link, out int link):
                 _batch.AddRoute(new Route(route.Destination, route.Gateway, link));
                 break;
-            case NeighbourEntry neighbour when _linkIndexes.TryGetValue(neighbour.Link, out int link):
-                _batch.SetNeighbour(new Neighbour(link, neighbour.Address, neighbour.LinkAddress));
+            case NeighborEntry neighbor when _linkIndexes.TryGetValue(neighbor.Link, out int link):
+                _batch.SetNeighbor(new Neighbor(link, neighbor.Address, neighbor.LinkAddress));
                 break;
             case ForwardingEntry forwarding when _linkIndexes.TryGetValue(forwarding.Link, out int link):
                 _batch.SetFdbEntry(new FdbEntry(link, forwarding.LinkAddress, forwarding.Remote));

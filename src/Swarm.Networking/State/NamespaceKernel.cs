@@ -58,7 +58,7 @@ internal sealed class NamespaceKernel : IDisposable
     /// The desired entries. Sysctls, loopback addresses and rules in task namespaces are read only if listed here.
     /// </param>
     /// <returns>The current entries.</returns>
-    public List<KernelEntry> Read(IReadOnlyCollection<KernelEntry> desired) => _namespace.Run(() => ReadInside(desired));
+    public List<KernelEntry> Read(IReadOnlyCollection<KernelEntry> desired) => _namespace.Run(() => ReadInNamespace(desired));
 
     /// <summary>Gets the owner's rules as printed by the firewall tool.</summary>
     public IEnumerable<string> ReadRuleText() =>
@@ -193,7 +193,7 @@ internal sealed class NamespaceKernel : IDisposable
     }
 
     // Runs inside the namespace so that it is entered only once, which takes longer than most requests do.
-    private List<KernelEntry> ReadInside(IReadOnlyCollection<KernelEntry> desired)
+    private List<KernelEntry> ReadInNamespace(IReadOnlyCollection<KernelEntry> desired)
     {
         var entries = new List<KernelEntry>();
         IReadOnlyList<Link> all = _links.GetLinks();
@@ -231,9 +231,9 @@ internal sealed class NamespaceKernel : IDisposable
         );
         entries.AddRange(
             _links
-                .GetNeighbours()
+                .GetNeighbors()
                 .Where(n => links.ContainsKey(n.Link))
-                .Select(n => new NeighbourEntry(names[n.Link], n.Address, n.LinkAddress))
+                .Select(n => new NeighborEntry(names[n.Link], n.Address, n.LinkAddress))
         );
         entries.AddRange(
             _links

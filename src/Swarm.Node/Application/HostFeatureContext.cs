@@ -20,13 +20,13 @@ public sealed class HostFeatureContext
     private readonly Lock _stateGate = new();
     private readonly IServiceProvider _services;
     private readonly SwarmNode _node;
-    private readonly StopTimes _stopTimes;
+    private readonly ShutdownBudget _shutdownBudget;
 
     internal HostFeatureContext(IServiceProvider services)
     {
         _services = services;
         _node = services.GetRequiredService<SwarmNode>();
-        _stopTimes = StopTimes.Of(services);
+        _shutdownBudget = ShutdownBudget.Of(services);
         Loggers = services.GetRequiredService<DeferredLoggerFactory>();
     }
 
@@ -35,17 +35,17 @@ public sealed class HostFeatureContext
 
     /// <summary>Gets the latest load sample. The node takes one every second.</summary>
     /// <remarks>An idle single node stops sampling. Reading this property returns its last sample and resumes sampling.</remarks>
-    public HostLoad Load => _node.Life.Load.Current;
+    public HostLoad Load => _node.Lifecycle.Load.Current;
 
     /// <summary>
     /// Gets the total time allowed for shutdown, measured from <see cref="HostFeature.BeginStop"/>, or null if unlimited.
     /// </summary>
-    public TimeSpan? ShutdownTimeout => _stopTimes.Timeout;
+    public TimeSpan? ShutdownTimeout => _shutdownBudget.Timeout;
 
     /// <summary>
     /// Gets the portion of <see cref="ShutdownTimeout"/> available for draining, which leaves other services time to stop.
     /// </summary>
-    public TimeSpan? DrainTimeout => _stopTimes.DrainTimeout;
+    public TimeSpan? DrainTimeout => _shutdownBudget.DrainTimeout;
 
     /// <summary>Gets whether this node's storage is ephemeral and managers are missing, so a crash could lose the cluster state.</summary>
     public bool IsClusterFragile =>
@@ -65,7 +65,7 @@ public sealed class HostFeatureContext
     public Task EnsureNodeStartedAsync() => _services.GetRequiredService<SwarmNodeHostedService>().StartNodeOnce();
 
     /// <summary>Returns <see cref="Load"/>, first taking a sample if one is overdue because the process was just paused.</summary>
-    public HostLoad RefreshLoad() => _node.Life.Load.Refresh();
+    public HostLoad RefreshLoad() => _node.Lifecycle.Load.Refresh();
 
     /// <summary>
     /// Checks whether a feature can pause its timers because this is a single-node cluster and, if so, registers a wake-up callback.
@@ -90,7 +90,7 @@ public sealed class HostFeatureContext
 
     /// <summary>
     /// Connects to a manager, preferably the one in this process. Calls are not retried, and calls to
-    /// <see cref="ManagerFeature.VitalMethods"/> do not need the thread pool. Dispose the connection when done.
+    /// <see cref="ManagerFeature.CriticalMethods"/> do not need the thread pool. Dispose the connection when done.
     /// </summary>
     /// <param name="failures">The number of failed attempts so far, 0 or more. Each increment selects the next remote manager.</param>
     /// <exception cref="SwarmException">
@@ -100,7 +100,7 @@ public sealed class HostFeatureContext
     public IRpcConnection Connect(int failures)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(failures);
-        return _node.Life.Router.Connect(failures, isVital: true);
+        return _node.Lifecycle.Router.Connect(failures, isCritical: true);
     }
 
     /// <summary>Connects to up to two managers that <see cref="Connect"/> did not select, to hedge a request. Dispose each one.</summary>
@@ -109,7 +109,7 @@ public sealed class HostFeatureContext
     public IReadOnlyList<IRpcConnection> ConnectToAlternatives(int failures)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(failures);
-        return _node.Life.Router.ConnectToAlternatives(failures);
+        return _node.Lifecycle.Router.ConnectToAlternatives(failures);
     }
 
     /// <summary>Checks whether a connection should be replaced, for example because the node's role or identity has changed.</summary>
@@ -118,7 +118,7 @@ public sealed class HostFeatureContext
     public bool IsOutdated(IRpcConnection connection)
     {
         ArgumentNullException.ThrowIfNull(connection);
-        return _node.Life.Router.IsOutdated(connection);
+        return _node.Lifecycle.Router.IsOutdated(connection);
     }
 
     /// <summary>

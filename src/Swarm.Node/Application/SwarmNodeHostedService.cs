@@ -85,7 +85,7 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
     {
         BeginStop();
         Task tasksEnded = _hasOnlyOwnTasks
-            ? _node.Context.Mailbox.RunAsync(() => _node.Life.DrainAsync(StopTimes.Of(_services).DrainTimeout, cancellationToken))
+            ? _node.Context.Mailbox.RunAsync(() => _node.Lifecycle.DrainAsync(ShutdownBudget.Of(_services).DrainTimeout, cancellationToken))
             : Task.CompletedTask;
         await StopAllAsync(static (feature, token) => feature.DrainAsync(token), cancellationToken);
         await tasksEnded;
@@ -161,7 +161,7 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
     {
         if (Interlocked.Exchange(ref _hasBegunStop, 1) == 0)
         {
-            _node.Context.Mailbox.Post(_node.Life.BeginHandover);
+            _node.Context.Mailbox.Post(_node.Lifecycle.BeginHandover);
             foreach (HostFeature feature in _features)
             {
                 try

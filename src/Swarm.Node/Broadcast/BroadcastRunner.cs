@@ -20,7 +20,7 @@ internal sealed class BroadcastRunner : HostFeature
     public const string NeedsNode = "Broadcast and its backplanes require a node. Call AddSwarmNode as well.";
 
     // Gives other hosts time to discover a new manager before it publishes through its local relay.
-    private static readonly TimeSpan OwnRelayDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LocalRelayDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxTimeWithoutRelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan MaxStopTime = TimeSpan.FromSeconds(3);
@@ -40,7 +40,7 @@ internal sealed class BroadcastRunner : HostFeature
     private string _loggedProblem = "";
     private long _localIndex;
     private int _isFlushPosted;
-    private volatile bool _isEnding;
+    private volatile bool _isStopping;
     private volatile string _problem = "";
 
     private BroadcastRunner(SwarmNode node, IMailboxFactory mailboxes, string id, ILogger logger)
@@ -72,7 +72,7 @@ internal sealed class BroadcastRunner : HostFeature
     /// <summary>Gets the number of established relay streams that this process has lost.</summary>
     public long Epoch { get; private set; }
 
-    public bool IsEnding => _isEnding;
+    public bool IsStopping => _isStopping;
 
     public override IEnumerable<string> Problems
     {
@@ -102,7 +102,7 @@ internal sealed class BroadcastRunner : HostFeature
 
     public void Publish(BroadcastMessage message)
     {
-        if (_isEnding)
+        if (_isStopping)
         {
             throw new InvalidOperationException($"Cannot publish to topic '{message.Topic}' because the host has stopped.");
         }
@@ -121,7 +121,7 @@ internal sealed class BroadcastRunner : HostFeature
     {
         Mailbox.Post(() =>
         {
-            if (!_isEnding)
+            if (!_isStopping)
             {
                 _lastConnected = Now;
                 _timer = Mailbox.Time.CreateTimer(_ => Mailbox.Post(Tick), null, BroadcastLimits.Tick, BroadcastLimits.Tick);
@@ -133,17 +133,17 @@ internal sealed class BroadcastRunner : HostFeature
 
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
-        Mailbox.Post(BeginEnd);
-        using CancellationTokenRegistration abort = cancellationToken.Register(() => Mailbox.Post(End));
+        Mailbox.Post(BeginShutdown);
+        using CancellationTokenRegistration abort = cancellationToken.Register(() => Mailbox.Post(CompleteShutdown));
         await _stopped.Task;
     }
 
-    public IRpcConnection Connect(string address) => _node.Life.Router.ConnectTo(address);
+    public IRpcConnection Connect(string address) => _node.Lifecycle.Router.ConnectTo(address);
 
     /// <summary>
     /// Checks whether to publish through a relay. During shutdown all relays are used, because any of them may stop next.
     /// </summary>
-    public bool PublishesThrough(RelayLink link) => link == _publisher || _isEnding;
+    public bool PublishesThrough(RelayLink link) => link == _publisher || _isStopping;
 
     public void Receive(RelayResponse response)
     {
@@ -207,12 +207,12 @@ internal sealed class BroadcastRunner : HostFeature
             link.Tick();
         }
 
-        EndIfDone();
+        CompleteShutdownIfDone();
     }
 
     private static string DescribeUnreachable(List<RelayLink> links)
     {
-        IEnumerable<string> managers = links.Select(static link => link.IsOwn ? "its local manager" : $"manager {link.Address}");
+        IEnumerable<string> managers = links.Select(static link => link.IsLocal ? "its local manager" : $"manager {link.Address}");
         return $"this host cannot reach {string.Join(" or ", managers)} ({links[^1].Problem})";
     }
 
@@ -257,7 +257,7 @@ internal sealed class BroadcastRunner : HostFeature
             return;
         }
 
-        FollowManagers();
+        SyncRelayLinks();
         SelectPublisher();
         _links.ForEach(static link => link.Tick());
         Receiver.Tick(Now);
@@ -274,13 +274,13 @@ internal sealed class BroadcastRunner : HostFeature
             BroadcastLog.BroadcastDegraded(Logger, _problem);
         }
 
-        EndIfDone();
+        CompleteShutdownIfDone();
         SleepIfIdle();
     }
 
     private void SleepIfIdle()
     {
-        bool isIdle = Now >= _awakeUntil && _problem.Length == 0 && _links is [{ IsOwn: true, OpenSince: not null }];
+        bool isIdle = Now >= _awakeUntil && _problem.Length == 0 && _links is [{ IsLocal: true, OpenSince: not null }];
         if (isIdle && _node.Context.Quiescence.TrySleep(PostWake))
         {
             _isAsleep = true;
@@ -316,7 +316,7 @@ internal sealed class BroadcastRunner : HostFeature
             return $"broadcasts are not reaching any other host: {reason}";
         }
 
-        List<RelayLink> down = _links.FindAll(static link => link is { OpenSince: null, IsOwn: false, IsUnsupported: false });
+        List<RelayLink> down = _links.FindAll(static link => link is { OpenSince: null, IsLocal: false, IsUnsupported: false });
         if (Receiver.MissedHosts is { Count: > 0 } missed)
         {
             string reason =
@@ -332,14 +332,14 @@ internal sealed class BroadcastRunner : HostFeature
 
         // The node's health check already reports managers that are unreachable cluster-wide.
         down.RemoveAll(link =>
-            _node.Life.Managers.Missing.Contains(link.Address) || !_node.Life.Managers.Addresses.Values.Contains(link.Address)
+            _node.Lifecycle.Managers.Missing.Contains(link.Address) || !_node.Lifecycle.Managers.Addresses.Values.Contains(link.Address)
         );
         return down.Count > 0 ? $"broadcasts may be missing: {DescribeUnreachable(down)}" : "";
     }
 
-    private void FollowManagers()
+    private void SyncRelayLinks()
     {
-        IEnumerable<string> others = _node.Life.Managers.Others;
+        IEnumerable<string> others = _node.Lifecycle.Managers.Others;
         List<string> wanted = [.. _node.Manager is null ? others : others.Prepend("")];
 
         // Keep open links, since a departing manager may still have messages for this host and will close the stream itself.
@@ -355,36 +355,36 @@ internal sealed class BroadcastRunner : HostFeature
     // Prefer the local relay, which saves a hop. Otherwise keep the current one, because switching resends recent messages.
     private void SelectPublisher()
     {
-        RelayLink? own = _links.Find(link => link.IsOwn && Now - link.OpenSince >= OwnRelayDelay);
+        RelayLink? own = _links.Find(link => link.IsLocal && Now - link.OpenSince >= LocalRelayDelay);
         RelayLink? current = _publisher?.OpenSince is null ? null : _publisher;
         _publisher = own ?? current ?? _links.Where(static link => link.OpenSince is not null).MinBy(static link => link.OpenSince);
     }
 
-    private void BeginEnd()
+    private void BeginShutdown()
     {
         StayAwake();
-        if (!_isEnding)
+        if (!_isStopping)
         {
-            _isEnding = true;
+            _isStopping = true;
             _stopBy = Now + MaxStopTime;
-            Subscriptions.EndAll();
+            Subscriptions.DisposeAll();
             _links.ForEach(static link => link.Tick());
-            EndIfDone();
+            CompleteShutdownIfDone();
         }
     }
 
-    private void EndIfDone()
+    private void CompleteShutdownIfDone()
     {
         // Once a remote relay has all our messages, don't delay shutdown for a manager that may be down.
-        bool isHandedOver = _links.Exists(static link => link is { HasEnded: true, IsOwn: false });
+        bool isHandedOver = _links.Exists(static link => link is { HasEnded: true, IsLocal: false });
         bool isWaiting = IsConnected || (!isHandedOver && _links.Exists(static link => link is { HasEnded: false, Failures: < 2 }));
-        if (_isEnding && (!isWaiting || Now >= _stopBy))
+        if (_isStopping && (!isWaiting || Now >= _stopBy))
         {
-            End();
+            CompleteShutdown();
         }
     }
 
-    private void End()
+    private void CompleteShutdown()
     {
         _timer?.Dispose();
         List<RelayLink> links = [.. _links];

@@ -39,7 +39,7 @@ internal sealed class ClusterBroadcast(BroadcastRunner runner) : IClusterBroadca
     private static void CheckName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        if (!ForeignText.IsPrintable(name, MaxTopicLength))
+        if (!UntrustedText.IsPrintable(name, MaxTopicLength))
         {
             throw new ArgumentException(
                 $"The name must be 1 to {MaxTopicLength} characters long and must not contain control characters.", nameof(name));

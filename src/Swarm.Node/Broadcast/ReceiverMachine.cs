@@ -17,7 +17,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     private const int MaxSenders = 10_000;
 
     // Long enough for a sender to notice that its relay is down and resend through another one.
-    private static readonly TimeSpan MaxDoubt = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan MaxTimeInDoubt = TimeSpan.FromSeconds(4);
 
     // Long enough to detect a silent relay and set up a detour.
     private static readonly TimeSpan MaxTimeBehind = TimeSpan.FromSeconds(6);
@@ -173,16 +173,16 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
         }
 
         string? reason = null;
-        if (now - _onlyNewRelaysSince >= MaxDoubt)
+        if (now - _onlyNewRelaysSince >= MaxTimeInDoubt)
         {
             _onlyNewRelaysSince = null;
             reason = "all managers that this host was connected to have stopped";
         }
 
-        List<Sender> overdue = _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxDoubt || now - sender.BehindSince >= MaxTimeBehind);
+        List<Sender> overdue = _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxTimeInDoubt || now - sender.BehindSince >= MaxTimeBehind);
         foreach (Sender sender in overdue)
         {
-            bool isGone = sender.IsLost || IsOutOfReach(sender);
+            bool isGone = sender.IsLost || IsUnobservable(sender);
             reason = isGone
                 ? "a host has crashed or is unreachable"
                 : $"there is no working network path from {sender.Hostname} to this host";
@@ -268,7 +268,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     }
 
     // True when no connected relay could report the sender's failure. With no relays at all, wait to see which logs can be resumed.
-    private bool IsOutOfReach(Sender sender) =>
+    private bool IsUnobservable(Sender sender) =>
         sender is { IsWatched: true, LastForwarded: null, Epoch: not BroadcastLimits.LastEpoch }
         && _openRelays.Count > 0
         && !IsHeard(sender);
@@ -286,7 +286,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     {
         sender.IsWatched = sender.IsWatched || IsHeard(sender);
         bool wasInDoubt = sender.IsInDoubt;
-        sender.GoneSince = Since(sender.IsLost || IsOutOfReach(sender), sender.GoneSince);
+        sender.GoneSince = Since(sender.IsLost || IsUnobservable(sender), sender.GoneSince);
         sender.BehindSince = Since(sender.Published > Math.Max(sender.Next, sender.Reported), sender.BehindSince);
         if (sender.IsInDoubt && !wasInDoubt)
         {

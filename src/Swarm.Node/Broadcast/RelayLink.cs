@@ -27,7 +27,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
 
     public string Address => address;
 
-    public bool IsOwn => address.Length == 0;
+    public bool IsLocal => address.Length == 0;
 
     /// <summary>Gets when the relay first responded to the current call, or null if no call is established.</summary>
     public TimeSpan? OpenSince => _call?.Opened;
@@ -205,8 +205,8 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
         call.Index = runner.PublishesThrough(this) ? runner.Outbox.Read(call.Index, request.Batches) : call.Index;
 
         // Send the final status only after the outbox is drained.
-        long epoch = runner.IsEnding && request.Batches.Count == 0 ? BroadcastLimits.LastEpoch : runner.Epoch;
-        bool isForwarding = call.IsForwarder && !runner.IsEnding;
+        long epoch = runner.IsStopping && request.Batches.Count == 0 ? BroadcastLimits.LastEpoch : runner.Epoch;
+        bool isForwarding = call.IsForwarder && !runner.IsStopping;
         if (isForwarding)
         {
             call.ForwardedIndex = runner.Receiver.Received.Read(call.ForwardedIndex, runner.Now, request.Forwarded);

@@ -52,7 +52,7 @@ internal sealed class Subscriptions(IMailboxFactory mailboxes, ILogger logger)
         }
     }
 
-    public void EndAll() => All.ToList().ForEach(static subscription => subscription.Dispose());
+    public void DisposeAll() => All.ToList().ForEach(static subscription => subscription.Dispose());
 
     // Rate-limited, because a flood of messages can cause many gaps per second.
     private void LogGap(string reason)

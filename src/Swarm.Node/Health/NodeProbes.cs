@@ -32,7 +32,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
 
         if (_wasReady)
         {
-            return FindStopOfCluster() ?? FindLivenessProblem();
+            return FindSupersededReason() ?? FindLivenessProblem();
         }
 
         string problem = FindStartProblem() ?? await FindClusterProblemAsync(cancellationToken);
@@ -44,7 +44,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
         return problem;
     }
 
-    private string? FindStopOfCluster() => node.Status.OtherCluster is { Wins: true } other ? other.Problem : null;
+    private string? FindSupersededReason() => node.Status.OtherCluster is { Wins: true } other ? other.Problem : null;
 
     private string? FindStartProblem()
     {
@@ -63,7 +63,7 @@ internal sealed class NodeProbes(SwarmNode node, IHostApplicationLifetime lifeti
 
     private async Task<string> FindClusterProblemAsync(CancellationToken cancellationToken)
     {
-        if (!node.Context.Membership.HandsOverVotes || node.Context.Configured.WantedManagers is not { } wanted)
+        if (!node.Context.Membership.HandsOverVotes || node.Context.Configured.DesiredManagers is not { } wanted)
         {
             return "";
         }

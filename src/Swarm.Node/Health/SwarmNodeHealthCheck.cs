@@ -59,7 +59,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             health = HealthStatus.Healthy;
         }
 
-        IEnumerable<string> notices = status.FeatureProblems.Where(static p => p.IsNotice).Select(static p => p.Text);
+        IEnumerable<string> notices = status.FeatureProblems.Where(static p => p.IsNotice).Select(static p => p.Message);
         return new HealthCheckResult(health, string.Join("; ", notices.Prepend(description)), data: Data(status));
     }
 
@@ -124,7 +124,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         foreach (FeatureProblem problem in status.FeatureProblems.Where(static problem => problem.IsFailure))
         {
-            yield return problem.Text;
+            yield return problem.Message;
         }
     }
 
@@ -164,12 +164,12 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         {
             yield return "the cluster has two managers, so it loses quorum if either one stops. Add a third manager, or demote one";
         }
-        else if (status.ExpectedManagers > 1 && status.Managers.Any(m => m.Value == status.OwnAddress && m.Key != status.NodeId))
+        else if (status.ExpectedManagers > 1 && status.Managers.Any(m => m.Value == status.ManagerAddress && m.Key != status.NodeId))
         {
             yield return "this node has not yet replaced the manager that had its address. Do not stop any manager now";
         }
 
-        if (status.VotesAgainstItsOptions)
+        if (status.VotesDespiteOptions)
         {
             yield return "this node is a manager even though Cluster.CanVote is false. "
                 + $"Run 'swarmctl node demote {status.NodeId}' before you stop it";
@@ -192,7 +192,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
 
         foreach (FeatureProblem problem in status.FeatureProblems.Where(static problem => !problem.IsFailure && !problem.IsNotice))
         {
-            yield return problem.Text;
+            yield return problem.Message;
         }
 
         if (status.AgentProblem.Length > 0)

@@ -64,11 +64,11 @@ public interface INodeIdentityStore
 
     /// <summary>Loads the addresses that the node used to create or join its cluster.</summary>
     /// <returns>The addresses, or null if the node's options apply or the store does not support addresses.</returns>
-    UsedAddresses? LoadAddresses() => null;
+    EffectiveAddresses? LoadAddresses() => null;
 
     /// <summary>Saves the addresses that the node uses to create or join a cluster.</summary>
     /// <param name="addresses">The addresses, or null to delete them and fall back to the node's options.</param>
-    void SaveAddresses(UsedAddresses? addresses) { }
+    void SaveAddresses(EffectiveAddresses? addresses) { }
 
     /// <summary>Loads a host feature's state. May be called from any thread, concurrently with other methods.</summary>
     /// <returns>The saved lines, or an empty list if there are none or the store does not support feature state.</returns>

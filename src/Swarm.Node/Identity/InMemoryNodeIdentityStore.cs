@@ -15,7 +15,7 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     private CertificateKeyPair? _root;
     private IReadOnlyList<string> _managers = [];
 
-    private UsedAddresses? _addresses;
+    private EffectiveAddresses? _addresses;
     private int _port;
     private ImmutableDictionary<string, string[]> _features = ImmutableDictionary<string, string[]>.Empty;
 
@@ -47,10 +47,10 @@ public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
     public void SavePort(int port) => _port = port;
 
     /// <inheritdoc/>
-    public UsedAddresses? LoadAddresses() => _addresses;
+    public EffectiveAddresses? LoadAddresses() => _addresses;
 
     /// <inheritdoc/>
-    public void SaveAddresses(UsedAddresses? addresses) => _addresses = addresses;
+    public void SaveAddresses(EffectiveAddresses? addresses) => _addresses = addresses;
 
     /// <inheritdoc/>
     public IReadOnlyList<string> LoadFeatureState(string name) => _features.TryGetValue(name, out string[]? lines) ? lines : [];

@@ -51,8 +51,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     private readonly FileStream _lock;
     private readonly DirectoryLock _directoryLock;
     private readonly bool _isCreated;
-    private readonly CopiedCertificates _certificates;
-    private readonly CopiedLines _lines;
+    private readonly MirroredCertificates _certificates;
+    private readonly MirroredTextFiles _lines;
 
     /// <summary>Opens a state directory, creating it if necessary.</summary>
     /// <param name="path">The path of the directory.</param>
@@ -83,8 +83,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
 
         _lock = Lock(Path, out _directoryLock);
-        _certificates = new CopiedCertificates(File("certificates"), File("copy/certificates"), issuer, logger);
-        _lines = new CopiedLines(Path, File("copy"), logger);
+        _certificates = new MirroredCertificates(File("certificates"), File("copy/certificates"), issuer, logger);
+        _lines = new MirroredTextFiles(Path, File("copy"), logger);
         Open[Path] = this;
     }
 
@@ -139,11 +139,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     public void SavePort(int port) => _lines.Write("port", [port.ToString(CultureInfo.InvariantCulture)]);
 
     /// <inheritdoc/>
-    public UsedAddresses? LoadAddresses() =>
-        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..] ? new UsedAddresses(listen, advertise, dataPath) : null;
+    public EffectiveAddresses? LoadAddresses() =>
+        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..] ? new EffectiveAddresses(listen, advertise, dataPath) : null;
 
     /// <inheritdoc/>
-    public void SaveAddresses(UsedAddresses? addresses)
+    public void SaveAddresses(EffectiveAddresses? addresses)
     {
         if (addresses is null)
         {

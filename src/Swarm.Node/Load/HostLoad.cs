@@ -29,25 +29,25 @@ public sealed record HostLoad
     public TimeSpan ThreadPoolDelay => Last.PoolDelay;
 
     /// <summary>Gets the total time for which the thread pool was starved.</summary>
-    public TimeSpan TotalBlocked => Standstill.Blocked;
+    public TimeSpan TotalBlocked => Stalls.Blocked;
 
     /// <summary>Gets when the thread pool was last starved, or null if it never was.</summary>
-    public long? LastBlockTimestamp => Standstill.LastBlock;
+    public long? LastBlockTimestamp => Stalls.LastBlock;
 
     /// <summary>Gets the total time for which the whole process was paused, for example by the garbage collector or a debugger.</summary>
-    public TimeSpan TotalPaused => Standstill.Paused;
+    public TimeSpan TotalPaused => Stalls.Paused;
 
     /// <summary>Gets when the process resumed from its last pause, or null if it was never paused.</summary>
-    public long? LastPauseTimestamp => Standstill.LastPause;
+    public long? LastPauseTimestamp => Stalls.LastPause;
 
     /// <summary>Gets a description of the last pause and its likely cause, or an empty string if there was none.</summary>
     public string LastPauseReason { get; internal init; } = "";
 
-    internal static HostLoad Well { get; } = new(Overload.None, "", default);
+    internal static HostLoad Healthy { get; } = new(Overload.None, "", default);
 
-    internal bool IsWell => Cause == Overload.None;
+    internal bool IsHealthy => Cause == Overload.None;
 
     internal LoadSample Last { get; init; }
 
-    internal Standstill Standstill { get; init; }
+    internal StallTimes Stalls { get; init; }
 }

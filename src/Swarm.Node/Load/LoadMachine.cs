@@ -25,7 +25,7 @@ internal sealed class LoadMachine
     private Overload _lastCause;
     private int _sameSamples;
 
-    public HostLoad Current { get; private set; } = HostLoad.Well;
+    public HostLoad Current { get; private set; } = HostLoad.Healthy;
 
     /// <summary>Describes the likely cause of a process pause.</summary>
     public static string DescribePause(TimeSpan pause, ProcessUsage used)
@@ -47,7 +47,7 @@ internal sealed class LoadMachine
         (Overload cause, string problem) = FindProblem(sample);
         _sameSamples = cause == _lastCause ? Math.Min(_sameSamples + 1, StableSamples) : 1;
         _lastCause = cause;
-        bool isAccepted = Current.IsWell || cause == Current.Cause || _sameSamples == StableSamples;
+        bool isAccepted = Current.IsHealthy || cause == Current.Cause || _sameSamples == StableSamples;
         Current = isAccepted ? new HostLoad(cause, problem, sample) : Current with { Last = sample };
     }
 

@@ -19,14 +19,14 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
 
     private readonly Lock _gate = new();
     private readonly LoadMachine _machine = new();
-    private volatile HostLoad _current = HostLoad.Well;
+    private volatile HostLoad _current = HostLoad.Healthy;
     private Mailbox? _pool;
     private ITimer? _timer;
     private long _sampled;
     private ProcessUsage _usage;
     private Probe? _probe;
     private string _pauseReason = "";
-    private Standstill _standstill;
+    private StallTimes _stalls;
     private int _unreadSamples;
     private bool _isAsleep;
 
@@ -51,11 +51,11 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
         {
             if (mailboxes.ReadUsage(includeThreads: false) is { } usage)
             {
-                Mailbox vital = mailboxes.CreateVital("load");
+                Mailbox dedicated = mailboxes.CreateDedicated("load");
                 _usage = usage;
                 _sampled = Time.GetTimestamp();
                 _pool = mailboxes.Create("load-probe");
-                _timer = vital.Time.CreateTimer(_ => Sample(), null, Interval, Interval);
+                _timer = dedicated.Time.CreateTimer(_ => Sample(), null, Interval, Interval);
             }
         }
     }
@@ -124,18 +124,18 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
             if (pause > TimeSpan.Zero)
             {
                 _pauseReason = LoadMachine.DescribePause(pause - (Interval / 2), used);
-                _standstill = _standstill with { Paused = _standstill.Paused + pause, LastPause = now };
+                _stalls = _stalls with { Paused = _stalls.Paused + pause, LastPause = now };
             }
             else if (poolDelay >= LoadMachine.MaxDelay)
             {
-                _standstill = _standstill with { Blocked = _standstill.Blocked + interval, LastBlock = now };
+                _stalls = _stalls with { Blocked = _stalls.Blocked + interval, LastBlock = now };
             }
 
             _machine.Add(new LoadSample(interval, used, poolDelay, pause > TimeSpan.Zero ? TimeSpan.Zero : getWriteAge()));
-            Publish(_machine.Current with { Standstill = _standstill, LastPauseReason = _pauseReason });
+            Publish(_machine.Current with { Stalls = _stalls, LastPauseReason = _pauseReason });
 
             // Registering before counting ensures that a concurrent Wake either resets the count or sees it and waits for the lock.
-            if (_current.IsWell && quiescence.TrySleep(Wake) && Interlocked.Increment(ref _unreadSamples) >= SamplesBeforeSleep)
+            if (_current.IsHealthy && quiescence.TrySleep(Wake) && Interlocked.Increment(ref _unreadSamples) >= SamplesBeforeSleep)
             {
                 _isAsleep = true;
                 _timer?.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -173,13 +173,13 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
             return;
         }
 
-        if (load.IsWell)
+        if (load.IsHealthy)
         {
-            LoadLog.HostIsWell(logger);
+            LoadLog.HostRecovered(logger);
         }
         else
         {
-            LoadLog.HostIsOverloaded(logger, load.Problem);
+            LoadLog.HostOverloaded(logger, load.Problem);
         }
     }
 
@@ -198,14 +198,14 @@ internal sealed class LoadMonitor(IMailboxFactory mailboxes, Quiescence quiescen
 /// <param name="Blocked">The total time the thread pool was starved.</param>
 /// <param name="LastPause">The timestamp at which the last pause ended, or null if there was none.</param>
 /// <param name="LastBlock">The timestamp at which the thread pool was last starved, or null if it never was.</param>
-internal readonly record struct Standstill(TimeSpan Paused, TimeSpan Blocked, long? LastPause, long? LastBlock);
+internal readonly record struct StallTimes(TimeSpan Paused, TimeSpan Blocked, long? LastPause, long? LastBlock);
 
 /// <summary>Log messages about host load. Event IDs and names are part of the public contract.</summary>
 internal static partial class LoadLog
 {
     [LoggerMessage(EventId = 73, Level = LogLevel.Warning, Message = "this host is overloaded: {Problem}")]
-    public static partial void HostIsOverloaded(ILogger logger, string problem);
+    public static partial void HostOverloaded(ILogger logger, string problem);
 
     [LoggerMessage(EventId = 74, Level = LogLevel.Information, Message = "this host is no longer overloaded")]
-    public static partial void HostIsWell(ILogger logger);
+    public static partial void HostRecovered(ILogger logger);
 }

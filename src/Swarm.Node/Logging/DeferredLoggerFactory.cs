@@ -24,7 +24,7 @@ internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILog
         loggers switch
         {
             null => NullLoggerFactory.Instance,
-            NullLoggerFactory or DeferredLoggerFactory or LimitedLoggerFactory { IsDeferred: true } => loggers,
+            NullLoggerFactory or DeferredLoggerFactory or RateLimitedLoggerFactory { IsDeferred: true } => loggers,
             _ => new DeferredLoggerFactory(loggers),
         };
 
@@ -84,7 +84,7 @@ internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILog
             Func<TState, Exception?, string> formatter
         )
         {
-            if (VitalThread.IsCurrent)
+            if (DedicatedThread.IsCurrent)
             {
                 factory.Post(inner, () => inner.Log(logLevel, eventId, state, exception, formatter));
             }

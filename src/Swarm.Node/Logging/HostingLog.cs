@@ -9,7 +9,7 @@ namespace Swarm.Hosting;
 internal static partial class HostingLog
 {
     [LoggerMessage(EventId = 1, Level = LogLevel.Information, Message = "starting cluster {Cluster} with manager {Node}")]
-    public static partial void ClusterStarts(ILogger logger, string cluster, string node);
+    public static partial void ClusterStarting(ILogger logger, string cluster, string node);
 
     [LoggerMessage(EventId = 2, Level = LogLevel.Information, Message = "joined cluster {Cluster} as {Role} {Node}")]
     public static partial void Joined(ILogger logger, string cluster, NodeRole role, string node);
@@ -19,23 +19,23 @@ internal static partial class HostingLog
         Level = LogLevel.Information,
         Message = "node {Node} of cluster {Cluster} is running as {Role} with state directory {Directory}"
     )]
-    public static partial void Runs(ILogger logger, string node, string cluster, NodeRole role, string directory);
+    public static partial void NodeRunning(ILogger logger, string node, string cluster, NodeRole role, string directory);
 
     [LoggerMessage(EventId = 5, Level = LogLevel.Information, Message = "node {Node} is stopping. It {Tasks}")]
-    public static partial void Stops(ILogger logger, string node, string tasks);
+    public static partial void NodeStopping(ILogger logger, string node, string tasks);
 
     [LoggerMessage(EventId = 8, Level = LogLevel.Information, Message = "node {Node} is now running as {Role}")]
-    public static partial void RoleFollowed(ILogger logger, string node, NodeRole role);
+    public static partial void RoleChanged(ILogger logger, string node, NodeRole role);
 
     [LoggerMessage(
         EventId = 9,
         Level = LogLevel.Error,
         Message = "node {Node} has a {Role} certificate but cannot take on that role yet. Retrying in {Wait}: {Reason}"
     )]
-    public static partial void RoleNotFollowed(ILogger logger, string node, NodeRole role, string wait, string reason);
+    public static partial void RoleChangeFailed(ILogger logger, string node, NodeRole role, string wait, string reason);
 
     [LoggerMessage(EventId = 15, Level = LogLevel.Warning, Message = "manager {Node} was removed from the cluster's set of managers")]
-    public static partial void TakenOut(ILogger logger, string node);
+    public static partial void ManagerRemoved(ILogger logger, string node);
 
     [LoggerMessage(
         EventId = 16,
@@ -77,7 +77,7 @@ internal static partial class HostingLog
         Level = LogLevel.Error,
         Message = "failed to save the manager addresses for the next start: {Reason}"
     )]
-    public static partial void ManagersNotKept(ILogger logger, string reason);
+    public static partial void ManagersNotSaved(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 13,
@@ -108,14 +108,14 @@ internal static partial class HostingLog
         Level = LogLevel.Error,
         Message = "rejected the root certificate sent by the manager and kept the current one: {Reason}"
     )]
-    public static partial void RootNotTaken(ILogger logger, string reason);
+    public static partial void RootNotApplied(ILogger logger, string reason);
 
     [LoggerMessage(
         EventId = 23,
         Level = LogLevel.Error,
         Message = "failed to encrypt or decrypt the node's private key after an autolock change. Retrying in {Wait}: {Reason}"
     )]
-    public static partial void NotSealed(ILogger logger, string wait, string reason);
+    public static partial void KeysNotEncrypted(ILogger logger, string wait, string reason);
 
     [LoggerMessage(
         EventId = 24,
@@ -193,10 +193,10 @@ internal static partial class HostingLog
         Level = LogLevel.Information,
         Message = "the previous message was logged several times. Further repeats are logged only once every {Minutes} minutes"
     )]
-    public static partial void LineRepeats(ILogger logger, double minutes);
+    public static partial void DuplicatesSuppressed(ILogger logger, double minutes);
 
     [LoggerMessage(EventId = 90, Level = LogLevel.Information, Message = "waiting for the cluster: {Reason}")]
-    public static partial void WaitsForPeers(ILogger logger, string reason);
+    public static partial void WaitingForPeers(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 91, Level = LogLevel.Warning, Message = "the node cannot join its cluster and will retry: {Reason}")]
     public static partial void PeersDoNotMatch(ILogger logger, string reason);
@@ -218,7 +218,7 @@ internal static partial class HostingLog
         Level = LogLevel.Information,
         Message = "this manager is stopping. Waiting up to {Wait} for another node to take its place"
     )]
-    public static partial void HandoverBegins(ILogger logger, string wait);
+    public static partial void HandoverStarting(ILogger logger, string wait);
 
     [LoggerMessage(
         EventId = 98,

@@ -14,7 +14,7 @@ namespace Swarm.Hosting;
 internal sealed class NodeContext
 {
     private readonly TaskCompletionSource _needsOthers = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private NodeLifeState _state;
+    private NodeLifecycleState _state;
     private volatile SwarmNodeOptions _options;
     private volatile Membership _membership;
     private volatile NodeCredentialsSource _credentials = new();
@@ -23,20 +23,20 @@ internal sealed class NodeContext
     {
         Configured = options.Copy();
         _options = Configured;
-        _state = new NodeLifeState
+        _state = new NodeLifecycleState
         {
-            Addresses = UsedAddresses.Of(options),
+            Addresses = EffectiveAddresses.Of(options),
             StopsTasks = options.Tasks.StopOnShutdown,
             KeepsIrreplaceableTasks = options.Tasks.KeepIrreplaceable,
         };
         Dependencies = dependencies;
-        VitalFeatureMethods = [.. dependencies.Manager.GetFeatures().SelectMany(static feature => feature.VitalMethods)];
+        CriticalFeatureMethods = [.. dependencies.Manager.GetFeatures().SelectMany(static feature => feature.CriticalMethods)];
         Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
         Mailbox = dependencies.Mailboxes.Create("node");
         Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);
         UnlockKey = options.Storage.UnlockKey ?? "";
         ForcesNewCluster = options.Recovery.ForceNewCluster;
-        dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
+        dependencies.Manager.ExternalCaClient ??= new CfsslCaClient(() => Credentials.Current);
         _membership = Membership.Of(this);
         Discovery = dependencies.Discovery ?? _membership.Discovery;
         IsEphemeral = _membership.IsEphemeral;
@@ -44,10 +44,10 @@ internal sealed class NodeContext
     }
 
     /// <summary>Gets the state of the node. Thread-safe.</summary>
-    public NodeLifeState State => Volatile.Read(ref _state);
+    public NodeLifecycleState State => Volatile.Read(ref _state);
 
     /// <summary>Gets the addresses that the node uses. Thread-safe.</summary>
-    public UsedAddresses Addresses => State.Addresses;
+    public EffectiveAddresses Addresses => State.Addresses;
 
     /// <summary>Gets the manager discovery provider, or null if there is none.</summary>
     public IManagerDiscovery? Discovery { get; }
@@ -88,7 +88,7 @@ internal sealed class NodeContext
     public SwarmNodeDependencies Dependencies { get; }
 
     /// <summary>Gets the feature methods that this node calls and serves over links. Thread-safe.</summary>
-    public IReadOnlyList<string> VitalFeatureMethods { get; }
+    public IReadOnlyList<string> CriticalFeatureMethods { get; }
 
     public ILogger Logger { get; }
 
@@ -135,7 +135,7 @@ internal sealed class NodeContext
     /// <summary>Atomically updates the state. For use by lifecycle code only. Thread-safe.</summary>
     /// <param name="change">The update function. It must be pure, because it may run more than once.</param>
     /// <returns>False if the function returned the same instance.</returns>
-    public bool Change(Func<NodeLifeState, NodeLifeState> change) => ImmutableInterlocked.Update(ref _state, change);
+    public bool Change(Func<NodeLifecycleState, NodeLifecycleState> change) => ImmutableInterlocked.Update(ref _state, change);
 
     /// <summary>Reports that startup is waiting on other machines, which lets a web application start its server in the meantime.</summary>
     /// <param name="reason">A one-line description for the health check.</param>
@@ -149,8 +149,8 @@ internal sealed class NodeContext
     public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
 
     /// <summary>Creates a connector whose Raft, session and feature calls do not depend on the thread pool. Thread-safe.</summary>
-    public IRpcConnector CreateVitalConnector() =>
-        Dependencies.Transport.CreateVitalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes, VitalFeatureMethods);
+    public IRpcConnector CreateCriticalConnector() =>
+        Dependencies.Transport.CreateCriticalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes, CriticalFeatureMethods);
 
     /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
     /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
@@ -192,15 +192,15 @@ internal sealed class NodeContext
     public void UseOptions(SwarmNodeOptions options)
     {
         _options = options;
-        UseAddresses(UsedAddresses.Of(options));
+        UseAddresses(EffectiveAddresses.Of(options));
     }
 
-    public void UseAddresses(UsedAddresses addresses) => Change(state => state with { Addresses = addresses });
+    public void UseAddresses(EffectiveAddresses addresses) => Change(state => state with { Addresses = addresses });
 
     /// <summary>Saves the addresses used to enter a cluster, so that they survive a restart.</summary>
     /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
-    public void SaveAddresses(UsedAddresses addresses) =>
-        Dependencies.Identity.SaveAddresses(Membership.SelectsAddresses || addresses == UsedAddresses.Of(Configured) ? null : addresses);
+    public void SaveAddresses(EffectiveAddresses addresses) =>
+        Dependencies.Identity.SaveAddresses(Membership.SelectsAddresses || addresses == EffectiveAddresses.Of(Configured) ? null : addresses);
 
     /// <summary>Restores the addresses that the node used to enter its cluster.</summary>
     public void RestoreAddresses() => UseAddresses(Dependencies.Identity.LoadAddresses() ?? Addresses);
@@ -209,7 +209,7 @@ internal sealed class NodeContext
     public void ResetOptions()
     {
         UseOptions(Configured);
-        if (_credentials.Current is null && ConfiguredMembership.JoinsAgain && !Membership.JoinsAgain)
+        if (_credentials.Current is null && ConfiguredMembership.RejoinsAutomatically && !Membership.RejoinsAutomatically)
         {
             Membership = ConfiguredMembership.Restart();
         }

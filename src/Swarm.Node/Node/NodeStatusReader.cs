@@ -8,11 +8,11 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>Builds a node's status from its state and components without modifying them. Thread-safe.</summary>
-internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
+internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner life)
 {
     public SwarmNodeStatus Read(IReadOnlyList<FeatureProblem> featureProblems)
     {
-        NodeLifeState state = context.State;
+        NodeLifecycleState state = context.State;
         SwarmManager? manager = life.Manager;
         NodeCredentials? credentials = context.Credentials.Current;
         string detour = manager?.DetourProblem ?? "";
@@ -40,7 +40,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
                 : ImmutableSortedDictionary<string, string>.Empty,
             Executors = state.Executors,
             ExpectedManagers = context.Membership.ExpectedManagers,
-            VotesAgainstItsOptions = manager is not null && !context.Configured.Cluster.CanVote,
+            VotesDespiteOptions = manager is not null && !context.Configured.Cluster.CanVote,
             MissingManagers = [.. life.Managers.Missing.Union(FindMissingAsLeader(manager, credentials))],
             RecoveryAdvice = GetRecoveryAdvice(state, manager),
             FeatureProblems = [.. featureProblems, .. GetManagerWarnings(manager).Select(static text => new FeatureProblem(text))],
@@ -48,7 +48,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             ClockProblem = manager?.ClockProblem ?? "",
             LoadProblem = life.Load.Current.Problem,
             UnhandledError = state.UnhandledError,
-            OwnAddress = state.Addresses.Advertise.Length > 0 ? state.Addresses.Advertise : state.Addresses.Listen,
+            ManagerAddress = state.Addresses.Advertise.Length > 0 ? state.Addresses.Advertise : state.Addresses.Listen,
         };
     }
 
@@ -70,13 +70,13 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifeRunner life)
             : [];
     }
 
-    private string GetRecoveryAdvice(NodeLifeState state, SwarmManager? manager)
+    private string GetRecoveryAdvice(NodeLifecycleState state, SwarmManager? manager)
     {
         if (manager is null)
         {
             // Skip the advice for a removed node: the rejection shows that a manager is still running.
             bool isAlone = state.SessionLostAt is { } lost && context.Time.GetElapsedTime(lost) >= PeerMembership.AdviceDelay;
-            return context.IsEphemeral && isAlone && state.State != SwarmNodeState.Removed ? PeerMembership.IfAllManagersAreLost : "";
+            return context.IsEphemeral && isAlone && state.State != SwarmNodeState.Removed ? PeerMembership.AllManagersLostAdvice : "";
         }
 
         if (manager.QuorumAdvice is not { Length: > 0 } advice)

@@ -86,7 +86,7 @@ public sealed class SwarmNodeDependencies
     } = NullLoggerFactory.Instance;
 
     /// <summary>Gets whether the agent's session uses a link. Links are limited, so only nodes that call AddHostFeature use one.</summary>
-    internal bool HasVitalSession { get; init; }
+    internal bool UsesLinkForSession { get; init; }
 
     /// <summary>Gets whether this is an application without peers whose state directory is deleted with its container.</summary>
     internal bool LacksVolume { get; init; }

@@ -103,7 +103,7 @@ public static class ConfigurationReader
     }
 
     // Matches near misses, such as "Listen" or "ListenAddress" for "Addresses:Listen", and "RetryDelay" for "Retry:Delay".
-    private static bool Resembles(string path, string key)
+    private static bool IsNearMiss(string path, string key)
     {
         string name = path.Split(':')[^1];
         string[] spellings = [name, name + "Address", path.Replace(":", "", StringComparison.Ordinal)];
@@ -135,7 +135,7 @@ public static class ConfigurationReader
             }
             else
             {
-                string? elsewhere = setters.Keys.FirstOrDefault(known => Resembles(known, key.Key.Split('.')[^1]));
+                string? elsewhere = setters.Keys.FirstOrDefault(known => IsNearMiss(known, key.Key.Split('.')[^1]));
                 throw Invalid(key, $"is unknown. Use {elsewhere ?? ListNames(setters.Keys, prefix)}");
             }
         }

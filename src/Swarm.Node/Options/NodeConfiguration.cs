@@ -75,7 +75,7 @@ internal static class NodeConfiguration
     }
 
     /// <summary>Checks whether a name is a top-level key that the node does not use.</summary>
-    public static bool IsFreeSection(string name) =>
+    public static bool IsUnusedSection(string name) =>
         !string.IsNullOrEmpty(name)
         && !name.Contains(':', StringComparison.Ordinal)
         && !Keys.Any(key => key.Split(':')[0].Equals(name, StringComparison.OrdinalIgnoreCase));

@@ -51,7 +51,7 @@ public static class SwarmBuilderExtensions
         where T : class, IController
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, ControllerCheck>());
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<HostFeature, ControllerValidator>());
         builder.Services.AddSingleton(new ControllerRegistration(Create));
         return EnsureExecutor(builder);
 

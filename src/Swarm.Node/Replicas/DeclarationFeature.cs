@@ -18,7 +18,7 @@ internal sealed class DeclarationFeature(SwarmNode node, ServiceDeclarer declare
         RunUntilStop(declarer.FollowRollbacksAsync);
         if (node.Manager is null)
         {
-            declarer.EndStart();
+            declarer.CompleteStartup();
             return;
         }
 

@@ -132,7 +132,7 @@ internal sealed class ServiceDeclaration
     }
 
     /// <summary>Checks whether a node has the stored service's version and is either running or able to come back.</summary>
-    public bool MayHaveCodeOf(Api.Objects.Node node, ServiceSpec stored) =>
+    public bool MayRunVersionOf(Api.Objects.Node node, ServiceSpec stored) =>
         !(node.IsEphemeral() && node.Status?.State == NodeStatus.Types.State.Down)
         && node.Description?.Engine?.Labels.GetValueOrDefault(EngineLabel) == stored.Annotations.Labels[Label].Split(' ')[0];
 

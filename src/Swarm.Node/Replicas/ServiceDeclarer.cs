@@ -45,7 +45,7 @@ internal sealed class ServiceDeclarer(
             : [];
 
     /// <summary>Marks startup as complete. From then on, version ties are decided by process start time.</summary>
-    public void EndStart() => _start = _start with { IsNow = false };
+    public void CompleteStartup() => _start = _start with { IsNow = false };
 
     /// <summary>Waits for the cluster's other founding hosts, so that replicas don't all start on this one.</summary>
     public async Task WaitForFoundersAsync(SwarmNode node, CancellationToken cancellationToken)
@@ -103,7 +103,7 @@ internal sealed class ServiceDeclarer(
         }
 
         // Call this before throwing, or each retry would overwrite services declared by a newer process.
-        EndStart();
+        CompleteStartup();
         if (missing is not null)
         {
             throw missing;
@@ -160,7 +160,7 @@ internal sealed class ServiceDeclarer(
 
         _problem = "";
 
-        EndStart();
+        CompleteStartup();
     }
 
     /// <summary>
@@ -199,7 +199,7 @@ internal sealed class ServiceDeclarer(
                     manager.Writer is { IsLeading: true, Committed: { } state }
                     && state.GetByName<Service>(declaration.Name) is { } stored
                     && declaration.GetStatus(stored.Spec) is DeclarationStatus.Outdated or DeclarationStatus.Newer
-                    && !state.All<Node>().Any(other => declaration.MayHaveCodeOf(other, stored.Spec))
+                    && !state.All<Node>().Any(other => declaration.MayRunVersionOf(other, stored.Spec))
                 )
                 {
                     hasWorked = true;

@@ -16,7 +16,7 @@ internal abstract class SharedDataFollower : HostFeature
 #pragma warning restore CA1001
 {
     /// <summary>How long the application waits for the cluster. Long enough to cover a leader election.</summary>
-    protected static readonly TimeSpan Patience = ManagerCalls.MaxOutage;
+    protected static readonly TimeSpan ClusterWaitTimeout = ManagerCalls.MaxOutage;
 
     // A manager responds to a long poll within 12 seconds.
     private static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(15);
@@ -85,12 +85,12 @@ internal abstract class SharedDataFollower : HostFeature
         return WaitForAsync(_following, cancellationToken);
     }
 
-    /// <summary>Waits up to <see cref="Patience"/> for a condition to become true. Does not throw.</summary>
+    /// <summary>Waits up to <see cref="ClusterWaitTimeout"/> for a condition to become true. Does not throw.</summary>
     /// <returns>Whether the condition was met.</returns>
     public async Task<bool> WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
         long started = Time.GetTimestamp();
-        while (!condition() && !IsInspected && Time.GetElapsedTime(started) < Patience && !cancellationToken.IsCancellationRequested)
+        while (!condition() && !IsInspected && Time.GetElapsedTime(started) < ClusterWaitTimeout && !cancellationToken.IsCancellationRequested)
         {
             await Task.Delay(CheckInterval, Time, CancellationToken.None);
         }
@@ -108,7 +108,7 @@ internal abstract class SharedDataFollower : HostFeature
         _mailbox.RunAsync(async () =>
         {
             var request = new AddSharedKeyRequest { Data = key, OnlyIfVersion = onlyIfVersion };
-            await _node.Life.Router.CallAsync(
+            await _node.Lifecycle.Router.CallAsync(
                 (invoker, end) => new SharedKeys.SharedKeysClient(invoker).AddAsync(request, cancellationToken: end).ResponseAsync,
                 CallTimeout,
                 _stop.Token
@@ -148,7 +148,7 @@ internal abstract class SharedDataFollower : HostFeature
     private async Task WaitForAsync(Task task, CancellationToken cancellationToken)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using ITimer timer = Time.CreateTimer(_ => ended.TrySetResult(), null, Patience, Timeout.InfiniteTimeSpan);
+        using ITimer timer = Time.CreateTimer(_ => ended.TrySetResult(), null, ClusterWaitTimeout, Timeout.InfiniteTimeSpan);
         using CancellationTokenRegistration cancellation = cancellationToken.Register(() => ended.TrySetResult());
         _mailbox.Post(async () =>
         {
@@ -184,7 +184,7 @@ internal abstract class SharedDataFollower : HostFeature
         TimeSpan timeout = _copy is null ? CallTimeout : PollTimeout;
         try
         {
-            SharedDataCopy read = await _node.Life.Router.CallAsync((invoker, end) => ReadAsync(invoker, known, end), timeout, _stop.Token);
+            SharedDataCopy read = await _node.Lifecycle.Router.CallAsync((invoker, end) => ReadAsync(invoker, known, end), timeout, _stop.Token);
             _isFailing = false;
             if (read.Version != known)
             {

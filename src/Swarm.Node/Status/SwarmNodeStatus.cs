@@ -83,7 +83,7 @@ public sealed record SwarmNodeStatus
     /// <summary>Gets the number of managers that the node's peers can provide, or 0 if it has no peers.</summary>
     internal int ExpectedManagers { get; init; }
 
-    internal bool VotesAgainstItsOptions { get; init; }
+    internal bool VotesDespiteOptions { get; init; }
 
     /// <summary>Gets the addresses of the <see cref="Managers"/> that are not reachable, or cannot vote yet.</summary>
     internal IReadOnlyList<string> MissingManagers { get; init; } = [];
@@ -115,7 +115,7 @@ public sealed record SwarmNodeStatus
     internal string UnhandledError { get; init; } = "";
 
     /// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
-    internal string OwnAddress { get; init; } = "";
+    internal string ManagerAddress { get; init; } = "";
 
     /// <summary>
     /// Gets whether the node is ready to run tasks and accept requests: it is running, has a session and, if it is a manager, has a leader.

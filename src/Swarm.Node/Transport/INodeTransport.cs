@@ -24,7 +24,7 @@ public interface INodeTransport : IRpcTransport
     /// <param name="trust">The trusted servers and this node's credentials.</param>
     /// <param name="mailboxes">Creates the dedicated-thread mailboxes that run the connections.</param>
     /// <param name="featureMethods">The full names of the time-critical methods added by features.</param>
-    IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
+    IRpcConnector CreateCriticalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
         CreateConnector(trust);
 
     /// <summary>Selects a free port for a server. Called if <see cref="NodeAddressOptions.Listen"/> has port 0.</summary>

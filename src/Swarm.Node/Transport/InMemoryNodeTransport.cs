@@ -16,7 +16,7 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
     /// Gets the mailbox for the time-critical methods that a real server runs on dedicated threads. For simulations only. Defaults to the
     /// services' mailbox.
     /// </summary>
-    public Mailbox? VitalServices { get; init; }
+    public Mailbox? CriticalServices { get; init; }
 
     /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);
@@ -38,16 +38,16 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
                 var listen = new InMemoryListenOptions
                 {
                     Roles = options.Roles,
-                    VitalFeatureMethods = options.VitalFeatureMethods,
+                    CriticalFeatureMethods = options.CriticalFeatureMethods,
                     IsBlacklisted = options.IsBlacklisted,
                     IsWorker = options.IsWorker,
                     HasNewerCertificate = options.HasNewerCertificate,
-                    IsLastCertificate = options.IsLastCertificate,
+                    IsLatestCertificate = options.IsLatestCertificate,
                     WorkerClientRole = options.WorkerClientRole,
                     CertificateRejected = options.CertificateRejected,
                     OtherMethods = services,
                 };
-                listeners.Add(host.Listen(options.RemoteAddress, options.RemoteServices, credentials, VitalServices ?? services, listen));
+                listeners.Add(host.Listen(options.RemoteAddress, options.RemoteServices, credentials, CriticalServices ?? services, listen));
             }
 
             if (options.ControlSocketPath is not null)

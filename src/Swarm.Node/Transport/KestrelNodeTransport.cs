@@ -19,8 +19,8 @@ internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILog
     public IRpcConnector CreateConnector(RpcTrust trust) => _grpc.CreateConnector(trust);
 
     /// <inheritdoc/>
-    public IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
-        new LinkConnector(trust, client ?? new RpcClientOptions(), mailboxes) { VitalFeatureMethods = featureMethods };
+    public IRpcConnector CreateCriticalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
+        new LinkConnector(trust, client ?? new RpcClientOptions(), mailboxes) { CriticalFeatureMethods = featureMethods };
 
     /// <inheritdoc/>
     public async Task<IAsyncDisposable> ServeAsync(
@@ -46,7 +46,7 @@ internal sealed class KestrelNodeTransport(RpcClientOptions? client = null, ILog
     public int SelectPort(IPAddress address, int preferred) => NodeAddresses.SelectPort(address, preferred);
 
     // On Linux, .NET reads the user's certificate stores for every TLS connection, which fails without a home directory.
-    internal static void RequireHome()
+    internal static void RequireHomeDirectory()
     {
         // If HOME is unset, .NET falls back to the user account's home directory. An empty user name means there is no account.
         if (

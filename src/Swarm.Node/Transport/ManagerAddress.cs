@@ -6,12 +6,12 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// The local manager's addresses. Except for <see cref="IsOwn"/> and <see cref="Local"/>, use only from the node's mailbox.
+/// The local manager's addresses. Except for <see cref="IsLocalManager"/> and <see cref="Local"/>, use only from the node's mailbox.
 /// </summary>
 /// <param name="getAddresses">Returns the addresses that the node uses.</param>
 /// <param name="transport">Selects a free port.</param>
 /// <param name="identity">Stores the selected port.</param>
-internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTransport transport, INodeIdentityStore identity)
+internal sealed class ManagerAddress(Func<EffectiveAddresses> getAddresses, INodeTransport transport, INodeIdentityStore identity)
 {
     private volatile string? _advertised;
     private volatile string? _selected;
@@ -56,7 +56,7 @@ internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTran
     public void Forget() => _advertised = null;
 
     /// <summary>Checks whether an address belongs to the local manager, if there is one. Thread-safe.</summary>
-    public bool IsOwn(string address) => _advertised is { } advertised && (address == advertised || address == Local);
+    public bool IsLocalManager(string address) => _advertised is { } advertised && (address == advertised || address == Local);
 }
 
 /// <summary>
@@ -65,7 +65,7 @@ internal sealed class ManagerAddress(Func<UsedAddresses> getAddresses, INodeTran
 /// </summary>
 /// <param name="inner">The underlying connector.</param>
 /// <param name="own">The local manager's addresses.</param>
-internal sealed class OwnAddressConnector(IRpcConnector inner, ManagerAddress own) : IRpcConnector
+internal sealed class LocalRedirectConnector(IRpcConnector inner, ManagerAddress own) : IRpcConnector
 {
-    public IRpcConnection Connect(string address, string serverName) => inner.Connect(own.IsOwn(address) ? own.Local : address, serverName);
+    public IRpcConnection Connect(string address, string serverName) => inner.Connect(own.IsLocalManager(address) ? own.Local : address, serverName);
 }

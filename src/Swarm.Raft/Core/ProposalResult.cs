@@ -14,7 +14,7 @@ public enum ProposalResult : byte
     LeaderTransferring,
 
     /// <summary>The <see cref="RaftOptions.MaxUncommittedBytes"/> limit has been reached. Nothing was proposed.</summary>
-    TooMuchUncommitted,
+    UncommittedLimitExceeded,
 
     /// <summary>
     /// An earlier membership change is still pending, or this one is invalid for the current configuration. Nothing was proposed.

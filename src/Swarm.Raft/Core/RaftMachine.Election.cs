@@ -280,11 +280,11 @@ internal sealed partial class RaftMachine
         if (_electionTimeout < _options.ElectionTicks)
         {
             // The timeout was shortened for an early election. Keeping it would depose the next leader at its first late heartbeat.
-            DrawElectionTimeout();
+            RandomizeElectionTimeout();
         }
     }
 
-    private void DrawElectionTimeout()
+    private void RandomizeElectionTimeout()
     {
         int min = Math.Max(_options.ElectionTicks, _options.MinHeartbeatIntervals * _heartbeatInterval);
         _electionTimeout = min + _random.Next(_options.FastElections ? (min + 1) / 2 : min);
@@ -306,7 +306,7 @@ internal sealed partial class RaftMachine
             if (_options.FastElections)
             {
                 // The timeout may have been shortened for this one attempt.
-                DrawElectionTimeout();
+                RandomizeElectionTimeout();
             }
 
             CountUnansweredRound();

@@ -81,7 +81,7 @@ internal sealed partial class RaftMachine
         _sinceHeartbeat = 0;
         if (_heartbeatInterval != before)
         {
-            DrawElectionTimeout();
+            RandomizeElectionTimeout();
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed partial class RaftMachine
 
         if (!data.IsEmpty && _uncommitted > 0 && _uncommitted + data.Length > _options.MaxUncommittedBytes)
         {
-            return ProposalResult.TooMuchUncommitted;
+            return ProposalResult.UncommittedLimitExceeded;
         }
 
         _uncommitted += data.Length;
@@ -124,7 +124,7 @@ internal sealed partial class RaftMachine
     /// Gets the first entry that a live follower still needs, or the entry after <paramref name="last"/>. Followers that need more than
     /// <paramref name="maxBytes"/> are ignored, so a stalled transfer cannot pin the log.
     /// </summary>
-    internal ulong KeepForFollowers(ulong last, long maxBytes)
+    internal ulong GetFirstIndexNeededByFollowers(ulong last, long maxBytes)
     {
         ulong keepFrom = last + 1;
         if (Role != RaftRole.Leader)

@@ -128,7 +128,7 @@ internal sealed partial class RaftMachine
         TransferTarget = 0;
         PendingConfIndex = 0;
         SnapshotRequired = false;
-        DrawElectionTimeout();
+        RandomizeElectionTimeout();
         ResetReads();
         Tracker.ResetVotes();
         foreach (Progress member in Tracker.Members)

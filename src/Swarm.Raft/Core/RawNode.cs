@@ -88,7 +88,7 @@ public sealed class RawNode
     public bool SnapshotRequired => _machine.SnapshotRequired && Role == RaftRole.Leader;
 
     /// <summary>Gets whether this member leads a single-member group, in which case ticks have no effect.</summary>
-    internal bool LeadsAlone => Role == RaftRole.Leader && _machine.Tracker.Members is [var only] && only.Id == _machine.Id;
+    internal bool IsSingleMemberLeader => Role == RaftRole.Leader && _machine.Tracker.Members is [var only] && only.Id == _machine.Id;
 
     private bool HasCommitted => _machine.Log.Applying == _machine.Log.Applied && _machine.Log.HasUnapplied;
 
@@ -105,7 +105,7 @@ public sealed class RawNode
     /// <exception cref="RaftStateException">The message conflicts with locally committed entries. Stop this member.</exception>
     public void Step(in RaftMessage message)
     {
-        MessageCheck.ThrowIfMalformed(message, _machine.Id);
+        MessageValidator.ThrowIfMalformed(message, _machine.Id);
         _machine.Step(message);
     }
 
@@ -336,7 +336,7 @@ public sealed class RawNode
     internal bool HasUnappliedConfChange => _machine.HasUnappliedConfChange();
 
     /// <summary>Gets whether this member has voted in an election whose winner it does not know.</summary>
-    internal bool AwaitsElection => Leader == 0 && Role != RaftRole.PreCandidate && _machine.Vote != 0;
+    internal bool IsAwaitingElection => Leader == 0 && Role != RaftRole.PreCandidate && _machine.Vote != 0;
 
     /// <inheritdoc cref="RaftMachine.SetRepairId"/>
     internal void SetRepairId(ulong id) => _machine.SetRepairId(id);
@@ -353,8 +353,8 @@ public sealed class RawNode
     /// <summary>Returns the first index to retain for lagging members.</summary>
     internal ulong KeepFrom(ulong last, long maxEntries, long maxBytes) => _machine.Log.KeepFrom(last, maxEntries, maxBytes);
 
-    /// <inheritdoc cref="RaftMachine.KeepForFollowers"/>
-    internal ulong KeepForFollowers(ulong last, long maxBytes) => _machine.KeepForFollowers(last, maxBytes);
+    /// <inheritdoc cref="RaftMachine.GetFirstIndexNeededByFollowers"/>
+    internal ulong GetFirstIndexNeededByFollowers(ulong last, long maxBytes) => _machine.GetFirstIndexNeededByFollowers(last, maxBytes);
 
     private MemberStatus[] MemberStatuses()
     {

@@ -193,7 +193,7 @@ internal sealed class RaftLog
         // For compacted entries, only an upper bound on the term is known.
         if (index <= Committed && (TryTerm(index, out ulong ours) ? term != ours : term > _baseTerm))
         {
-            throw CreateContradiction(index);
+            throw CreateCommitConflictError(index);
         }
     }
 
@@ -315,7 +315,7 @@ internal sealed class RaftLog
 
     private int GetPosition(ulong index) => _start + (int)(index - _baseIndex - 1);
 
-    private RaftStateException CreateContradiction(ulong index) =>
+    private RaftStateException CreateCommitConflictError(ulong index) =>
         new(
             $"the leader sent a different entry {index}, but this entry is already committed here (commit index {Committed}). "
                 + "One of the two logs is corrupt. This log may be the only one with acknowledged writes"
@@ -325,7 +325,7 @@ internal sealed class RaftLog
     {
         if (from <= Committed)
         {
-            throw CreateContradiction(from);
+            throw CreateCommitConflictError(from);
         }
 
         if (from <= LastIndex)

@@ -210,11 +210,11 @@ internal static class CommandJson
 
     private sealed class UntypedValueRejecter : JsonConverter<object>
     {
-        private const string Problem = "A value declared as 'object' loses its type. Declare a specific type.";
+        private const string ErrorMessage = "A value declared as 'object' loses its type. Declare a specific type.";
 
         public override object Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            throw new JsonException(Problem);
+            throw new JsonException(ErrorMessage);
 
-        public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) => throw new JsonException(Problem);
+        public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) => throw new JsonException(ErrorMessage);
     }
 }

@@ -205,7 +205,7 @@ internal sealed class DecideQueue
     // Returns 0 to stop the timer. A single-member leader needs ticks only to time out reads that are waiting on the apply queue.
     private int GetTicksPerWake()
     {
-        if (!_core.LeadsAlone || _reads.HasRequested || _ticksSinceLeading < 2 * _options.ElectionTicks)
+        if (!_core.IsSingleMemberLeader || _reads.HasRequested || _ticksSinceLeading < 2 * _options.ElectionTicks)
         {
             return 1;
         }
@@ -223,7 +223,7 @@ internal sealed class DecideQueue
     {
         try
         {
-            _core.Step(_slowDisk.WithoutUselessProbe(message));
+            _core.Step(_slowDisk.StripProbeIfDiskSlow(message));
             Contact?.Observe(message);
         }
         catch (ArgumentException)
@@ -267,8 +267,8 @@ internal sealed class DecideQueue
     private bool Propose(PendingProposal proposal)
     {
         bool misplaced =
-            proposal.OnlyIndex != 0
-            && (_core.Role != RaftRole.Leader || _core.Term != proposal.OnlyTerm || _core.LastIndex + 1 != proposal.OnlyIndex);
+            proposal.RequiredIndex != 0
+            && (_core.Role != RaftRole.Leader || _core.Term != proposal.RequiredTerm || _core.LastIndex + 1 != proposal.RequiredIndex);
         ProposalResult result = misplaced || _core.Role != RaftRole.Leader ? ProposalResult.NoLeader : Append(proposal);
         if (result == ProposalResult.Accepted)
         {
@@ -286,7 +286,7 @@ internal sealed class DecideQueue
         proposal.Rejected(
             result switch
             {
-                ProposalResult.TooMuchUncommitted or ProposalResult.LeaderTransferring => RaftErrorCode.Busy,
+                ProposalResult.UncommittedLimitExceeded or ProposalResult.LeaderTransferring => RaftErrorCode.Busy,
                 ProposalResult.ChangeNotAllowed => RaftErrorCode.ChangeNotAllowed,
                 _ => RaftErrorCode.NotLeader,
             },

@@ -3,7 +3,7 @@ namespace Swarm.Raft;
 
 /// <summary>
 /// Runs work items one at a time, in <see cref="Post"/> order. A <see cref="RaftNode"/> uses four queues: decide, write, apply and
-/// snapshot. Applications use <see cref="RaftWorkQueues.OfThreads"/>, while simulations run all members' queues in a single loop.
+/// snapshot. Applications use <see cref="RaftWorkQueues.CreateDedicated"/>, while simulations run all members' queues in a single loop.
 /// </summary>
 public interface IRaftWorkQueue
 {

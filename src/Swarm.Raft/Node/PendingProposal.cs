@@ -8,10 +8,10 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, EntryType typ
 
     internal EntryType Type { get; } = type;
 
-    /// <summary>The term in which the entry must be appended at <see cref="OnlyIndex"/>, or 0 if any position will do.</summary>
-    internal ulong OnlyTerm { get; init; }
+    /// <summary>The term in which the entry must be appended at <see cref="RequiredIndex"/>, or 0 if any position will do.</summary>
+    internal ulong RequiredTerm { get; init; }
 
-    internal ulong OnlyIndex { get; init; }
+    internal ulong RequiredIndex { get; init; }
 
     /// <summary>Whether the other members must be notified of the commit immediately.</summary>
     internal bool IsUrgent { get; init; } = true;

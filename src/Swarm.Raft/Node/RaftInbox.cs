@@ -26,7 +26,7 @@ internal sealed class RaftInbox(RaftNode node)
     /// <summary>Gets the error that stopped the member, if any.</summary>
     internal Exception? Failure { get; private set; }
 
-    internal int Waiting => Volatile.Read(ref _waiting);
+    internal int PendingCount => Volatile.Read(ref _waiting);
 
     /// <summary>
     /// Gets or sets whether an idle member decides on the thread that delivers an input, which saves a context switch. Only the built-in
@@ -34,7 +34,7 @@ internal sealed class RaftInbox(RaftNode node)
     /// </summary>
     internal bool AllowsInlining { get; set; }
 
-    private bool IsFull => Waiting >= node.Options.MaxWaiting;
+    private bool IsFull => PendingCount >= node.Options.MaxPendingRequests;
 
     internal void Open()
     {
@@ -86,7 +86,7 @@ internal sealed class RaftInbox(RaftNode node)
     {
         lock (_gate)
         {
-            if (IsClosed || _received.Messages.Count >= node.Options.MaxReceived)
+            if (IsClosed || _received.Messages.Count >= node.Options.MaxQueuedMessages)
             {
                 return;
             }
@@ -103,7 +103,7 @@ internal sealed class RaftInbox(RaftNode node)
         RaftErrorCode? rejection;
         lock (_gate)
         {
-            rejection = Accept(_received.Proposals, proposal, isLimited: proposal.OnlyIndex == 0);
+            rejection = Accept(_received.Proposals, proposal, isLimited: proposal.RequiredIndex == 0);
         }
 
         if (rejection is { } code)
@@ -112,7 +112,7 @@ internal sealed class RaftInbox(RaftNode node)
             return;
         }
 
-        Schedule(proposal.OnlyIndex == 0 && CanBorrowCaller());
+        Schedule(proposal.RequiredIndex == 0 && CanRunInline());
     }
 
     internal void AddRead(TaskCompletionSource read)
@@ -129,7 +129,7 @@ internal sealed class RaftInbox(RaftNode node)
             return;
         }
 
-        Schedule(CanBorrowCaller());
+        Schedule(CanRunInline());
     }
 
     /// <summary>Schedules a decide queue turn, unless one is already pending.</summary>
@@ -137,8 +137,8 @@ internal sealed class RaftInbox(RaftNode node)
 
     // Inline only a lone request, since concurrent ones gain more from batching, and only if async work started by the turn cannot capture
     // the caller's scheduler.
-    private bool CanBorrowCaller() =>
-        AllowsInlining && Waiting == 1 && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default;
+    private bool CanRunInline() =>
+        AllowsInlining && PendingCount == 1 && SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default;
 
     private void Schedule(bool inline)
     {

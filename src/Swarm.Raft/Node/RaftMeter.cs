@@ -42,7 +42,7 @@ internal static class RaftMeter
     public static ObservableGauge<long> Waiting { get; } =
         Meter.CreateObservableGauge(
             "swarm.raft.requests.waiting",
-            static () => Read(static n => n.Inbox.Waiting),
+            static () => Read(static n => n.Inbox.PendingCount),
             "{request}",
             "Proposals and reads in progress"
         );

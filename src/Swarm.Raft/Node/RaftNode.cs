@@ -29,7 +29,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <param name="initial">The state recovered from storage.</param>
     /// <param name="parts">The storage, state machine, transport and optional dependencies.</param>
     /// <exception cref="ArgumentException">An option is out of range, or the stored state is inconsistent.</exception>
-    public RaftNode(RaftNodeOptions options, RaftInitialState initial, RaftNodeParts parts)
+    public RaftNode(RaftNodeOptions options, RaftInitialState initial, RaftNodeDependencies parts)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(initial);
@@ -49,7 +49,7 @@ public sealed class RaftNode : IAsyncDisposable
         Writing = new WriteQueue(this, _core, _storage);
         Applying = new ApplyQueue(this, _core, _storage, parts.StateMachine, parts.Observer, _start);
         Snapshots = new SnapshotSchedule(this, _core, _storage, parts.StateMachine, _start.Index);
-        WorkQueues = parts.WorkQueues ?? RaftWorkQueues.OfThreads(options.Core.Id);
+        WorkQueues = parts.WorkQueues ?? RaftWorkQueues.CreateDedicated(options.Core.Id);
         WorkQueues.ReportUnhandledTo(Stop);
     }
 
@@ -210,8 +210,8 @@ public sealed class RaftNode : IAsyncDisposable
         Inbox.Add(
             new ReportedProposal(data, type, rejected)
             {
-                OnlyTerm = term,
-                OnlyIndex = index,
+                RequiredTerm = term,
+                RequiredIndex = index,
                 IsUrgent = isUrgent || type != EntryType.Normal,
             }
         );
@@ -255,7 +255,7 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Delivers a message from another member. It is dropped if it is malformed or <see cref="RaftNodeOptions.MaxReceived"/> messages are
+    /// Delivers a message from another member. It is dropped if it is malformed or <see cref="RaftNodeOptions.MaxQueuedMessages"/> messages are
     /// already queued.
     /// </summary>
     /// <param name="message">A message of any type except MsgSnap. For MsgSnap, use <see cref="BeginSnapshot"/>.</param>
@@ -369,7 +369,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// </summary>
     /// <param name="entries">The new <see cref="RaftNodeOptions.SnapshotEntries"/> value. Must be at least 1.</param>
     /// <param name="keepEntries">The new <see cref="RaftNodeOptions.KeepEntries"/> value. Must not be negative.</param>
-    public void SetSnapshots(long entries, long keepEntries)
+    public void SetSnapshotLimits(long entries, long keepEntries)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(entries, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(keepEntries);
@@ -467,7 +467,7 @@ public sealed class RaftNode : IAsyncDisposable
     }
 
     internal void Record<T>(Action<T, KeyValuePair<string, object?>[]> record, T value) =>
-        WorkQueues.RunListeners(() => record(value, Labels));
+        WorkQueues.DispatchListeners(() => record(value, Labels));
 
     /// <summary>Passes messages to the transport. Called on the decide and write queues.</summary>
     internal void Send(ReadOnlySpan<RaftMessage> messages)

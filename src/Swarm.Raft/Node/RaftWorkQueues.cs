@@ -42,7 +42,7 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Action<Action> RunListeners { get; init; } = static record => record();
+    public Action<Action> DispatchListeners { get; init; } = static record => record();
 
     private IRaftWorkQueue[] All => [Snapshots, Writing, Applying, Deciding];
 
@@ -52,7 +52,7 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     /// </summary>
     /// <param name="id">The member's id, used in thread names.</param>
     /// <returns>New work queues.</returns>
-    public static RaftWorkQueues OfThreads(ulong id) =>
+    public static RaftWorkQueues CreateDedicated(ulong id) =>
         new(
             new RaftWorkQueue($"raft-{id:x}-decide", isLazy: true),
             new RaftWorkQueue($"raft-{id:x}-log"),

@@ -5,10 +5,10 @@ namespace Swarm.Raft;
 internal sealed class SlowDiskRules(RaftNode node, RawNode core)
 {
     // One write for the candidate's vote, one for the voters', and one that may be queued ahead of either.
-    private const int WritesOfElection = 3;
+    private const int WritesPerElection = 3;
 
     // Hold successors to a stricter limit than the leader, so that leadership does not flap between members with similar disks.
-    private const int ProbesInElectionTimeout = 4;
+    private const int ProbesPerElectionTimeout = 4;
 
     private long? _probed;
     private ulong _term = core.Term;
@@ -25,20 +25,20 @@ internal sealed class SlowDiskRules(RaftNode node, RawNode core)
             _termStarted = node.Time.GetTimestamp();
         }
 
-        if (!core.AwaitsElection)
+        if (!core.IsAwaitingElection)
         {
             return false;
         }
 
         TimeSpan writeTime = node.Writing.LastWriteTime;
         return node.OldestWriteAge > node.Deciding.TickInterval
-            || (writeTime > node.Deciding.TickInterval && node.Time.GetElapsedTime(_termStarted) < WritesOfElection * writeTime);
+            || (writeTime > node.Deciding.TickInterval && node.Time.GetElapsedTime(_termStarted) < WritesPerElection * writeTime);
     }
 
     /// <summary>Strips the probe from a heartbeat if the local disk is also slow, since a single flush could be fast by chance.</summary>
-    public RaftMessage WithoutUselessProbe(in RaftMessage message) =>
+    public RaftMessage StripProbeIfDiskSlow(in RaftMessage message) =>
         message is { Type: MessageType.MsgHeartbeat, RejectHint: > 0 }
-        && node.OldestWriteAge > node.ElectionTimeout / ProbesInElectionTimeout
+        && node.OldestWriteAge > node.ElectionTimeout / ProbesPerElectionTimeout
             ? message with
             {
                 RejectHint = 0,
@@ -61,7 +61,7 @@ internal sealed class SlowDiskRules(RaftNode node, RawNode core)
             _probed = node.Time.GetTimestamp();
             core.ProbeDisks();
         }
-        else if (sinceProbe <= timeout / ProbesInElectionTimeout && core.FindSuccessorWithFastDisk() is > 0 and var successor)
+        else if (sinceProbe <= timeout / ProbesPerElectionTimeout && core.FindSuccessorWithFastDisk() is > 0 and var successor)
         {
             core.TransferLeadership(successor);
         }

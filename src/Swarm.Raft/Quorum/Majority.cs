@@ -7,7 +7,7 @@ namespace Swarm.Raft.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class Majority
 {
-    private const int OnStack = 16;
+    private const int MaxStackAllocCount = 16;
 
     /// <summary>Returns the highest index reached by a majority in each half. An empty half is ignored.</summary>
     internal static ulong Reached(ConfState configuration, Func<ulong, ulong> reached) =>
@@ -38,7 +38,7 @@ public static class Majority
             return ulong.MaxValue;
         }
 
-        Span<ulong> sorted = voters.Length <= OnStack ? stackalloc ulong[voters.Length] : new ulong[voters.Length];
+        Span<ulong> sorted = voters.Length <= MaxStackAllocCount ? stackalloc ulong[voters.Length] : new ulong[voters.Length];
         for (int i = 0; i < voters.Length; i++)
         {
             sorted[i] = reached(voters[i]);

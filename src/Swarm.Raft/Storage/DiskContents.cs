@@ -15,7 +15,7 @@ internal sealed class DiskContents
     /// <summary>Files that are incomplete or no longer needed.</summary>
     internal List<string> Leftovers { get; } = [];
 
-    internal LogCorruptedException? DamagedSnapshot { get; private set; }
+    internal LogCorruptedException? CorruptSnapshot { get; private set; }
 
     internal static DiskContents Read(IBlockFileSystem files, string directory, ILogCipher cipher, bool acceptsLostEnd = false)
     {
@@ -52,8 +52,8 @@ internal sealed class DiskContents
             TruncatedOffset = isTorn ? Log.End : 0,
             TruncatedBytes = Log.Tail.Bytes,
             TruncatedEntries = Log.Tail.Entries,
-            DamagedSnapshot = DamagedSnapshot,
-            LostEnd = Log.LostEnd,
+            CorruptSnapshot = CorruptSnapshot,
+            LostTail = Log.LostTail,
         };
     }
 
@@ -93,12 +93,12 @@ internal sealed class DiskContents
         string missing = Path.Combine(directory, FileNames.Snapshot(mark.Index, mark.Term));
         if (mark.Index > 0 && !found)
         {
-            DamagedSnapshot = new LogCorruptedException(missing, 0, "this snapshot is missing, but the log depends on it");
+            CorruptSnapshot = new LogCorruptedException(missing, 0, "this snapshot is missing, but the log depends on it");
         }
 
-        if (DamagedSnapshot is not null && Snapshots.Count == 0)
+        if (CorruptSnapshot is not null && Snapshots.Count == 0)
         {
-            throw DamagedSnapshot;
+            throw CorruptSnapshot;
         }
     }
 
@@ -136,7 +136,7 @@ internal sealed class DiskContents
         {
             if (isMarked)
             {
-                DamagedSnapshot = e;
+                CorruptSnapshot = e;
             }
             else
             {

@@ -11,30 +11,30 @@ public sealed class LogCorruptedException : IOException
         "Do not modify the files. If the other members form a healthy quorum, remove this member from the group, delete its directory, "
             + "and add it again; no data will be lost. Otherwise, restore a backup into a new group.";
 
-    /// <summary>Initializes a new instance for <see cref="LogProblem.Damaged"/>.</summary>
+    /// <summary>Initializes a new instance for <see cref="LogProblem.Corrupt"/>.</summary>
     /// <param name="offset">The byte offset in the file.</param>
-    /// <param name="finding">A description of the corruption.</param>
-    public LogCorruptedException(string file, long offset, string finding, Exception? innerException = null)
-        : this(file, offset, finding, LogProblem.Damaged, RestoreOrRejoin, innerException) { }
+    /// <param name="detail">A description of the corruption.</param>
+    public LogCorruptedException(string file, long offset, string detail, Exception? innerException = null)
+        : this(file, offset, detail, LogProblem.Corrupt, RestoreOrRejoin, innerException) { }
 
     /// <summary>Initializes a new instance with the given problem and remedy.</summary>
     /// <param name="offset">The byte offset in the file.</param>
-    /// <param name="finding">A description of the problem.</param>
+    /// <param name="detail">A description of the problem.</param>
     /// <param name="problem">The kind of problem.</param>
     /// <param name="remedy">What the operator must do.</param>
     public LogCorruptedException(
         string file,
         long offset,
-        string finding,
+        string detail,
         LogProblem problem,
         string remedy,
         Exception? innerException = null
     )
-        : base($"{file} is corrupt at offset {offset}: {finding}. {remedy}", innerException)
+        : base($"{file} is corrupt at offset {offset}: {detail}. {remedy}", innerException)
     {
         File = file;
         Offset = offset;
-        Finding = finding;
+        Detail = detail;
         Problem = problem;
     }
 
@@ -48,11 +48,11 @@ public sealed class LogCorruptedException : IOException
     public long Offset { get; }
 
     /// <summary>Gets a description of the problem.</summary>
-    public string Finding { get; }
+    public string Detail { get; }
 
     /// <summary>
     /// Gets whether <see cref="RaftDisk.BeginRepair"/> can fix the problem. It cannot if the files are intact but belong to another member
     /// or a newer version.
     /// </summary>
-    public bool CanRepair => Problem == LogProblem.Damaged;
+    public bool CanRepair => Problem == LogProblem.Corrupt;
 }

@@ -5,7 +5,7 @@ namespace Swarm.Raft.Storage;
 public enum LogProblem
 {
     /// <summary>A durable record is corrupt, or a file is missing. The log can be repaired from the other members.</summary>
-    Damaged,
+    Corrupt,
 
     /// <summary>The directory belongs to another member or to another group.</summary>
     OtherMember,

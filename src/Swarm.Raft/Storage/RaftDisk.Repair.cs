@@ -23,7 +23,7 @@ public sealed partial class RaftDisk
     public static string BeginRepair(RaftDiskOptions options, LogIdentity identity, string reason)
     {
         ArgumentNullException.ThrowIfNull(options);
-        var old = new OldLog(options.FileSystem, options.Directory, subdirectory: "");
+        var old = new LogArchive(options.FileSystem, options.Directory, subdirectory: "");
         old.Replace(options, identity, reason);
         return old.Path;
     }

@@ -236,7 +236,7 @@ public sealed partial class RaftDisk
     }
 
     /// <summary>The index that a snapshot must reach to complete a key rotation, or null if no rotation is waiting for one.</summary>
-    internal ulong? WaitsForSnapshotOf => _rotateAt == ulong.MaxValue ? null : _rotateAt;
+    internal ulong? RotationSnapshotIndex => _rotateAt == ulong.MaxValue ? null : _rotateAt;
 
     /// <summary>Returns the latest completed but unused snapshot that covers only committed entries, if any.</summary>
     internal SnapshotMetadata? NewestUnused() => _snapshots.NewestReady(_log.HardState.Commit);

@@ -48,7 +48,7 @@ public sealed partial class RaftDisk : IDisposable
         _keepOldSnapshots = options.KeepOldSnapshots;
         _deletions = new FileDeletionQueue(files);
         _snapshots = new SnapshotStore(files, options.Directory, cipher);
-        DiskContents contents = DiskContents.Read(files, options.Directory, cipher, options.AcceptsLostEnd);
+        DiskContents contents = DiskContents.Read(files, options.Directory, cipher, options.AllowLostTail);
         recovered = contents.Recovery(identity);
         if (recovered.Identity != identity)
         {
@@ -173,7 +173,7 @@ public sealed partial class RaftDisk : IDisposable
         IBlockFileSystem files = options.FileSystem;
         string path = Path.Combine(directory, FileNames.Lock);
         using IDisposable? directoryLock = files.Exists(path) ? files.Lock(path) : null;
-        DiskContents contents = DiskContents.Read(files, directory, options.Cipher ?? NoCipher.Instance, options.AcceptsLostEnd);
+        DiskContents contents = DiskContents.Read(files, directory, options.Cipher ?? NoCipher.Instance, options.AllowLostTail);
         return contents.Log is null
             ? throw new LogCorruptedException(
                 directory,

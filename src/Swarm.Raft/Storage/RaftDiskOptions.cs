@@ -71,7 +71,7 @@ public sealed class RaftDiskOptions
     /// <b>Acknowledged writes and votes can be lost</b>, so enable this only before <see cref="RaftInitialState.ForceNewGroup"/>, when no
     /// other member has the log.
     /// </summary>
-    public bool AcceptsLostEnd { get; set; }
+    public bool AllowLostTail { get; set; }
 
     /// <summary>
     /// Creates options for a small footprint: 512 KiB segments (up to 16 MiB under load), a snapshot every 1 MiB, and 256 KiB of entries

@@ -22,7 +22,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// queue.
     /// </param>
     /// <param name="writing">
-    /// The member's write queue (<see cref="RaftWorkQueues.Writing"/>). Required only for key rotation (<see cref="RotateSoon"/>).
+    /// The member's write queue (<see cref="RaftWorkQueues.Writing"/>). Required only for key rotation (<see cref="BeginRotation"/>).
     /// </param>
     public RaftDiskStorage(RaftDisk disk, IRaftWorkQueue? maintenance = null, IRaftWorkQueue? writing = null)
     {
@@ -139,9 +139,9 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// Occurs on the write queue once all stored data is encrypted with the current key. Keys not listed in <see cref="KeysInUse"/> can
     /// then be removed from the cipher.
     /// </summary>
-    public event EventHandler? RotationEnded;
+    public event EventHandler? RotationCompleted;
 
-    /// <summary>Gets the keys in use when <see cref="RotationEnded"/> was last raised, or an empty list if it has not been.</summary>
+    /// <summary>Gets the keys in use when <see cref="RotationCompleted"/> was last raised, or an empty list if it has not been.</summary>
     public IReadOnlyList<uint> KeysInUse { get; private set; } = [];
 
     /// <summary>
@@ -149,7 +149,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// cipher's current key, and at startup to resume an interrupted rotation. This method is thread-safe and returns immediately.
     /// </summary>
     /// <exception cref="InvalidOperationException">No write queue was passed to the constructor.</exception>
-    public void RotateSoon()
+    public void BeginRotation()
     {
         IRaftWorkQueue writing = _writing
             ?? throw new InvalidOperationException("To rotate keys, pass the write queue to the RaftDiskStorage constructor.");
@@ -172,7 +172,7 @@ public sealed class RaftDiskStorage : IRaftStorage
         }
 
         // Wait for the last entries to commit, because a snapshot can cover only committed entries.
-        if (_disk.WaitsForSnapshotOf is { } last)
+        if (_disk.RotationSnapshotIndex is { } last)
         {
             if (_rotation == Rotation.Started && _disk.HardState.Commit >= last)
             {
@@ -192,7 +192,7 @@ public sealed class RaftDiskStorage : IRaftStorage
         {
             _rotation = Rotation.None;
             KeysInUse = keys;
-            RotationEnded?.Invoke(this, EventArgs.Empty);
+            RotationCompleted?.Invoke(this, EventArgs.Empty);
         }
     }
 

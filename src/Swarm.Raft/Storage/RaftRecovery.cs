@@ -48,23 +48,23 @@ public sealed class RaftRecovery
     /// Gets the error that made recovery fall back to an older snapshot (see <see cref="RaftDiskOptions.KeepOldSnapshots"/>), or null if
     /// the latest snapshot is intact.
     /// </summary>
-    public LogCorruptedException? DamagedSnapshot { get; internal init; }
+    public LogCorruptedException? CorruptSnapshot { get; internal init; }
 
-    /// <summary>Gets the corruption tolerated because of <see cref="RaftDiskOptions.AcceptsLostEnd"/>, if any.</summary>
-    internal LogCorruptedException? LostEnd { get; init; }
+    /// <summary>Gets the corruption tolerated because of <see cref="RaftDiskOptions.AllowLostTail"/>, if any.</summary>
+    internal LogCorruptedException? LostTail { get; init; }
 
     /// <summary>
     /// Gets a message for each piece of corrupt or incomplete data that was discarded, if any. Log these, because an operator may need to
     /// check the disk.
     /// </summary>
-    public IReadOnlyList<string> Losses
+    public IReadOnlyList<string> DataLossWarnings
     {
         get
         {
             var losses = new List<string>();
-            if (LostEnd is { } end)
+            if (LostTail is { } end)
             {
-                losses.Add($"{end.File} is corrupt at offset {end.Offset}: {end.Finding}. All writes from that point on were lost");
+                losses.Add($"{end.File} is corrupt at offset {end.Offset}: {end.Detail}. All writes from that point on were lost");
             }
             else if (TruncatedFile is not null)
             {
@@ -75,10 +75,10 @@ public sealed class RaftRecovery
                 );
             }
 
-            if (DamagedSnapshot is { } snapshot)
+            if (CorruptSnapshot is { } snapshot)
             {
                 losses.Add(
-                    $"{snapshot.File} is corrupt and the state was recovered from an older snapshot and the log: {snapshot.Finding}. "
+                    $"{snapshot.File} is corrupt and the state was recovered from an older snapshot and the log: {snapshot.Detail}. "
                         + "Check this machine's disk"
                 );
             }

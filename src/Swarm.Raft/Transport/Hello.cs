@@ -82,7 +82,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
 
         var hello = new Hello(kind, name, history, sender, receiver, Encoding.UTF8.GetString(from.ReadBytes().Span));
         _ = from.ReadBytes(); // padding
-        from.End();
+        from.EnsureConsumed();
         return Enum.IsDefined(kind)
             ? hello
             : throw new FormatException($"The other member opened a connection of unknown kind {(byte)kind}.");

@@ -11,7 +11,7 @@ namespace Swarm.Raft.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
 {
-    private int _at;
+    private int _position;
 
     /// <summary>Reads one byte.</summary>
     public byte ReadByte() => Take(1).Span[0];
@@ -37,7 +37,7 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
             ids[i] =
                 id > last
                     ? id
-                    : throw new FormatException($"A Raft message is not valid at byte {_at - 8}: member {id} follows member {last}.");
+                    : throw new FormatException($"A Raft message is not valid at byte {_position - 8}: member {id} follows member {last}.");
             last = id;
         }
 
@@ -48,33 +48,33 @@ public ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
     public int ReadCount(int itemBytes)
     {
         uint count = ReadUInt32();
-        return count <= (data.Length - _at) / itemBytes
+        return count <= (data.Length - _position) / itemBytes
             ? (int)count
             : throw new FormatException(
-                $"A Raft message is truncated: {count} items were expected at byte {_at}, but only {data.Length - _at} bytes follow."
+                $"A Raft message is truncated: {count} items were expected at byte {_position}, but only {data.Length - _position} bytes follow."
             );
     }
 
     /// <summary>Throws if any data remains unread.</summary>
-    public readonly void End()
+    public readonly void EnsureConsumed()
     {
-        if (_at != data.Length)
+        if (_position != data.Length)
         {
-            throw new FormatException($"A Raft message ends at byte {_at}, but the data has {data.Length} bytes.");
+            throw new FormatException($"A Raft message ends at byte {_position}, but the data has {data.Length} bytes.");
         }
     }
 
     private ReadOnlyMemory<byte> Take(int count)
     {
-        if (count > data.Length - _at)
+        if (count > data.Length - _position)
         {
             throw new FormatException(
-                $"A Raft message is truncated: {count} bytes were expected at byte {_at}, but only {data.Length - _at} follow."
+                $"A Raft message is truncated: {count} bytes were expected at byte {_position}, but only {data.Length - _position} follow."
             );
         }
 
-        ReadOnlyMemory<byte> taken = data.Slice(_at, count);
-        _at += count;
+        ReadOnlyMemory<byte> taken = data.Slice(_position, count);
+        _position += count;
         return taken;
     }
 }

@@ -136,7 +136,7 @@ public static class RaftMessageCodec
             Snapshot = (flags & HasSnapshot) != 0 ? ReadSnapshot(ref from, (flags & AutoLeave) != 0) : null,
             Entries = ReadEntries(ref from),
         };
-        from.End();
+        from.EnsureConsumed();
         return message;
     }
 

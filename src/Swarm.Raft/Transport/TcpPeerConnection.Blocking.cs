@@ -67,7 +67,7 @@ internal sealed partial class TcpPeerConnection
         // Frees the thread of an abandoned connection. These timeouts do not apply to async calls.
         socket.ReceiveTimeout = socket.SendTimeout = (int)(options.Timeout + (4 * PingInterval)).TotalMilliseconds;
         Stream stream = new NetworkStream(socket, ownsSocket: true);
-        return new TcpPeerConnection(socket, options.Certificate is { } own ? PeerTls.Accept(stream, own, options.Authority!) : stream);
+        return new TcpPeerConnection(socket, options.Certificate is { } own ? PeerTls.Accept(stream, own, options.CaCertificate!) : stream);
     }
 
     /// <summary>Makes <see cref="Flush"/> fail once the other member has sent no receipt for the given time.</summary>
@@ -87,14 +87,14 @@ internal sealed partial class TcpPeerConnection
     /// <summary>Sends all buffered frames.</summary>
     internal void Flush()
     {
-        for (int sent = 0; sent < Waiting; sent += SliceBytes)
+        for (int sent = 0; sent < BufferedBytes; sent += SliceBytes)
         {
             do
             {
                 CheckReceipts();
             } while (_maxSilence is not null && !_socket.Poll(PingInterval, SelectMode.SelectWrite));
 
-            _stream.Write(_output.WrittenSpan.Slice(sent, Math.Min(SliceBytes, Waiting - sent)));
+            _stream.Write(_output.WrittenSpan.Slice(sent, Math.Min(SliceBytes, BufferedBytes - sent)));
         }
 
         ResetOutput();
@@ -141,7 +141,7 @@ internal sealed partial class TcpPeerConnection
             Configure(socket, options.Timeout);
             socket.Connect(to);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            stream = options.Certificate is { } own ? PeerTls.Connect(stream, own, options.Authority!) : stream;
+            stream = options.Certificate is { } own ? PeerTls.Connect(stream, own, options.CaCertificate!) : stream;
             var connection = new TcpPeerConnection(socket, stream) { _closeOnStop = closeOnStop };
             connection.Write(hello.Encode());
             connection.Flush();

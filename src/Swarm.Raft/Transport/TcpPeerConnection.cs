@@ -30,7 +30,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
     }
 
     /// <summary>Gets the number of bytes buffered for <see cref="FlushAsync"/>.</summary>
-    internal int Waiting => _output.WrittenCount;
+    internal int BufferedBytes => _output.WrittenCount;
 
     /// <summary>Gets whether the peer has closed this idle connection.</summary>
     internal bool IsClosed => _socket.Poll(0, SelectMode.SelectRead);
@@ -54,7 +54,7 @@ internal sealed partial class TcpPeerConnection : IDisposable
             Configure(socket, options.Timeout);
             await socket.ConnectAsync(to, stop);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
-            stream = options.Certificate is { } own ? await PeerTls.ConnectAsync(stream, own, options.Authority!, stop) : stream;
+            stream = options.Certificate is { } own ? await PeerTls.ConnectAsync(stream, own, options.CaCertificate!, stop) : stream;
             var connection = new TcpPeerConnection(socket, stream);
             connection.Write(hello.Encode());
             await connection.FlushAsync(stop);

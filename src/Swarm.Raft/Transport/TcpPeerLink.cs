@@ -160,7 +160,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
 
     private bool IsNextSmall(TcpPeerConnection connection) =>
         _queue.Reader.TryPeek(out RaftMessage next)
-        && connection.Waiting + RaftMessageCodec.GetSize(next) <= TcpPeerConnection.SmallWriteBytes;
+        && connection.BufferedBytes + RaftMessageCodec.GetSize(next) <= TcpPeerConnection.SmallWriteBytes;
 
     private void SendAll(TcpPeerConnection connection)
     {
@@ -193,7 +193,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
 
     private void SendBatch(TcpPeerConnection connection)
     {
-        while (connection.Waiting < BatchBytes && _queue.Reader.TryRead(out RaftMessage message))
+        while (connection.BufferedBytes < BatchBytes && _queue.Reader.TryRead(out RaftMessage message))
         {
             long size = RaftMessageCodec.GetSize(message);
             if (size > owner.Options.MaxMessageBytes)
@@ -209,7 +209,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
             connection.Write(message);
         }
 
-        if (connection.Waiting == 0)
+        if (connection.BufferedBytes == 0)
         {
             // A ping.
             connection.Write([]);

@@ -49,10 +49,10 @@ public sealed partial class TcpRaftTransport
             ReportListenProblem(name, e);
         }
 
-        _ = RunAsync(stop => FollowNameAsync(name, stop));
+        _ = RunAsync(stop => WatchDnsNameAsync(name, stop));
     }
 
-    private async Task FollowNameAsync(DnsEndPoint name, CancellationToken stop)
+    private async Task WatchDnsNameAsync(DnsEndPoint name, CancellationToken stop)
     {
         while (true)
         {

@@ -110,7 +110,7 @@ public sealed partial class TcpRaftTransport
             connection.Flush();
 
             // A rejected member can still request reports, which must not cause its rejection to be logged again.
-            bool isNews = (rejection is not null || hello.Kind != ConnectionKind.Reports) && NoteRejection(hello.From, rejection);
+            bool isNews = (rejection is not null || hello.Kind != ConnectionKind.Reports) && RecordRejection(hello.From, rejection);
             if (rejection is null)
             {
                 accepted = hello;
@@ -162,7 +162,7 @@ public sealed partial class TcpRaftTransport
             // Anyone may ask for a report, but only a running member of this history can announce a new address that way.
             if (hello.History != 0 && hello.History == Options.History && hello.From != Options.Id && !_addresses().IsRemoved(hello.From))
             {
-                NoteAddress(hello);
+                RecordAddress(hello);
             }
 
             return _onReport is null ? "this member does not support reports" : null;
@@ -170,7 +170,7 @@ public sealed partial class TcpRaftTransport
 
         if (Volatile.Read(ref _node) is null)
         {
-            NoteAddress(hello);
+            RecordAddress(hello);
             return $"the directory of member {Options.Id} is empty, so it must first ask the other members how to start";
         }
 
@@ -190,12 +190,12 @@ public sealed partial class TcpRaftTransport
                 + "use a new ID and an empty directory";
         }
 
-        NoteAddress(hello);
+        RecordAddress(hello);
         return null;
     }
 
     /// <summary>Records a rejection and returns whether the reason is new, so that a retrying member does not flood the log.</summary>
-    private bool NoteRejection(ulong member, string? rejection)
+    private bool RecordRejection(ulong member, string? rejection)
     {
         lock (_gate)
         {
@@ -215,7 +215,7 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private void NoteAddress(in Hello hello)
+    private void RecordAddress(in Hello hello)
     {
         lock (_gate)
         {

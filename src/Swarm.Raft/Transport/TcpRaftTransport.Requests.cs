@@ -74,7 +74,7 @@ public sealed partial class TcpRaftTransport
         try
         {
             byte[] response = await ExchangeAsync(connection, member, request, stop);
-            if (TryKeep(member, connection))
+            if (TryPoolConnection(member, connection))
             {
                 connection = null;
             }
@@ -160,7 +160,7 @@ public sealed partial class TcpRaftTransport
         return null;
     }
 
-    private bool TryKeep(ulong member, TcpPeerConnection connection)
+    private bool TryPoolConnection(ulong member, TcpPeerConnection connection)
     {
         lock (_gate)
         {
@@ -204,7 +204,7 @@ public sealed partial class TcpRaftTransport
     /// <summary>Gets the addresses of the members that have connected to this one.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<string> Callers
+    public IReadOnlyList<string> InboundAddresses
     {
         get
         {
@@ -216,7 +216,7 @@ public sealed partial class TcpRaftTransport
     }
 
     /// <summary>Starts listening, but serves only report requests until <see cref="Start"/> is called.</summary>
-    /// <param name="respond">The handler for <see cref="AskAsync"/> requests.</param>
+    /// <param name="respond">The handler for <see cref="RequestReportAsync"/> requests.</param>
     /// <exception cref="IOException">The address is in use, or does not belong to this machine.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -235,7 +235,7 @@ public sealed partial class TcpRaftTransport
     /// <returns>The response, or null if none was received.</returns>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public async Task<ReadOnlyMemory<byte>?> AskAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
+    public async Task<ReadOnlyMemory<byte>?> RequestReportAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, _stop.Token);
         limit.CancelAfter(Options.Timeout);

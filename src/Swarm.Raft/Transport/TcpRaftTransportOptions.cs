@@ -37,7 +37,7 @@ public sealed record TcpRaftTransportOptions
     /// Gets the certificate of the CA that issued the member certificates. Required with <see cref="Certificate"/>. Anyone with a
     /// certificate from this CA can connect as any member, so use a dedicated CA for each group.
     /// </summary>
-    public X509Certificate2? Authority { get; init; }
+    public X509Certificate2? CaCertificate { get; init; }
 
     /// <summary>
     /// Gets the maximum message size in bytes, from 2 MiB to 1 GiB. The default is 64 MiB. It must match on all members, and entries must
@@ -89,7 +89,7 @@ public sealed record TcpRaftTransportOptions
             nameof(Address),
             $"must be an address of this machine that other members can reach because {Listen} is a wildcard address"
         );
-        Check(Certificate is null == Authority is null, nameof(Authority), "and Certificate must be set together");
+        Check(Certificate is null == CaCertificate is null, nameof(CaCertificate), "and Certificate must be set together");
         Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must include a private key");
         Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be between 2 MiB and 1 GiB");
         Check(

@@ -76,7 +76,7 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
             {
                 authorizer.CheckOpenCall(caller, peer);
             }
-            else if (authorizer.CheckOpenCallOfNode(caller, peer, method) is { } demoted)
+            else if (authorizer.CheckOpenNodeCall(caller, peer, method) is { } demoted)
             {
                 context.SetCaller(demoted);
             }

@@ -10,7 +10,7 @@ namespace Swarm.Rpc.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
 {
-    internal IReadOnlyList<string> VitalFeatureMethods => rules.VitalFeatureMethods;
+    internal IReadOnlyList<string> CriticalFeatureMethods => rules.CriticalFeatureMethods;
 
     /// <summary>Gets a peer's role, or <c>None</c> if its certificate is not accepted.</summary>
     public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
@@ -111,7 +111,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     {
         bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker;
         CallerRole role = isWorker ? rules.WorkerClientRole(client.NodeId) : client.Role;
-        string problem = GetBlock(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
+        string problem = GetBlockReason(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
         if (problem.Length == 0)
         {
             if (role == CallerRole.None)
@@ -145,14 +145,14 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     /// <summary>Verifies that a node may still send messages on an in-flight call.</summary>
     /// <returns>The updated identity if the caller is a Raft member that was demoted during the call; otherwise, null.</returns>
     /// <exception cref="RpcException">PermissionDenied: the node was removed from the cluster.</exception>
-    internal CallerIdentity? CheckOpenCallOfNode(CallerIdentity node, PeerIdentity peer, string method)
+    internal CallerIdentity? CheckOpenNodeCall(CallerIdentity node, PeerIdentity peer, string method)
     {
         if (node.IsLocal)
         {
             return null;
         }
 
-        if (GetBlock(node.NodeId, node.Role) is { Length: > 0 } problem)
+        if (GetBlockReason(node.NodeId, node.Role) is { Length: > 0 } problem)
         {
             throw new RpcException(Reject(problem));
         }
@@ -194,7 +194,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
 
     private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
 
-    private string GetBlock(string id, CallerRole role)
+    private string GetBlockReason(string id, CallerRole role)
     {
         if (!rules.IsBlacklisted(id))
         {
@@ -212,7 +212,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     // Let a node renew a certificate that expired while it was offline. Expiration is waived only for methods that anonymous callers can
     // use anyway.
     private static PeerIdentity ForMethod(PeerIdentity peer, AllowedCallers allowed) =>
-        peer.IsLastCertificate && allowed.HasFlag(AllowedCallers.Anyone) ? peer with { NotAfter = DateTimeOffset.MaxValue } : peer;
+        peer.IsLatestCertificate && allowed.HasFlag(AllowedCallers.Anyone) ? peer with { NotAfter = DateTimeOffset.MaxValue } : peer;
 
     // A caller whose certificate is rejected is treated as anonymous and can still join.
     private CallerIdentity Identify(PeerIdentity peer, NodeCredentials? own, out Problem found)
@@ -243,7 +243,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
         else
         {
-            problem = GetBlock(subject.CommonName, role);
+            problem = GetBlockReason(subject.CommonName, role);
             isRevoked = problem.Length > 0 && role.IsClient();
         }
 

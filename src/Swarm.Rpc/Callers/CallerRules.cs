@@ -12,7 +12,7 @@ public abstract class CallerRules
     /// <summary>Gets or sets the full names of the feature methods that may be called over a link. The default is an empty list.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<string> VitalFeatureMethods { get; set; } = [];
+    public IReadOnlyList<string> CriticalFeatureMethods { get; set; } = [];
 
     /// <summary>
     /// Gets or sets a predicate that tests whether an ID belongs to a removed node or revoked client, whose certificate must be rejected.
@@ -31,7 +31,7 @@ public abstract class CallerRules
     /// ID. Such a certificate is accepted even if an earlier root signed it; once expired, it is accepted only for renewal. The predicate
     /// can be called on any thread. The default always returns false.
     /// </summary>
-    public Func<string, ByteString, bool> IsLastCertificate { get; set; } = static (_, _) => false;
+    public Func<string, ByteString, bool> IsLatestCertificate { get; set; } = static (_, _) => false;
 
     /// <summary>
     /// Gets or sets a function that maps a worker's ID to its role when calling client methods: <see cref="CallerRole.Client"/>,

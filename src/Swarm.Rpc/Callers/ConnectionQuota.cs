@@ -33,7 +33,7 @@ public sealed class ConnectionQuota(int max)
         }
 
         closeExcess?.Invoke();
-        return new Place(this, id);
+        return new Reservation(this, id);
     }
 
     /// <summary>
@@ -59,7 +59,7 @@ public sealed class ConnectionQuota(int max)
         }
     }
 
-    private sealed class Place(ConnectionQuota quota, long id) : IDisposable
+    private sealed class Reservation(ConnectionQuota quota, long id) : IDisposable
     {
         public void Dispose() => quota.Leave(id);
     }

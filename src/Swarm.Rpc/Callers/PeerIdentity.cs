@@ -26,5 +26,5 @@ public sealed record PeerIdentity(CertificateSubject? Subject, DateTimeOffset No
     /// Gets whether the certificate was accepted only because it is the latest one issued to the node. If expired, it can be used only for
     /// renewal.
     /// </summary>
-    public bool IsLastCertificate { get; init; }
+    public bool IsLatestCertificate { get; init; }
 }

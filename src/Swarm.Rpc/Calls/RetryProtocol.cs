@@ -28,7 +28,7 @@ public static class RetryProtocol
     /// <summary>
     /// The reason reported when a restore is rejected because another is in progress, possibly the same caller's interrupted attempt.
     /// </summary>
-    public const string RestoreRunsReason = "restore-runs";
+    public const string RestoreInProgressReason = "restore-runs";
 
     /// <summary>The cluster no longer knows whether it applied an interrupted call, so the call was not executed again.</summary>
     public const string SessionExpiredReason = "session-expired";

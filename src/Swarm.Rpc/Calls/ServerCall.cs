@@ -20,7 +20,7 @@ internal abstract class ServerCall
 
     public Inbox Inbox { get; }
 
-    public CancellationToken Cancelled => _cancellation.Token;
+    public CancellationToken Canceled => _cancellation.Token;
 
     /// <summary>Dispatches an incoming call to its service method.</summary>
     public void Begin(Mailbox mailbox, MethodTable? methods, string method, Metadata headers, TimeSpan? timeout, PeerIdentity peer)
@@ -149,7 +149,7 @@ internal sealed class ServerContext(ServerCall call, string method, Metadata hea
 
     protected override Metadata RequestHeadersCore => headers;
 
-    protected override CancellationToken CancellationTokenCore => call.Cancelled;
+    protected override CancellationToken CancellationTokenCore => call.Canceled;
 
     protected override Metadata ResponseTrailersCore => _trailers;
 

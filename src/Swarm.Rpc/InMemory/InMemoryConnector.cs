@@ -29,7 +29,7 @@ internal sealed class InMemoryConnector(InMemoryNetwork network, LinkEnd end, Rp
             Invoker = new PacketCallInvoker(
                 (method, call) => new InMemoryClientCall(Current(), network.Options, method.FullName, call),
                 network.Options.MaxMessageSize,
-                network.Options.PassesObjects
+                network.Options.SkipSerialization
             );
         }
 

@@ -34,7 +34,7 @@ internal sealed class InMemoryLink
     private DateTimeOffset _trustedUntil = DateTimeOffset.MaxValue;
     private int _reservedCalls;
     private int _taskStreams;
-    private bool _isLast;
+    private bool _isLatestCertificate;
     private bool _open;
     private bool _accepted;
 
@@ -118,7 +118,7 @@ internal sealed class InMemoryLink
     {
         lock (_gate)
         {
-            _isLast = true;
+            _isLatestCertificate = true;
         }
 
         CloseIfDone();
@@ -265,7 +265,7 @@ internal sealed class InMemoryLink
     {
         lock (_gate)
         {
-            if (!_isLast || _reservedCalls > 0 || _clientCalls.Count > 0)
+            if (!_isLatestCertificate || _reservedCalls > 0 || _clientCalls.Count > 0)
             {
                 return;
             }

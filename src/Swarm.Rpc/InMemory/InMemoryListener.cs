@@ -21,13 +21,13 @@ internal sealed class InMemoryListener(
 
     public string Key => key;
 
-    public MethodTable Methods { get; } = new(network.Options.MaxResponseSize, network.Options.PassesObjects);
+    public MethodTable Methods { get; } = new(network.Options.MaxResponseSize, network.Options.SkipSerialization);
 
     public bool IsClosed { get; private set; }
 
     /// <summary>Gets the mailbox that runs a method's handler.</summary>
     public Mailbox GetMailbox(string method) =>
-        VitalMethods.Contains(method, options.VitalFeatureMethods) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
+        CriticalMethods.Contains(method, options.CriticalFeatureMethods) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
 
     /// <summary>Gets the lookup key for an address. Local addresses are scoped to their host; others are network-wide.</summary>
     public static string KeyOf(string address, string? localHost) => localHost is null ? address : $"{localHost} {address}";
@@ -61,7 +61,7 @@ internal sealed class InMemoryListener(
         {
             issuer.Verify(callerPem, own.RootPem, end.Mailbox.Time.GetUtcNow());
         }
-        catch (SwarmException) when (isLast = options.IsLastCertificate(info.Subject.CommonName, callerPem))
+        catch (SwarmException) when (isLast = options.IsLatestCertificate(info.Subject.CommonName, callerPem))
         {
             // Accept the node so that it can renew its certificate after a long time offline.
         }
@@ -76,7 +76,7 @@ internal sealed class InMemoryListener(
             {
                 CertificateDigest = PemCertificates.GetDigest(callerPem),
                 NotBefore = info.NotBefore,
-                IsLastCertificate = isLast,
+                IsLatestCertificate = isLast,
             },
             own
         );

@@ -40,7 +40,7 @@ public sealed class InMemoryNetworkOptions
     internal int ConnectRoundTrips { get; init; } = 1;
 
     /// <summary>Gets whether responses and <see cref="DirectRequests"/> are cloned instead of serialized.</summary>
-    public bool PassesObjects { get; init; }
+    public bool SkipSerialization { get; init; }
 
     /// <summary>
     /// Gets a delegate that resolves a name or IP address to a host, as seen from the calling host. By default, nothing resolves.

@@ -11,13 +11,13 @@ namespace Swarm.Rpc.Links;
 internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : LinkEnd(mailbox)
 {
     /// <summary>The number of concurrent calls that every server is guaranteed to allow.</summary>
-    public const int MinMaxCalls = 32;
+    public const int GuaranteedMaxCalls = 32;
 
     private readonly Dictionary<uint, LinkClientCall> _calls = [];
     private SwarmException? _closedBy;
     private uint _lastNumber;
     private int _reservedCalls;
-    private volatile int _maxCalls = MinMaxCalls;
+    private volatile int _maxCalls = GuaranteedMaxCalls;
     private volatile bool _isOpen;
     private volatile bool _isRetired;
     private volatile bool _isRejected;
@@ -35,7 +35,7 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
     public bool HasCalls => Volatile.Read(ref _reservedCalls) > 0;
 
     /// <summary>Gets whether the server has accepted the link. Thread-safe.</summary>
-    public bool IsGreeted => _isOpen;
+    public bool IsAccepted => _isOpen;
 
     protected override bool IsOpen => _isOpen;
 

@@ -78,7 +78,7 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
 
     private void OnTimeout()
     {
-        if (!link.IsGreeted)
+        if (!link.IsAccepted)
         {
             link.Close(tls.CreateTimeoutError(null));
             Stop();

@@ -23,7 +23,7 @@ internal interface ILinkWire
 /// </summary>
 internal abstract class LinkEnd(Mailbox mailbox)
 {
-    private const int MaxBytesInFlush = 256 * 1024;
+    private const int MaxBytesPerFlush = 256 * 1024;
 
     // Messages are subject to backpressure, so only a peer that sends requests without ever reading can hit this limit.
     private const int MaxUnsent = 4 * 1024 * 1024;
@@ -118,7 +118,7 @@ internal abstract class LinkEnd(Mailbox mailbox)
             return;
         }
 
-        while (IsOpen && _wire.Unsent == 0 && _output.WrittenCount < MaxBytesInFlush && _senders.TryDequeue(out LinkStream? stream))
+        while (IsOpen && _wire.Unsent == 0 && _output.WrittenCount < MaxBytesPerFlush && _senders.TryDequeue(out LinkStream? stream))
         {
             stream.IsScheduled = false;
             stream.WriteNext(_output);

@@ -52,7 +52,7 @@ internal static class LinkFrames
     // Data can expand fiftyfold when parsed. These limits bound how long one frame or request can occupy a dedicated thread.
     public const int MaxStartSize = 4 * 1024;
     public const int MaxHeaders = 32;
-    public const int MaxRequestSizeOfWorker = 320 * 1024;
+    public const int MaxWorkerRequestSize = 320 * 1024;
 
     /// <summary>Gets the ALPN protocol name for links.</summary>
     public static SslApplicationProtocol Protocol { get; } = new("swarm-link/1");

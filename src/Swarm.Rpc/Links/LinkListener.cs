@@ -20,23 +20,23 @@ namespace Swarm.Rpc.Internal;
 public sealed class LinkListener
 {
     /// <summary>The maximum number of links across all workers, beyond which they fall back to HTTP/2. Managers are exempt.</summary>
-    public const int MaxLinksOfWorkers = 256;
+    public const int MaxTotalWorkerLinks = 256;
 
     /// <summary>The maximum number of links per worker.</summary>
-    public const int MaxLinksOfWorker = 8;
+    public const int MaxLinksPerWorker = 8;
 
-    private const int MaxLinksOfManager = 16;
+    private const int MaxLinksPerManager = 16;
 
     // Managers need a high limit because they forward their workers' calls.
-    private const int MaxCallsOfManager = 1_000;
+    private const int MaxManagerCalls = 1_000;
 
     // Each handshake needs about 100 KiB.
-    private const int MaxHandshakesOfNodes = 512;
-    private const int MaxHandshakesOfStrangers = 64;
+    private const int MaxNodeHandshakes = 512;
+    private const int MaxUnknownPeerHandshakes = 64;
 
     // Tasks share their node's address, so handshakes beyond this limit are treated as coming from unknown peers.
-    private const int MaxHandshakesOfAddress = 8;
-    private const int MaxAcceptsInTurn = 64;
+    private const int MaxHandshakesPerAddress = 8;
+    private const int MaxAcceptsPerTurn = 64;
     private const int MaxHelloSize = 4 * 1024;
     private const int TlsHeaderSize = 5;
     private const byte TlsHandshake = 22;
@@ -49,11 +49,11 @@ public sealed class LinkListener
     private readonly IMailboxFactory _mailboxes;
     private readonly Mailbox _mailbox;
     private readonly MethodTable _methods = new(RpcClientOptions.MaxReceiveSize, passesObjects: false);
-    private readonly ConnectionQuota _handshakesOfNodes = new(MaxHandshakesOfNodes);
-    private readonly ConnectionQuota _handshakesOfStrangers = new(MaxHandshakesOfStrangers);
+    private readonly ConnectionQuota _nodeHandshakes = new(MaxNodeHandshakes);
+    private readonly ConnectionQuota _unknownPeerHandshakes = new(MaxUnknownPeerHandshakes);
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private int _waitingStrangers;
+    private int _waitingUnknownPeers;
 
     // Accessed only on the poller thread.
     private readonly List<IPAddress> _nodesInHandshake = [];
@@ -82,7 +82,7 @@ public sealed class LinkListener
         _host = host;
         _authorizer = authorizer;
         _mailboxes = mailboxes;
-        _mailbox = mailboxes.CreateVital("link-listener");
+        _mailbox = mailboxes.CreateDedicated("link-listener");
         _methods.AddAll(services, authorizer, logger);
         port.Blocking = false;
         Poller.Post(() => _mailbox.Observe(AcceptAsync()));
@@ -168,7 +168,7 @@ public sealed class LinkListener
 
     private void AcceptWaiting()
     {
-        for (int i = 0; i < MaxAcceptsInTurn && _port.Poll(0, SelectMode.SelectRead); i++)
+        for (int i = 0; i < MaxAcceptsPerTurn && _port.Poll(0, SelectMode.SelectRead); i++)
         {
             _mailbox.Observe(ServeAsync(_port.Accept()));
         }
@@ -184,13 +184,13 @@ public sealed class LinkListener
             {
                 _host.AcceptHttp2(socket);
             }
-            else if (_host.IsNodeAddress(peer) && _nodesInHandshake.Count(peer.Address.Equals) < MaxHandshakesOfAddress)
+            else if (_host.IsNodeAddress(peer) && _nodesInHandshake.Count(peer.Address.Equals) < MaxHandshakesPerAddress)
             {
                 await ServeNodeAsync(socket, peer);
             }
             else
             {
-                ServeStranger(socket, peer);
+                ServeUnknownPeer(socket, peer);
             }
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
@@ -203,24 +203,24 @@ public sealed class LinkListener
     {
         var stream = new PolledStream(socket, Poller, _mailbox.Time);
         _nodesInHandshake.Add(peer.Address);
-        await HandshakeAsync(stream, peer, _handshakesOfNodes);
+        await HandshakeAsync(stream, peer, _nodeHandshakes);
         _nodesInHandshake.Remove(peer.Address);
     }
 
-    private void ServeStranger(Socket socket, IPEndPoint peer)
+    private void ServeUnknownPeer(Socket socket, IPEndPoint peer)
     {
-        if (Volatile.Read(ref _waitingStrangers) >= MaxHandshakesOfStrangers)
+        if (Volatile.Read(ref _waitingUnknownPeers) >= MaxUnknownPeerHandshakes)
         {
             Poller.Close(socket);
             return;
         }
 
-        var stream = new PolledStream(socket, SocketPoller.Strangers, _mailbox.Time);
-        Interlocked.Increment(ref _waitingStrangers);
-        SocketPoller.Strangers.Post(() =>
+        var stream = new PolledStream(socket, SocketPoller.UnknownPeers, _mailbox.Time);
+        Interlocked.Increment(ref _waitingUnknownPeers);
+        SocketPoller.UnknownPeers.Post(() =>
         {
-            Interlocked.Decrement(ref _waitingStrangers);
-            _mailbox.Observe(HandshakeAsync(stream, peer, _handshakesOfStrangers));
+            Interlocked.Decrement(ref _waitingUnknownPeers);
+            _mailbox.Observe(HandshakeAsync(stream, peer, _unknownPeerHandshakes));
         });
     }
 
@@ -303,7 +303,7 @@ public sealed class LinkListener
         ServerLink link = null!;
         link = new ServerLink(SelectMailbox(nodeId, role), _methods, peer, maxCalls, OnClosed)
         {
-            VitalFeatureMethods = _authorizer.VitalFeatureMethods,
+            CriticalFeatureMethods = _authorizer.CriticalFeatureMethods,
         };
         if (_isStopping || !new TlsWire(tls, stream, link).TryStart())
         {
@@ -329,7 +329,7 @@ public sealed class LinkListener
     private Mailbox SelectMailbox(string nodeId, CallerRole role)
     {
         ServerLink? earlier = role == CallerRole.Worker ? _links.FirstOrDefault(other => other.Value == (nodeId, role)).Key : null;
-        return earlier?.Mailbox ?? _mailboxes.CreateVital("link");
+        return earlier?.Mailbox ?? _mailboxes.CreateDedicated("link");
     }
 
     // Returns 0 to reject the link. The caller falls back to HTTP/2, which reports authorization errors and enforces the anonymous caller
@@ -340,8 +340,8 @@ public sealed class LinkListener
         int ofWorkers = _links.Values.Count(static other => other.Role == CallerRole.Worker);
         return role switch
         {
-            CallerRole.Manager when ofNode < MaxLinksOfManager => MaxCallsOfManager,
-            CallerRole.Worker when ofNode < MaxLinksOfWorker && ofWorkers < MaxLinksOfWorkers => ClientLink.MinMaxCalls,
+            CallerRole.Manager when ofNode < MaxLinksPerManager => MaxManagerCalls,
+            CallerRole.Worker when ofNode < MaxLinksPerWorker && ofWorkers < MaxTotalWorkerLinks => ClientLink.GuaranteedMaxCalls,
             _ => 0,
         };
     }

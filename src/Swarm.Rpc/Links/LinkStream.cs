@@ -23,7 +23,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
     private ArrayBufferWriter<byte>? _parts;
     private Func<Exception>? _writeError;
     private int _sendWindow = Window;
-    private int _sentOfFirst;
+    private int _headOffset;
     private int _owedCredit;
     private int _unread;
 
@@ -56,7 +56,7 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
     {
         Outgoing[] all = [.. _outgoing];
         _outgoing.Clear();
-        _sentOfFirst = 0;
+        _headOffset = 0;
         return all;
     }
 
@@ -79,21 +79,21 @@ internal sealed class LinkStream(LinkEnd link, uint number, Inbox inbox, int max
 
         HasSent = true;
         Outgoing next = _outgoing.Peek();
-        ReadOnlySpan<byte> rest = next.Payload.AsSpan(_sentOfFirst);
+        ReadOnlySpan<byte> rest = next.Payload.AsSpan(_headOffset);
         if (next.Type == FrameType.Message)
         {
             _sendWindow -= Math.Min(rest.Length, MaxPartSize) + FrameCost;
             if (rest.Length > MaxPartSize)
             {
                 LinkFrames.Write(output, FrameType.Part, number, rest[..MaxPartSize]);
-                _sentOfFirst += MaxPartSize;
+                _headOffset += MaxPartSize;
                 return;
             }
         }
 
         LinkFrames.Write(output, next.Type, number, rest);
         _outgoing.Dequeue();
-        _sentOfFirst = 0;
+        _headOffset = 0;
         next.Sent?.TrySetResult();
         if (next.Type == FrameType.End)
         {

@@ -16,7 +16,7 @@ internal sealed class PolledStream : Stream
     private readonly TcpMonitor _monitor;
     private readonly Queue<byte[]> _unsent = new();
     private SocketPoller _poller;
-    private int _sentOfFirst;
+    private int _headOffset;
     private volatile int _unsentBytes;
     private bool _isReadable;
     private bool _isClosed;
@@ -199,16 +199,16 @@ internal sealed class PolledStream : Stream
         {
             while (_unsent.TryPeek(out byte[]? first))
             {
-                int count = Send(first.AsSpan(_sentOfFirst));
-                _sentOfFirst += count;
+                int count = Send(first.AsSpan(_headOffset));
+                _headOffset += count;
                 _unsentBytes -= count;
-                if (_sentOfFirst < first.Length)
+                if (_headOffset < first.Length)
                 {
                     return false;
                 }
 
                 _unsent.Dequeue();
-                _sentOfFirst = 0;
+                _headOffset = 0;
             }
 
             return true;

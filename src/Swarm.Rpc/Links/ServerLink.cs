@@ -10,7 +10,7 @@ namespace Swarm.Rpc.Links;
 
 /// <summary>The server end of a link. Method interceptors authorize each call and message. Use only from the link's mailbox.</summary>
 /// <param name="mailbox">The mailbox that runs the link and its services.</param>
-/// <param name="methods">The server's methods. Only those in <c>VitalMethods</c> are served.</param>
+/// <param name="methods">The server's methods. Only those in <c>CriticalMethods</c> are served.</param>
 /// <param name="peer">The remote node's identity.</param>
 /// <param name="maxCalls">The maximum number of concurrent calls, or 0 to reject the link.</param>
 /// <param name="onClosed">Called once, when the link closes.</param>
@@ -22,11 +22,11 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
 
     // Use the role in the certificate, because this server may not know yet that its new leader was promoted.
     private readonly int _maxRequestSize =
-        peer.Subject?.OrganizationalUnit == SwarmRoleNames.Manager ? SwarmDefaults.MaxMessageSize : LinkFrames.MaxRequestSizeOfWorker;
+        peer.Subject?.OrganizationalUnit == SwarmRoleNames.Manager ? SwarmDefaults.MaxMessageSize : LinkFrames.MaxWorkerRequestSize;
     private bool _isGoingAway;
     private bool _isStopping;
 
-    public IReadOnlyList<string> VitalFeatureMethods { get; init; } = [];
+    public IReadOnlyList<string> CriticalFeatureMethods { get; init; } = [];
 
     public void Greet()
     {
@@ -114,15 +114,15 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
         var call = new Call(this, number) { HasDeadline = timeout is not null };
         _calls.Add(number, call);
         Streams.Add(number, call.Stream);
-        bool isVital = VitalMethods.Contains(start.Method, VitalFeatureMethods);
-        call.Begin(Mailbox, isVital ? methods : null, start.Method, headers, timeout, peer);
+        bool isCritical = CriticalMethods.Contains(start.Method, CriticalFeatureMethods);
+        call.Begin(Mailbox, isCritical ? methods : null, start.Method, headers, timeout, peer);
     }
 
     // Services write from other mailboxes, so writes are posted to the link's mailbox.
     private sealed class Call : ServerCall
     {
         private readonly ServerLink _link;
-        private bool _isCancelled;
+        private bool _isCanceled;
         private bool _hasEnded;
 
         public Call(ServerLink link, uint number)
@@ -138,7 +138,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
 
         public void Cancel()
         {
-            _isCancelled = true;
+            _isCanceled = true;
             Abort();
             if (_hasEnded)
             {
@@ -174,7 +174,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
             _link.Mailbox.Post(() =>
             {
                 _hasEnded = true;
-                if (_isCancelled)
+                if (_isCanceled)
                 {
                     Drop();
                 }

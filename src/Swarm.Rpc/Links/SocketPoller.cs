@@ -24,7 +24,7 @@ internal sealed class SocketPoller(string name)
     private readonly Lock _gate = new();
     private Socket? _wake;
     private bool _isRunning;
-    private bool _isSignalled;
+    private bool _isSignaled;
 
     /// <summary>
     /// Gets the poller for new connections and node handshakes, which are too slow to share a thread with established links.
@@ -32,7 +32,7 @@ internal sealed class SocketPoller(string name)
     public static SocketPoller Handshakes { get; } = new("swarm-accept");
 
     /// <summary>Gets the poller for handshakes from unknown addresses, isolated so that a flood cannot delay cluster nodes.</summary>
-    public static SocketPoller Strangers { get; } = new("swarm-strangers");
+    public static SocketPoller UnknownPeers { get; } = new("swarm-strangers");
 
     public static SocketPoller Links { get; } = new("swarm-links");
 
@@ -45,12 +45,12 @@ internal sealed class SocketPoller(string name)
             _work.Enqueue(work);
             if (!_isRunning)
             {
-                VitalThread.Start(name, Run);
+                DedicatedThread.Start(name, Run);
                 _isRunning = true;
             }
-            else if (!_isSignalled)
+            else if (!_isSignaled)
             {
-                _isSignalled = true;
+                _isSignaled = true;
                 _wake.Send(_signal);
             }
         }
@@ -143,7 +143,7 @@ internal sealed class SocketPoller(string name)
             lock (_gate)
             {
                 _wake!.Receive(_signal);
-                _isSignalled = false;
+                _isSignaled = false;
             }
         }
 

@@ -150,5 +150,5 @@ public sealed partial class TaskChannel
 
     private static SwarmException Invalid(string message) => new(SwarmErrorCode.InvalidArgument, message);
 
-    private static string Quote(string path) => $"'{ForeignText.Clean(ForeignText.Cut(path, 256))}'";
+    private static string Quote(string path) => $"'{UntrustedText.Sanitize(UntrustedText.Truncate(path, 256))}'";
 }

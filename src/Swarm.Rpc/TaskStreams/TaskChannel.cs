@@ -164,7 +164,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
         {
             ErrorCode = error?.Code.ToString() ?? "",
             Reason = error?.Reason ?? "",
-            Message = ForeignText.Cut(error?.Message ?? "", MaxMessageLength),
+            Message = UntrustedText.Truncate(error?.Message ?? "", MaxMessageLength),
         };
         lock (_gate)
         {
@@ -282,7 +282,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
         }
 
         bool isKnown = Enum.TryParse(result.ErrorCode, out SwarmErrorCode code) && Enum.IsDefined(code);
-        return new SwarmException(isKnown ? code : SwarmErrorCode.Internal, ForeignText.Clean(result.Message))
+        return new SwarmException(isKnown ? code : SwarmErrorCode.Internal, UntrustedText.Sanitize(result.Message))
         {
             Reason = result.Reason.Length > 0 ? result.Reason : null,
         };

@@ -51,7 +51,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
             CallTracing.Propagate(request);
             return await pool.Invoker.SendAsync(request, cancellationToken);
         }
-        catch (HttpRequestException e) when (pool.Dialer.Rejection is { } rejection && !IsExplained(e))
+        catch (HttpRequestException e) when (pool.Dialer.Rejection is { } rejection && !HasSwarmException(e))
         {
             // Reads, writes and connection setup race, so the HTTP handler's exception does not always include the rejection reason. Use
             // the one that the stream recorded.
@@ -82,7 +82,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         base.Dispose(disposing);
     }
 
-    private static bool IsExplained(Exception? e) => e is SwarmException || (e?.InnerException is { } cause && IsExplained(cause));
+    private static bool HasSwarmException(Exception? e) => e is SwarmException || (e?.InnerException is { } cause && HasSwarmException(cause));
 
     // The caller must hold the lock.
     private Pool GetCurrentPool()
@@ -90,7 +90,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         IPeerCredentials? own = trust.Current;
         if (_pool is { } known)
         {
-            if (ReferenceEquals(known.Own, own) && time.GetUtcNow() < known.Dialer.TrustedUntil)
+            if (ReferenceEquals(known.Credentials, own) && time.GetUtcNow() < known.Dialer.TrustedUntil)
             {
                 return known;
             }
@@ -119,7 +119,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         public Pool(TlsDialer dialer, IPeerCredentials? own)
         {
             Dialer = dialer;
-            Own = own;
+            Credentials = own;
             Invoker = new HttpMessageInvoker(
                 new SocketsHttpHandler
                 {
@@ -140,7 +140,7 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         public TlsDialer Dialer { get; }
 
         /// <summary>Gets the credentials that were current when the pool was created. Its connections use these or newer ones.</summary>
-        public IPeerCredentials? Own { get; }
+        public IPeerCredentials? Credentials { get; }
 
         public HttpMessageInvoker Invoker { get; }
 

@@ -135,15 +135,15 @@ internal sealed class UnreachablePeerDetector(TimeSpan timeout)
 }
 
 /// <summary>The state of a TCP connection, as the kernel reports it.</summary>
-/// <param name="Repeats">The number of times the oldest packet has been retransmitted.</param>
+/// <param name="Retransmits">The number of times the oldest packet has been retransmitted.</param>
 /// <param name="Probes">The number of unanswered probes.</param>
 /// <param name="SinceSent">The time since data was last sent.</param>
 /// <param name="SinceResponse">The time since the peer's last acknowledgment.</param>
-internal readonly record struct TcpState(int Repeats, int Probes, TimeSpan SinceSent, TimeSpan SinceResponse)
+internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan SinceSent, TimeSpan SinceResponse)
 {
     /// <summary>
     /// Gets whether the last packet is unanswered. The retransmission count alone does not indicate an outage, because the kernel also
     /// retransmits when the peer reports a full buffer.
     /// </summary>
-    public bool IsUnanswered => Probes > 0 || (Repeats > 0 && SinceSent < SinceResponse);
+    public bool IsUnanswered => Probes > 0 || (Retransmits > 0 && SinceSent < SinceResponse);
 }

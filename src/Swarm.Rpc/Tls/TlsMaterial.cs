@@ -55,7 +55,7 @@ public sealed class TlsMaterial
             IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
             foreach (X509Certificate2 root in roots)
             {
-                CertificateSignature.KeepKey(root);
+                CertificateSignature.CacheKey(root);
             }
 
             return roots;

@@ -12,7 +12,7 @@ namespace Swarm.Runtime.Docker.Archives;
 /// </summary>
 internal sealed class ArchiveTransfers(EngineAccess access, TimeProvider time)
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PreemptionDelay = TimeSpan.FromSeconds(1);
 
     private CancellationTokenSource _abort = new();
 
@@ -25,8 +25,8 @@ internal sealed class ArchiveTransfers(EngineAccess access, TimeProvider time)
         await using ITimer timer = time.CreateTimer(
             _ => Interlocked.Exchange(ref _abort, new CancellationTokenSource()).Cancel(),
             null,
-            Patience,
-            Patience
+            PreemptionDelay,
+            PreemptionDelay
         );
         await call;
     }
@@ -78,7 +78,7 @@ internal sealed class ArchiveTransfer : IDisposable
         }
 
         string message = EngineAccess.GetMessage(api);
-        if (EngineTexts.FindOverwrittenDirectory(message) is { } directory)
+        if (EngineMessages.FindOverwrittenDirectory(message) is { } directory)
         {
             return new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -87,7 +87,7 @@ internal sealed class ArchiveTransfer : IDisposable
             );
         }
 
-        bool isFull = EngineTexts.IsNoSpace(message) || EngineTexts.IsOverQuota(message);
+        bool isFull = EngineMessages.IsNoSpace(message) || EngineMessages.IsOverQuota(message);
         return new SwarmException(
             isFull ? SwarmErrorCode.ResourceExhausted : SwarmErrorCode.InvalidArgument,
             $"the Docker Engine cannot copy the files: {message}",

@@ -12,7 +12,7 @@ internal static class ContainerExitStatus
 {
     // The exit code after SIGKILL: 128 plus the signal number.
     internal const int Killed = 137;
-    private const int MaxProbeText = 200;
+    private const int MaxProbeOutputLength = 200;
 
     /// <summary>Returns whether a container's labels identify it as belonging to the task.</summary>
     public static bool BelongsTo(IDictionary<string, string>? labels, ClusterTask task) =>
@@ -27,7 +27,7 @@ internal static class ContainerExitStatus
         container.State is { Running: true }
         || (DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset at) && at.Year > 1);
 
-    public static bool HasEnded(ContainerInspectResponse container) =>
+    public static bool HasExited(ContainerInspectResponse container) =>
         WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
 
     /// <summary>Gets how long an exited container ran, or null if unknown, such as after a power failure.</summary>
@@ -42,11 +42,11 @@ internal static class ContainerExitStatus
 
     public static bool IsUnhealthy(ContainerInspectResponse container) => container.State?.Health?.Status == "unhealthy";
 
-    public static string UnhealthyText(ContainerInspectResponse container)
+    public static string DescribeUnhealthy(ContainerInspectResponse container)
     {
         HealthcheckResult? last = container.State?.Health?.Log?.LastOrDefault();
         string output = (last?.Output ?? "").Trim().ReplaceLineEndings(" ");
-        output = output.Length > MaxProbeText ? output[..MaxProbeText] + "…" : output;
+        output = output.Length > MaxProbeOutputLength ? output[..MaxProbeOutputLength] + "…" : output;
         return last is null
             ? SwarmKitTexts.ContainerUnhealthy
             : string.Create(
@@ -102,7 +102,7 @@ internal static class ContainerExitStatus
         }
         else if (code == Killed && !isStopped)
         {
-            reason = $": killed externally by SIGKILL{LimitText(container)}";
+            reason = $": killed externally by SIGKILL{DescribeMemoryLimit(container)}";
         }
         else
         {
@@ -116,7 +116,7 @@ internal static class ContainerExitStatus
     }
 
     // The OOM killer also uses SIGKILL, and a busy engine may miss the OOM event.
-    private static string LimitText(ContainerInspectResponse container) =>
+    private static string DescribeMemoryLimit(ContainerInspectResponse container) =>
         container.HostConfig is { Memory: > 0 } host
             ? string.Create(CultureInfo.InvariantCulture, $", or because it exceeded its memory limit of {host.Memory} bytes")
             : "";

@@ -35,7 +35,7 @@ internal static partial class ContainerPlanner
         {
             throw new TaskControllerException("the spec does not specify an image");
         }
-        else if (ImageReference.FindProblem(spec.Image) is { } problem)
+        else if (ImageReference.FindError(spec.Image) is { } problem)
         {
             throw new TaskControllerException(problem);
         }

@@ -156,7 +156,7 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
         }
         catch (DockerApiException e)
         {
-            return EngineTexts.HasNoQuotas(EngineAccess.GetMessage(e)) ? false : null;
+            return EngineMessages.HasNoQuotas(EngineAccess.GetMessage(e)) ? false : null;
         }
     }
 

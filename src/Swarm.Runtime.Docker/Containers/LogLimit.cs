@@ -14,13 +14,13 @@ internal sealed class LogLimit
     private const string MaxSize = "max-size";
 
     private readonly SemaphoreSlim _reading = new(1);
-    private volatile LogConfig? _ofEngine;
+    private volatile LogConfig? _engineDefaults;
 
     /// <summary>Gets or sets the engine's default log driver, or an empty string if not yet known.</summary>
     public string DefaultDriver { get; set; } = "";
 
     /// <summary>Clears the cached defaults, since the engine may have restarted with different settings.</summary>
-    public void OnConnected() => _ofEngine = null;
+    public void OnConnected() => _engineDefaults = null;
 
     /// <summary>Applies the same size limit as Docker's <c>local</c> driver. The container's image must already be present.</summary>
     public async Task AddAsync(CreateContainerParameters container, string nodeId, DockerServices services, CancellationToken stop)
@@ -55,14 +55,14 @@ internal sealed class LogLimit
         await _reading.WaitAsync(stop);
         try
         {
-            if (_ofEngine is { } known)
+            if (_engineDefaults is { } known)
             {
                 return known;
             }
 
             LogConfig found = (await services.ProbeAsync($"swarm-log-settings-{nodeId}", image, stop))?.HostConfig?.LogConfig
                 ?? new LogConfig();
-            _ofEngine = found;
+            _engineDefaults = found;
             return found;
         }
         finally

@@ -49,7 +49,7 @@ internal static class MountPlanner
         {
             if (mount.Type == "tmpfs")
             {
-                (create.HostConfig.Tmpfs ??= new SortedDictionary<string, string>(StringComparer.Ordinal))[mount.Target] = TmpfsText(mount);
+                (create.HostConfig.Tmpfs ??= new SortedDictionary<string, string>(StringComparer.Ordinal))[mount.Target] = FormatTmpfsOptions(mount);
                 continue;
             }
 
@@ -90,7 +90,7 @@ internal static class MountPlanner
             MountType.Tmpfs when source.Length > 0 => $"a tmpfs mount cannot have a source. Remove '{source}'",
             MountType.Npipe when source.Length == 0 => "a named pipe requires a source",
             < MountType.Bind or > MountType.Cluster => $"the type {(int)mount.Type} is unknown",
-            _ => WrongOptions(mount),
+            _ => FindMismatchedOptions(mount),
         };
         if (mount.Type != MountType.Npipe && !target.StartsWith('/') && !(target.Length > 2 && target[1] == ':'))
         {
@@ -103,7 +103,7 @@ internal static class MountPlanner
         }
     }
 
-    private static string? WrongOptions(Api.Mount mount)
+    private static string? FindMismatchedOptions(Api.Mount mount)
     {
         // The Docker Engine ignores other mismatched options.
         bool bind = mount.Type != MountType.Bind && mount.BindOptions is { } b && !b.Equals(new Api.Mount.Types.BindOptions());
@@ -188,7 +188,7 @@ internal static class MountPlanner
         }
     }
 
-    private static string TmpfsText(EngineMount mount)
+    private static string FormatTmpfsOptions(EngineMount mount)
     {
         string[] options =
         [

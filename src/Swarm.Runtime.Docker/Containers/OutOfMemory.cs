@@ -18,7 +18,7 @@ internal static class OutOfMemory
     /// Checks the container state, falling back to the event stream if it is inconclusive. Waits at most 2 seconds, as measured by the
     /// engine's clock.
     /// </summary>
-    public static async Task<bool> EndedAsync(EngineSession session, ContainerInspectResponse container, CancellationToken stop)
+    public static async Task<bool> WasKilledAsync(EngineSession session, ContainerInspectResponse container, CancellationToken stop)
     {
         State state = container.State ?? new State();
         if (
@@ -33,13 +33,13 @@ internal static class OutOfMemory
             return state.OOMKilled;
         }
 
-        return await HappenedAsync(session, container.ID, started, finished, stop);
+        return await OccurredAsync(session, container.ID, started, finished, stop);
     }
 
     /// <summary>
     /// Checks whether any of a container's processes was OOM-killed in the given period, waiting briefly in case the event is late.
     /// </summary>
-    public static async Task<bool> HappenedAsync(
+    public static async Task<bool> OccurredAsync(
         EngineSession session,
         string containerId,
         DateTimeOffset started,

@@ -50,9 +50,9 @@ internal static class VersionGates
     /// <exception cref="TaskControllerException">Fatal: a feature is unsupported. The message names the required version.</exception>
     public static void Check(ClusterTask task, Version engine)
     {
-        if (engine < EngineAccess.Oldest)
+        if (engine < EngineAccess.MinApiVersion)
         {
-            throw Rejection("a task", EngineAccess.Oldest, engine);
+            throw Rejection("a task", EngineAccess.MinApiVersion, engine);
         }
 
         foreach (VersionGate gate in All)

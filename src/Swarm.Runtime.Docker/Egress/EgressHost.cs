@@ -27,7 +27,7 @@ internal sealed class EgressHost
         && engine.Scheme == "unix"
         && ReadFields("/proc/self/status").Any(static f => f is ["CapEff:", _] && (Convert.ToUInt64(f[1], 16) & NetAdminCapability) != 0)
         && Tools.All(static tool => FindProgram(tool + "-restore") is not null)
-        && ListensHere(Uri.UnescapeDataString(engine.AbsolutePath));
+        && IsListeningLocally(Uri.UnescapeDataString(engine.AbsolutePath));
 
     public static bool HasInterface(string prefix) =>
         Directory.Exists(Interfaces) && Directory.EnumerateDirectories(Interfaces, prefix + "*").Any();
@@ -51,9 +51,9 @@ internal sealed class EgressHost
         {
             string saved = await RunAsync(tool + "-save", [], "");
             string script = rules.CreateScript(tool == "ip6tables", saved);
-            (string Table, string Rule)[] wanted = [.. rules.FindOwn(script)];
+            (string Table, string Rule)[] wanted = [.. rules.FindNodeRules(script)];
             (string Table, string Rule)[] applied = _applied.GetValueOrDefault((rules.Prefix, tool)) ?? [];
-            if (force || !Enumerable.SequenceEqual(applied, wanted) || rules.FindOwn(saved).Count() != wanted.Length)
+            if (force || !Enumerable.SequenceEqual(applied, wanted) || rules.FindNodeRules(saved).Count() != wanted.Length)
             {
                 await RunAsync(tool + "-restore", ["--noflush", "--wait"], script);
                 _applied[(rules.Prefix, tool)] = wanted;
@@ -62,7 +62,7 @@ internal sealed class EgressHost
     }
 
     // The kernel lists only this network namespace's sockets, which rules out rootless engines and sockets mounted into a container.
-    private static bool ListensHere(string socket) =>
+    private static bool IsListeningLocally(string socket) =>
         ReadFields("/proc/self/net/unix")
             .Any(f => f is [_, _, _, ListeningFlags, _, _, _, _] && (f[7] == socket || "/var" + f[7] == socket || f[7] == "/var" + socket));
 

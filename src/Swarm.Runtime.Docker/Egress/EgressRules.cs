@@ -27,7 +27,7 @@ internal sealed record EgressRules(
     private static readonly string[] Chains = ["deny", "cluster", "internet", "check", "host", "source", "inbound", "outbound"];
 
     /// <summary>Gets this node's rules from the output of <c>iptables-save</c> or from a script, without the command.</summary>
-    public IEnumerable<(string Table, string Rule)> FindOwn(string saved)
+    public IEnumerable<(string Table, string Rule)> FindNodeRules(string saved)
     {
         string table = "";
         foreach (string line in saved.Split('\n'))
@@ -49,7 +49,7 @@ internal sealed record EgressRules(
         List<string> script = [];
         foreach (string table in Tables)
         {
-            string[] installed = [.. FindOwn(saved).Where(r => r.Table == table).Select(static r => r.Rule)];
+            string[] installed = [.. FindNodeRules(saved).Where(r => r.Table == table).Select(static r => r.Rule)];
             script.Add($"*{table}");
             script.AddRange(Chains.Select(chain => $":{Prefix}-{chain} - [0:0]"));
             script.AddRange(installed.Where(r => !r.StartsWith(Prefix, StringComparison.Ordinal)).Select(static jump => $"-D {jump}"));

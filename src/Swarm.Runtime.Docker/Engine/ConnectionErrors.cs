@@ -7,7 +7,7 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <summary>Turns low-level socket errors into messages that explain why the engine is unreachable and what to do.</summary>
 internal static class ConnectionErrors
 {
-    private const string OtherAddress =
+    private const string AddressHint =
         "To use another address, start swarmd with --engine-addr (or, in code, set DockerExecutorOptions.Endpoint)";
 
     public static string Describe(EngineAddress address, Exception error)
@@ -56,7 +56,7 @@ internal static class ConnectionErrors
 
             if (cause is JsonException or HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse })
             {
-                return $"the server at this address is not a Docker Engine, or it uses TLS. {OtherAddress}";
+                return $"the server at this address is not a Docker Engine, or it uses TLS. {AddressHint}";
             }
         }
 
@@ -67,15 +67,15 @@ internal static class ConnectionErrors
         error switch
         {
             // .NET reports ENOENT as this error.
-            SocketError.AddressNotAvailable when isLocal => $"the socket does not exist. Start the engine. {OtherAddress}",
+            SocketError.AddressNotAvailable when isLocal => $"the socket does not exist. Start the engine. {AddressHint}",
             SocketError.AccessDenied when isLocal && OperatingSystem.IsWindows() =>
                 "permission denied on its named pipe. Add this user to the 'docker-users' group",
             SocketError.AccessDenied when isLocal =>
                 "permission denied on its socket. Run this process as root or as a member of the socket's group, usually 'docker'",
             SocketError.ConnectionRefused when isLocal =>
-                $"the socket exists, but nothing is listening on it. Start the engine. {OtherAddress}",
-            SocketError.ConnectionRefused => $"nothing is listening on this port. Start the engine and check its port. {OtherAddress}",
-            SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"its host name cannot be resolved. {OtherAddress}",
+                $"the socket exists, but nothing is listening on it. Start the engine. {AddressHint}",
+            SocketError.ConnectionRefused => $"nothing is listening on this port. Start the engine and check its port. {AddressHint}",
+            SocketError.HostNotFound or SocketError.NoData or SocketError.TryAgain => $"its host name cannot be resolved. {AddressHint}",
             SocketError.TimedOut or SocketError.HostUnreachable or SocketError.NetworkUnreachable or SocketError.HostDown =>
                 "its host is not responding",
             _ => null,

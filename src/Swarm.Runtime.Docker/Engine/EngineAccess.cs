@@ -20,10 +20,10 @@ namespace Swarm.Runtime.Docker.Engine;
 internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider time) : IDisposable
 {
     /// <summary>The newest API version that this executor supports.</summary>
-    private static readonly Version Newest = new(1, 51);
+    private static readonly Version MaxApiVersion = new(1, 51);
 
     /// <summary>The oldest API version that can run tasks.</summary>
-    public static readonly Version Oldest = new(1, 24);
+    public static readonly Version MinApiVersion = new(1, 24);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
@@ -37,21 +37,21 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     /// <summary>Selects the API version.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: there is no version that both sides support.</exception>
-    public static Version Choose(string? forced, string engineVersion, string? engineNewest, string? engineOldest)
+    public static Version NegotiateVersion(string? forced, string engineVersion, string? engineNewest, string? engineOldest)
     {
         Version newest = Version.TryParse(engineNewest, out Version? high) ? high : new(0, 0);
         Version oldest = Version.TryParse(engineOldest, out Version? low) ? low : new(0, 0);
-        if (newest < Oldest)
+        if (newest < MinApiVersion)
         {
             throw Rejected(
-                $"Docker Engine {engineVersion} is too old: it supports API {newest}, but API {Oldest} (Docker 1.12) or newer is required"
+                $"Docker Engine {engineVersion} is too old: it supports API {newest}, but API {MinApiVersion} (Docker 1.12) or newer is required"
             );
         }
 
         Version chosen;
         if (forced is null)
         {
-            chosen = newest < Newest ? newest : Newest;
+            chosen = newest < MaxApiVersion ? newest : MaxApiVersion;
         }
         else
         {
@@ -202,7 +202,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             DockerApiException { StatusCode: HttpStatusCode.ServiceUnavailable } => true,
 
             // While shutting down, the engine loses its containerd connection before it closes its API socket.
-            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => EngineTexts.IsContainerdUnreachable(
+            DockerApiException { StatusCode: HttpStatusCode.InternalServerError } api => EngineMessages.IsContainerdUnreachable(
                 GetMessage(api)
             ),
             _ => false,
@@ -243,7 +243,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                 options.CallTimeout,
                 stop
             );
-            Version chosen = Choose(options.ApiVersion, version.Version, version.APIVersion, version.MinAPIVersion);
+            Version chosen = NegotiateVersion(options.ApiVersion, version.Version, version.APIVersion, version.MinAPIVersion);
             lock (_lock)
             {
                 stop.ThrowIfCancellationRequested();
@@ -254,7 +254,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                     _session = new EngineSession(client, chosen)
                     {
                         Certificates = certificates,
-                        IsDesktop = EngineTexts.IsDesktop(version.Platform?.Name),
+                        IsDesktop = EngineMessages.IsDesktop(version.Platform?.Name),
                     };
                 }
 
@@ -267,7 +267,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             // No other call can succeed if the version request fails.
             string text = GetMessage(e);
             throw CreateUnreachableError(
-                EngineTexts.IsTlsRequired(text)
+                EngineMessages.IsTlsRequired(text)
                     ? $"it uses TLS. Set {EngineAddress.TlsVariable} and {EngineAddress.CertificatesVariable}, or "
                         + $"DockerExecutorOptions.{nameof(DockerExecutorOptions.CertificateDirectory)}"
                     : text,

@@ -123,7 +123,7 @@ internal sealed class EngineEvents(
 #pragma warning restore CS0618
         if (lost)
         {
-            DockerLog.EngineBack(logger, access.Endpoint);
+            DockerLog.EngineReconnected(logger, access.Endpoint);
         }
 
         SignalAll();

@@ -18,10 +18,10 @@ namespace Swarm.Runtime.Docker.Engine;
 /// </summary>
 internal static class EngineTransport
 {
-    private static readonly TimeSpan ConnectLimit = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ConnectionTimeout = TimeSpan.FromSeconds(15);
 
     // .NET waits for a nonexistent pipe as if it were busy, so a timeout is needed.
-    private static readonly TimeSpan PipeLimit = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan PipeConnectTimeout = TimeSpan.FromSeconds(2);
 
     // Detect a dead peer, such as a powered-off machine, after 30 seconds. Otherwise, an event stream could hang forever.
     private const int KeepAliveSeconds = 15;
@@ -94,7 +94,7 @@ internal static class EngineTransport
         );
         try
         {
-            await pipe.ConnectAsync(PipeLimit, cancellationToken);
+            await pipe.ConnectAsync(PipeConnectTimeout, cancellationToken);
             return pipe;
         }
         catch (Exception e)
@@ -113,7 +113,7 @@ internal static class EngineTransport
     {
         // Event and log streams are long-lived. Callers apply timeouts to other calls.
         handler.MaxConnectionsPerServer = int.MaxValue;
-        handler.ConnectTimeout = ConnectLimit;
+        handler.ConnectTimeout = ConnectionTimeout;
         handler.ResponseDrainTimeout = TimeSpan.Zero;
         handler.UseCookies = false;
         handler.SslOptions = tls ?? handler.SslOptions;

@@ -45,7 +45,7 @@ internal sealed class DockerCommand(
                 // The engine reports the reason as output.
                 string reason = await streams.ReadAsync(stop) is { } chunk ? Encoding.UTF8.GetString(chunk.Data.Span) : "";
                 throw new TaskControllerException(
-                    EngineTexts.ExplainMissingProgram(reason) ?? $"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}"
+                    EngineMessages.ExplainMissingProgram(reason) ?? $"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}"
                 );
             }
 

@@ -184,7 +184,7 @@ internal sealed class ExecConnection(
     {
         try
         {
-            await Connections.EndOutputAsync(connection);
+            await Connections.HalfCloseAsync(connection);
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {

@@ -111,7 +111,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
         try
         {
-            if (await OutOfMemory.HappenedAsync(session, target.Container.ID, since, now, either.Token))
+            if (await OutOfMemory.OccurredAsync(session, target.Container.ID, since, now, either.Token))
             {
                 return new TaskExitException(ContainerExitStatus.Killed, "the sandbox ran out of memory") { IsOutOfMemory = true };
             }

@@ -257,15 +257,15 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
             string[] outputLines = (value.Stream ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
             foreach (string line in outputLines)
             {
-                if (EngineTexts.FindLoadedName(line) is { } name)
+                if (EngineMessages.FindLoadedName(line) is { } name)
                 {
                     Images.Add(new NodeImage { Names = { name } });
                 }
-                else if (EngineTexts.FindLoadedId(line) is { } id)
+                else if (EngineMessages.FindLoadedId(line) is { } id)
                 {
                     Images.Add(new NodeImage { Id = id });
                 }
-                else if (EngineTexts.IsLoadIncomplete(line))
+                else if (EngineMessages.IsLoadIncomplete(line))
                 {
                     Error ??= line;
                 }

@@ -134,7 +134,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
             string problem = local ? "cannot be pulled" : "does not exist on this node and cannot be pulled";
             throw new TaskControllerException($"image {image.Familiar} {problem}: {error}")
             {
-                Reason = EngineTexts.IsLoginRequired(error) ? StatusReason.ImageDenied : StatusReason.ImageMissing,
+                Reason = EngineMessages.IsLoginRequired(error) ? StatusReason.ImageDenied : StatusReason.ImageMissing,
             };
         }
 

@@ -64,7 +64,7 @@ internal static class EngineNetworkPlanner
             bool isOfNode =
                 other is not null
                 && (
-                    IsOwn(other, nodeId)
+                    IsOwnedBy(other, nodeId)
                     || (other.Driver == network.Driver && (network.Definition is null || LabelOf(other, IdLabel) == network.Id))
                 );
             if (other is null || (isOfNode && !inUse.Contains(other.ID)))
@@ -74,7 +74,7 @@ internal static class EngineNetworkPlanner
                 {
                     LocalNetworks.Complete(create, definition, existing);
                 }
-                else if (FindOverlapping(create, existing).Any(e => IsOfAnotherNode(e, network.Driver)))
+                else if (FindOverlapping(create, existing).Any(e => BelongsToAnotherNode(e, network.Driver)))
                 {
                     // Clusters pick the same subnets by default. Overlays have separate namespaces, so only the engine's allocator objects.
                     create.IPAM.Driver = network.Driver;
@@ -105,20 +105,20 @@ internal static class EngineNetworkPlanner
     {
         string settings = HashOf(network);
         return existing
-            .Where(e => IsOwn(e, nodeId) && LabelOf(e, IdLabel) == network.Id && LabelOf(e, SettingsLabel) == settings)
+            .Where(e => IsOwnedBy(e, nodeId) && LabelOf(e, IdLabel) == network.Id && LabelOf(e, SettingsLabel) == settings)
             .OrderByDescending(e => (e.Name == network.Name) == NeedsName(network))
             .FirstOrDefault();
     }
 
     /// <summary>Returns whether the node created a network under its current ID.</summary>
-    public static bool IsOwn(NetworkResponse network, string nodeId) => LabelOf(network, ContainerLabels.Owner) == nodeId;
+    public static bool IsOwnedBy(NetworkResponse network, string nodeId) => LabelOf(network, ContainerLabels.Owner) == nodeId;
 
     /// <summary>Returns whether users can attach containers to an engine network.</summary>
     /// <param name="network">The engine network.</param>
     /// <param name="nodeId">The node that owns the networks.</param>
     /// <param name="attachable">The engine names of attachable networks, keyed by cluster network ID.</param>
     public static bool IsAttachable(NetworkResponse network, string nodeId, IReadOnlyDictionary<string, string> attachable) =>
-        IsOwn(network, nodeId) && attachable.ContainsKey(LabelOf(network, IdLabel) ?? "");
+        IsOwnedBy(network, nodeId) && attachable.ContainsKey(LabelOf(network, IdLabel) ?? "");
 
     /// <summary>Returns whether to keep an unused network so that users can attach containers to it.</summary>
     /// <param name="network">The engine network.</param>
@@ -145,7 +145,7 @@ internal static class EngineNetworkPlanner
     public static IEnumerable<NetworkResponse> FindOverlapping(NetworksCreateParameters create, IEnumerable<NetworkResponse> existing) =>
         existing.Where(e => !e.ConfigOnly && GetSubnets(e.IPAM).Any(taken => GetSubnets(create.IPAM).Any(s => IpRanges.Overlap(s, taken))));
 
-    private static bool IsOfAnotherNode(NetworkResponse network, string driver) =>
+    private static bool BelongsToAnotherNode(NetworkResponse network, string driver) =>
         network.Driver != driver && network.Driver?.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal) == true;
 
     // Users select networks by name, and their containers have no addresses yet. Because the node's driver assigns the addresses, the

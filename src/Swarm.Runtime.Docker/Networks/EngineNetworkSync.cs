@@ -32,7 +32,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
     public string Driver => Volatile.Read(ref _source)?.Driver ?? "";
 
     /// <summary>Removes containers that this node started under a former ID.</summary>
-    public required Func<CancellationToken, Task> EndFormerWorkAsync { get; init; }
+    public required Func<CancellationToken, Task> CleanUpFormerContainersAsync { get; init; }
 
     /// <summary>The containers that users have attached to networks.</summary>
     public AttachedContainers Containers { get; } = new();
@@ -95,7 +95,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
 
         if (attachable.Count > 0)
         {
-            await EndFormerWorkAsync(cancellationToken);
+            await CleanUpFormerContainersAsync(cancellationToken);
         }
 
         HashSet<string> errors = new(StringComparer.Ordinal);
@@ -116,7 +116,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
 
         Report(errors);
         await networks.RetryAsync(node, cancellationToken);
-        await networks.ContinueUsersAsync(node, source.Driver, names, cancellationToken);
+        await networks.ResumeUserContainersAsync(node, source.Driver, names, cancellationToken);
 
         // Take a snapshot first, so that endpoints added during this pass are not mistaken for lost ones.
         IReadOnlyCollection<string> known = source.Endpoints;

@@ -25,7 +25,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     private readonly SemaphoreSlim _changes = new(1);
     private readonly Dictionary<string, int> _leases = new(StringComparer.Ordinal);
     private readonly NetworkProblems _problems = new();
-    private readonly UserContainers _users = new(access, logger);
+    private readonly UserContainers _userContainers = new(access, logger);
     private readonly MonotonicClock _clock = new(time);
     private volatile string _problem = "";
 
@@ -96,7 +96,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     /// <summary>Reconnects or starts user containers that were left disconnected or stopped because the node was not ready.</summary>
-    public async Task ContinueUsersAsync(
+    public async Task ResumeUserContainersAsync(
         string nodeId,
         string driver,
         IReadOnlyDictionary<string, string> attachable,
@@ -113,15 +113,15 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         ];
         foreach (string name in names)
         {
-            await _users.ReconnectAsync(name, cancellationToken);
+            await _userContainers.ReconnectAsync(name, cancellationToken);
         }
 
-        await _users.StartAsync(driver, names, cancellationToken);
+        await _userContainers.StartAsync(driver, names, cancellationToken);
     }
 
     /// <summary>Reconnects a container that has lost its network interface.</summary>
     public Task RepairAsync(NetworkResponse network, string container, Func<bool> isDisconnected, CancellationToken cancellationToken) =>
-        _users.RepairAsync(network, container, isDisconnected, cancellationToken);
+        _userContainers.RepairAsync(network, container, isDisconnected, cancellationToken);
 
     /// <summary>Removes this node's unused networks.</summary>
     /// <param name="nodeId">The node that owns the networks.</param>
@@ -142,14 +142,14 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             List<NetworkResponse> remaining = [];
             List<NetworkResponse> allNetworks = await ListAsync(cancellationToken);
             IEnumerable<NetworkResponse> ownNetworks = allNetworks.Where(n =>
-                EngineNetworkPlanner.IsOwn(n, nodeId) || (n.Driver == driver && driver.Length > 0)
+                EngineNetworkPlanner.IsOwnedBy(n, nodeId) || (n.Driver == driver && driver.Length > 0)
             );
             foreach (NetworkResponse network in ownNetworks)
             {
                 // Disconnect user containers from networks that are no longer attachable, for example because the node left the cluster.
                 if (!EngineNetworkPlanner.IsAttachable(network, nodeId, attachable) && network.Driver == driver)
                 {
-                    await _users.DisconnectAsync(network, onlyOfUsers: true, cancellationToken);
+                    await _userContainers.DisconnectAsync(network, onlyOfUsers: true, cancellationToken);
                 }
 
                 if (EngineNetworkPlanner.IsKept(network, nodeId, attachable) || !await TryRemoveAsync(network, cancellationToken))
@@ -270,7 +270,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
                 NetworkResponse outdated = existing.Find(n => n.ID == old);
                 if (network.IsAttachable)
                 {
-                    await _users.DisconnectStoppedAsync(outdated, cancellationToken);
+                    await _userContainers.DisconnectStoppedAsync(outdated, cancellationToken);
                 }
 
                 if (!await TryRemoveAsync(outdated, cancellationToken))
@@ -296,9 +296,9 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     // disconnecting user containers is harmless.
     private async Task RemoveFormerAsync(string driver, string nodeId, List<NetworkResponse> existing, CancellationToken cancellationToken)
     {
-        foreach (NetworkResponse former in existing.FindAll(e => e.Driver == driver && !EngineNetworkPlanner.IsOwn(e, nodeId)))
+        foreach (NetworkResponse former in existing.FindAll(e => e.Driver == driver && !EngineNetworkPlanner.IsOwnedBy(e, nodeId)))
         {
-            await _users.DisconnectAsync(former, onlyOfUsers: false, cancellationToken);
+            await _userContainers.DisconnectAsync(former, onlyOfUsers: false, cancellationToken);
             if (await TryRemoveAsync(former, cancellationToken))
             {
                 existing.Remove(former);
@@ -329,10 +329,10 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         catch (DockerApiException e)
         {
             string reason = EngineAccess.GetMessage(e);
-            string help = EngineTexts.IsPluginMissing(reason, network.Driver)
+            string help = EngineMessages.IsPluginMissing(reason, network.Driver)
                 ? ". The engine must run on this machine and look for plugins in the same directory as this node (/run/docker/plugins)."
                 : "";
-            if (EngineTexts.IsPoolOverlap(reason) && EngineNetworkPlanner.FindOverlapping(create, existing).FirstOrDefault() is { } other)
+            if (EngineMessages.IsPoolOverlap(reason) && EngineNetworkPlanner.FindOverlapping(create, existing).FirstOrDefault() is { } other)
             {
                 help =
                     $". The Docker network {other.Name} already uses {string.Join(", ", EngineNetworkPlanner.GetSubnets(other.IPAM))}. "

@@ -27,7 +27,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         // As in Docker, a stopped container stays attached. Otherwise, it would later start without a network.
         string[] states = onlyOfUsers ? ["running", "paused"] : [];
         IList<ContainerListResponse> connected = await ListAsync([network.Name], states, cancellationToken);
-        foreach (ContainerListResponse container in connected.Where(c => !onlyOfUsers || IsOfUser(c)))
+        foreach (ContainerListResponse container in connected.Where(c => !onlyOfUsers || IsUserContainer(c)))
         {
             // Keep only the aliases, since the replacement network may use different addresses.
             EndpointSettings endpoint = new()
@@ -35,7 +35,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
                 Aliases = GetEndpoint(await TryInspectAsync(container.ID, cancellationToken), network.Name)?.Aliases,
             };
             await DisconnectAsync(network.ID, container.ID, cancellationToken);
-            if (IsOfUser(container))
+            if (IsUserContainer(container))
             {
                 _disconnected.Enqueue((network.Name, container.ID, endpoint));
             }
@@ -49,7 +49,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     public async Task DisconnectStoppedAsync(NetworkResponse network, CancellationToken cancellationToken)
     {
         if (
-            (await ListAsync([network.Name], [], cancellationToken)).All(IsOfUser)
+            (await ListAsync([network.Name], [], cancellationToken)).All(IsUserContainer)
             && (await ListAsync([network.Name], ["running", "paused"], cancellationToken)).Count == 0
         )
         {
@@ -86,7 +86,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
 
             // Not cancelable, because after a restart the node would not find the disconnected container.
             await ConnectAsync(network.ID, container, endpoint, CancellationToken.None);
-            DockerLog.ContainerConnectedAgain(logger, container, network.Name);
+            DockerLog.ContainerReconnected(logger, container, network.Name);
         }
         catch (Exception e) when (e is DockerApiException or SwarmException)
         {
@@ -148,7 +148,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             return;
         }
 
-        foreach (ContainerListResponse found in (await ListAsync(networks, ["created", "exited"], cancellationToken)).Where(IsOfUser))
+        foreach (ContainerListResponse found in (await ListAsync(networks, ["created", "exited"], cancellationToken)).Where(IsUserContainer))
         {
             try
             {
@@ -173,11 +173,11 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     public static bool IsWaitingFor(string driver, ContainerInspectResponse container) =>
         driver.Length > 0
         && container.State is { Running: false, Error: { } error }
-        && EngineTexts.NamesDriver(error, driver)
+        && EngineMessages.MentionsDriver(error, driver)
         && container.HostConfig?.RestartPolicy?.Name is { } policy
         && policy is not (RestartPolicyKind.No or RestartPolicyKind.Undefined);
 
-    private static bool IsOfUser(ContainerListResponse container) => container.Labels?.ContainsKey(ContainerLabels.Owner) != true;
+    private static bool IsUserContainer(ContainerListResponse container) => container.Labels?.ContainsKey(ContainerLabels.Owner) != true;
 
     private static EndpointSettings GetEndpoint(ContainerInspectResponse container, string network) =>
         container?.NetworkSettings?.Networks is { } joined && joined.TryGetValue(network, out EndpointSettings endpoint) ? endpoint : null;

@@ -90,18 +90,18 @@ internal static class ContainerVolumes
             return null;
         }
 
-        return MountedVolumes.Format(named.Order(), GetUnnamed(container).Select(static m => m.Destination).Order(StringComparer.Ordinal));
+        return MountedVolumes.Format(named.Order(), GetAnonymous(container).Select(static m => m.Destination).Order(StringComparer.Ordinal));
     }
 
     /// <summary>Finds the anonymous volumes that contain files. Unreadable volumes are assumed to contain some.</summary>
-    public static async Task<List<MountPoint>> FindUnnamedWithFilesAsync(
+    public static async Task<List<MountPoint>> FindAnonymousWithFilesAsync(
         ContainerInspectResponse container,
         EngineAccess access,
         CancellationToken stop
     )
     {
         var found = new List<MountPoint>();
-        foreach (MountPoint mount in ContainerExitStatus.WasStarted(container) ? GetUnnamed(container) : [])
+        foreach (MountPoint mount in ContainerExitStatus.WasStarted(container) ? GetAnonymous(container) : [])
         {
             if (await HasFilesAsync(container.ID, mount.Destination, access, stop))
             {
@@ -114,7 +114,7 @@ internal static class ContainerVolumes
 
     private static bool IsLocal(MountPoint mount) => mount is { Name.Length: > 0, Driver: LocalVolumes.Driver };
 
-    private static IEnumerable<MountPoint> GetUnnamed(ContainerInspectResponse container)
+    private static IEnumerable<MountPoint> GetAnonymous(ContainerInspectResponse container)
     {
         string[] temporary =
             container.Config?.Labels is { } labels && labels.TryGetValue(ContainerLabels.TemporaryVolumes, out string? paths)

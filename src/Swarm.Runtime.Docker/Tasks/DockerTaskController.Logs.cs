@@ -13,7 +13,7 @@ namespace Swarm.Runtime.Docker;
 /// <content>Container log streaming.</content>
 internal sealed partial class DockerTaskController
 {
-    private static readonly TimeSpan MaxStreamsApart = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan MaxStreamSkew = TimeSpan.FromMilliseconds(10);
     private static readonly byte[] RotationNotice = "[the start of the output may have been dropped because the log is full]"u8.ToArray();
 
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
@@ -83,7 +83,7 @@ internal sealed partial class DockerTaskController
             }
 
             ContainerInspectResponse? now = options.Follow ? await _container.WaitUntilAsync(static _ => true, cancellationToken) : null;
-            if (now is null || ContainerExitStatus.HasEnded(now))
+            if (now is null || ContainerExitStatus.HasExited(now))
             {
                 yield break;
             }
@@ -101,7 +101,7 @@ internal sealed partial class DockerTaskController
             return null;
         }
 
-        DateTimeOffset from = last.Values.Max() - MaxStreamsApart;
+        DateTimeOffset from = last.Values.Max() - MaxStreamSkew;
         return options.Since?.ToDateTimeOffset() is { } since && since > from ? since : from;
     }
 

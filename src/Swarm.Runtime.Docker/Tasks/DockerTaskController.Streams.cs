@@ -40,7 +40,7 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         var attachment = new RunAttachment(services, _container, !input.IsEmpty, maxOutputBytes);
         if (_justCreated is null)
         {
-            await _container.WaitFoundAsync(cancellationToken);
+            await _container.WaitUntilFoundAsync(cancellationToken);
             ContainerInspectResponse? state = await _container.WaitUntilAsync(static _ => true, cancellationToken);
             if (state is null || ContainerExitStatus.WasStarted(state) || _task.Status?.State.IsTerminal() == true)
             {
@@ -167,7 +167,7 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         using ContainerArchive archive = await OpenArchiveAsync(transfer, stop);
         if (await archive.FindMissingProgramAsync() is { } program)
         {
-            throw new TaskControllerException(EngineTexts.DescribeMissingProgram(program));
+            throw new TaskControllerException(EngineMessages.DescribeMissingProgram(program));
         }
     }
 

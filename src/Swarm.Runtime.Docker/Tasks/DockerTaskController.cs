@@ -31,7 +31,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         IPortStatusSource
 {
     // A task that exits on its own within this time counts as an early exit.
-    private static readonly TimeSpan MinRunWithData = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan EarlyExitThreshold = TimeSpan.FromMinutes(1);
 
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskContainer _container = new(task, services);
@@ -42,7 +42,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
     // The health check failure that requires stopping the container, or empty if it is healthy.
     private string _unhealthy = "";
-    private bool _hasEndedEarly;
+    private bool _hasExitedEarly;
     private bool _hasStartedContainer;
     private volatile ImageReference? _image;
     private volatile string? _evictionReason;
@@ -79,7 +79,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 ConfigureStreams(plan.Create);
                 await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
                 await services.Capabilities.LimitDiskAsync(_task, plan, stop);
-                await services.EndFormerWorkAsync(stop);
+                await services.CleanUpFormerContainersAsync(stop);
                 services.Files.Write(plan, _task);
                 using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
                 IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
@@ -166,7 +166,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         CallAsync(
             async stop =>
             {
-                await _container.WaitFoundAsync(stop);
+                await _container.WaitUntilFoundAsync(stop);
                 if (_input.IsLost)
                 {
                     await _transfers.PreemptAsync(_container.KillAsync(stop));
@@ -177,7 +177,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     c =>
                         c is null
                         || !ContainerExitStatus.WasStarted(c)
-                        || ContainerExitStatus.HasEnded(c)
+                        || ContainerExitStatus.HasExited(c)
                         || ContainerExitStatus.IsUnhealthy(c)
                         || _unhealthy.Length > 0,
                     stop
@@ -189,21 +189,21 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     throw Fatal("was never started");
                 }
 
-                if (end is not null && !ContainerExitStatus.HasEnded(end))
+                if (end is not null && !ContainerExitStatus.HasExited(end))
                 {
                     // Remember the failure in case the agent cancels and retries this call. A drained container gets no new connections, so
                     // it must stop even if it recovers.
-                    _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerExitStatus.UnhealthyText(end);
+                    _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerExitStatus.DescribeUnhealthy(end);
                     await dependencies.Networks.DrainAsync(_task, stop);
                     await StopAsync(stop);
                     throw new TaskControllerException(_unhealthy) { Reason = StatusReason.ContainerUnhealthy };
                 }
 
                 _container.KeepStopped();
-                if (IsStandalone && end is not null && IsOfEarlierBoot(end))
+                if (IsStandalone && end is not null && IsFromEarlierBoot(end))
                 {
                     // The exit code is the result of the reboot, not of the program.
-                    throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
+                    throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
                 }
 
                 _input.Close();
@@ -221,12 +221,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 bool outOfMemory =
                     end is not null
                     && !_container.IsStopped
-                    && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
-                NoteEnd(end);
+                    && await OutOfMemory.WasKilledAsync(await services.Access.ConnectAsync(stop), end, stop);
+                RecordExit(end);
                 ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
-                if (IsOfEarlierBoot(end!))
+                if (IsFromEarlierBoot(end!))
                 {
-                    throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
+                    throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
                 }
             },
             cancellationToken
@@ -245,7 +245,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 {
                     // Callers that want a grace period call shutdown first.
                     bool mayHaveData =
-                        !ContainerVolumes.IsShortLived(_task) && services.EarlyEnds.Add(_task.ServiceId, _task.Id, _hasEndedEarly);
+                        !ContainerVolumes.IsShortLived(_task) && services.EarlyExits.Add(_task.ServiceId, _task.Id, _hasExitedEarly);
                     await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, stop));
                 }
 
@@ -284,7 +284,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         {
             ContainerId = container.ID,
             Pid = (int)(container.State?.Pid ?? 0),
-            ExitCode = ContainerExitStatus.HasEnded(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
+            ExitCode = ContainerExitStatus.HasExited(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
         };
     }
 
@@ -339,10 +339,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         return _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData: false, _closed.Token));
     }
 
-    private void NoteEnd(ContainerInspectResponse? end) =>
-        _hasEndedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < MinRunWithData;
+    private void RecordExit(ContainerInspectResponse? end) =>
+        _hasExitedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < EarlyExitThreshold;
 
-    private bool IsOfEarlierBoot(ContainerInspectResponse container) =>
+    private bool IsFromEarlierBoot(ContainerInspectResponse container) =>
         !_hasStartedContainer
         && services.BootId.Length > 0
         && container.Config?.Labels is { } labels
@@ -394,26 +394,26 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     {
         using IDisposable? diskWatch = WatchDisk();
         Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
-            static c => c is null || ContainerExitStatus.HasEnded(c) || !ContainerExitStatus.IsStartingHealth(c),
+            static c => c is null || ContainerExitStatus.HasExited(c) || !ContainerExitStatus.IsStartingHealth(c),
             stop
         );
         ContainerInspectResponse? now = await StopIfUnreadableAsync(wait, stop);
         ThrowIfEvicted();
-        if (now is null || ContainerExitStatus.HasEnded(now))
+        if (now is null || ContainerExitStatus.HasExited(now))
         {
             // If a container without a health check has already exited, WaitAsync reports the result.
             if (now is null || now.State?.Health is { Status: not "none" and not "" and not null })
             {
                 _container.KeepStopped();
-                NoteEnd(now);
+                RecordExit(now);
                 ContainerExitStatus.ThrowIfFailed(now, _container.Name);
             }
         }
         else if (ContainerExitStatus.IsUnhealthy(now))
         {
-            _hasEndedEarly = true;
+            _hasExitedEarly = true;
             await StopAsync(stop);
-            throw new TaskControllerException(ContainerExitStatus.UnhealthyText(now)) { Reason = StatusReason.ContainerUnhealthy };
+            throw new TaskControllerException(ContainerExitStatus.DescribeUnhealthy(now)) { Reason = StatusReason.ContainerUnhealthy };
         }
     }
 

@@ -19,7 +19,7 @@ internal sealed class EngineDisk
     /// <summary>Records a task error if it indicates a full disk.</summary>
     public void OnError(string message)
     {
-        if (EngineTexts.IsNoSpace(message))
+        if (EngineMessages.IsNoSpace(message))
         {
             _hasFailed = true;
         }
@@ -73,7 +73,7 @@ internal sealed class EngineDisk
         }
         catch (DockerApiException e)
         {
-            return EngineTexts.IsNoSpace(EngineAccess.GetMessage(e));
+            return EngineMessages.IsNoSpace(EngineAccess.GetMessage(e));
         }
         catch (TaskControllerException)
         {

@@ -143,7 +143,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                 yield break;
             }
 
-            isComplete = ContainerExitStatus.HasEnded(state!);
+            isComplete = ContainerExitStatus.HasExited(state!);
             await using IAsyncEnumerator<ExecChunk> replay = ReplayAsync(state!, follow: !isComplete, stop).GetAsyncEnumerator(stop);
             while (true)
             {

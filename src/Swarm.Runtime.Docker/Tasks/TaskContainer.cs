@@ -52,7 +52,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     public ContainerInspectResponse? LastState => _lastState;
 
     /// <summary>Gets whether the program is known to have exited.</summary>
-    public bool HasExited => _lastState is { } state && ContainerExitStatus.HasEnded(state);
+    public bool HasExited => _lastState is { } state && ContainerExitStatus.HasExited(state);
 
     /// <summary>Gets whether something other than this node or the program itself stopped the container.</summary>
     public bool WasInterrupted => _wasInterrupted && !_isStopped;
@@ -109,7 +109,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
     /// <summary>Finds the container, retrying while the engine is unreachable.</summary>
     /// <exception cref="TaskExitException">The container does not exist.</exception>
-    public async Task WaitFoundAsync(CancellationToken stop)
+    public async Task WaitUntilFoundAsync(CancellationToken stop)
     {
         while (Id is null)
         {
@@ -226,7 +226,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             }
 
             string message = EngineAccess.GetMessage(e);
-            string? missing = TaskSettings.IsStandalone(task) ? EngineTexts.ExplainMissingProgram(message) : null;
+            string? missing = TaskSettings.IsStandalone(task) ? EngineMessages.ExplainMissingProgram(message) : null;
             throw new TaskControllerException(missing ?? $"{SwarmKitTexts.ContainerNotStarted}: {message}", e);
         }
         finally
@@ -240,7 +240,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     {
         _isStopped = true;
         await services.StopAsync(Id!, grace, stop);
-        await WaitEndedAsync(stop);
+        await WaitForExitAsync(stop);
     }
 
     /// <summary>Kills the container and waits for it to exit.</summary>
@@ -258,12 +258,12 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         {
             // The container is not running.
         }
-        catch (DockerApiException e) when (EngineTexts.IsNotRunning(EngineAccess.GetMessage(e)))
+        catch (DockerApiException e) when (EngineMessages.IsNotRunning(EngineAccess.GetMessage(e)))
         {
             // Older engines return this error instead.
         }
 
-        await WaitEndedAsync(stop);
+        await WaitForExitAsync(stop);
     }
 
     /// <summary>Force-removes the container and waits until it is gone.</summary>
@@ -288,12 +288,12 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Ensures that the container stays stopped after its task has finished.</summary>
     public void KeepStopped()
     {
-        services.Ended.Add(task.Id);
+        services.FinishedTasks.Add(task.Id);
 
         // Catch a restart that happened before the task was registered. A standalone task has no replacement to conflict with.
         if (!TaskSettings.IsStandalone(task))
         {
-            services.Ended.Check(Id!, task.Id);
+            services.FinishedTasks.Check(Id!, task.Id);
         }
     }
 
@@ -395,10 +395,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     }
 
     // Stop and kill requests return only after the container exits, so an inspection failure can be ignored.
-    private async Task WaitEndedAsync(CancellationToken stop)
+    private async Task WaitForExitAsync(CancellationToken stop)
     {
         await WaitUntilAsync(
-            static c => c is null || !ContainerExitStatus.WasStarted(c) || ContainerExitStatus.HasEnded(c),
+            static c => c is null || !ContainerExitStatus.WasStarted(c) || ContainerExitStatus.HasExited(c),
             stop,
             mustRead: false
         );

@@ -25,7 +25,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
 
         if (engineIsHere && nodeId.Length > 0)
         {
-            return SecretsFiles.FindMemory(nodeId);
+            return SecretsFiles.FindTmpfsDirectory(nodeId);
         }
 
         return null;

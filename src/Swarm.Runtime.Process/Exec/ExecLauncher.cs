@@ -52,7 +52,7 @@ internal static class ExecLauncher
             descriptors.Add((Number(work), SupervisorScript.WorkDescriptor));
         }
 
-        string defaultDirectory = work is null ? directory.Work : SupervisorScript.WorkByDescriptor;
+        string defaultDirectory = work is null ? directory.Work : SupervisorScript.WorkDescriptorPath;
         int pid = Spawner.Start(
             ExecScript.Arguments(plan.WorkingDirectory ?? defaultDirectory, plan),
             TaskEnvironment.Make(task, plan, directory, hasRelativePaths: work is not null, record.DependencyDirectory, services.Options),

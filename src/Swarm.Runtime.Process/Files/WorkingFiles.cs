@@ -136,7 +136,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
                 File.SetLastWriteTimeUtc(created, time.UtcDateTime);
             }
 
-            HandOver(created, name, file.Mode & Permissions);
+            SetModeAndOwner(created, name, file.Mode & Permissions);
             Check(LibC.renameat2(parent, in temporary[0], parent, in LibC.ToCString(name)[0], 0) == 0, name);
         }
         catch
@@ -202,7 +202,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
             IsOwner(status) || (status.User == LibC.geteuid() && !Directory.EnumerateFileSystemEntries(PathOf(created)).Any()),
             $"'{name}' was replaced during the upload"
         );
-        HandOver(created, name, mode);
+        SetModeAndOwner(created, name, mode);
     }
 
     private FileStatus RequireDirectory(SafeFileHandle pinned, UnixFileMode permissions)
@@ -218,7 +218,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
         return status;
     }
 
-    private void HandOver(SafeFileHandle file, string name, UnixFileMode mode)
+    private void SetModeAndOwner(SafeFileHandle file, string name, UnixFileMode mode)
     {
         File.SetUnixFileMode(file, mode);
         Check(user is null || LibC.fchown(file, user.Uid, user.Gid) == 0, name);

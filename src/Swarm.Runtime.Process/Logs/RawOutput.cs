@@ -19,7 +19,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
     private const int ChunkBytes = 64 * 1024;
 
     // Limits the work per call, so that a noisy task cannot starve the others.
-    private const long BytesPerVisit = 4 * 1024 * 1024;
+    private const long MaxBytesPerCall = 4 * 1024 * 1024;
     private const long HoleBytes = 1024 * 1024;
     private const long BlockBytes = 4096;
 
@@ -89,7 +89,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
     private long CopyChunks(byte[] buffer, long offset, long length, bool last)
     {
-        long limit = last ? long.MaxValue : offset + BytesPerVisit;
+        long limit = last ? long.MaxValue : offset + MaxBytesPerCall;
         while (offset < length && offset < limit)
         {
             int read = RandomAccess.Read(_file, buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - offset)), offset);

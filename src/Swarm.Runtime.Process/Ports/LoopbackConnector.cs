@@ -11,7 +11,7 @@ namespace Swarm.Runtime.Process;
 /// <summary>Connects to a task's port. On the host network, it refuses listeners that belong to anyone else. Not thread-safe.</summary>
 internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses processes, TaskNamespace? network, int port)
 {
-    private readonly HashSet<string> _ownSockets = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _taskSockets = new(StringComparer.Ordinal);
 
     public async Task<TaskConnection> ConnectAsync(CancellationToken cancellationToken) =>
         await TryConnectAsync(IPAddress.Loopback, cancellationToken)
@@ -91,23 +91,23 @@ internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses process
 
     private async Task<bool> OwnsAllAsync(List<Listener> listeners)
     {
-        if (!listeners.TrueForAll(IsOwn))
+        if (!listeners.TrueForAll(BelongsToTask))
         {
             (await processes.FindAsync(record)).ForEach(AddSockets);
         }
 
-        return listeners.TrueForAll(IsOwn);
+        return listeners.TrueForAll(BelongsToTask);
     }
 
-    private bool IsOwn(Listener listener) =>
-        _ownSockets.Contains(listener.Link) || record.ServiceUser == new ServiceUser(listener.User, ServiceUser.NameOfTask(record.TaskId));
+    private bool BelongsToTask(Listener listener) =>
+        _taskSockets.Contains(listener.Link) || record.ServiceUser == new ServiceUser(listener.User, ServiceUser.GetTaskUserName(record.TaskId));
 
     private void AddSockets(ProcessEntry process)
     {
         try
         {
             string[] descriptors = Directory.GetFileSystemEntries(string.Create(CultureInfo.InvariantCulture, $"/proc/{process.Pid}/fd"));
-            _ownSockets.UnionWith(descriptors.Select(static path => new FileInfo(path).LinkTarget).OfType<string>());
+            _taskSockets.UnionWith(descriptors.Select(static path => new FileInfo(path).LinkTarget).OfType<string>());
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

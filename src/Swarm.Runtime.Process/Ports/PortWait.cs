@@ -12,7 +12,7 @@ internal static class PortWait
     public static async Task WaitAsync(ProcessRun run, CancellationToken cancellationToken)
     {
         using var done = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Task ended = run.WaitEndAsync(Timeout.InfiniteTimeSpan, done.Token);
+        Task ended = run.WaitForExitAsync(Timeout.InfiniteTimeSpan, done.Token);
         TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
         void OnChanged(object? sender, EventArgs e) => Volatile.Read(ref changed).TrySetResult();
         run.StatusChanged += OnChanged;

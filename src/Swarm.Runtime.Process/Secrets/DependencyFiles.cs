@@ -92,13 +92,13 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
         {
             if (_base is not null)
             {
-                TaskDirectory.CreatePassThrough(_base);
+                TaskDirectory.CreateTraverseOnly(_base);
             }
 
             using DirectoryHandle parent = _memory is not null
-                ? DirectoryHandle.OpenOwn(_memory, TaskDirectory.PassThrough)
+                ? DirectoryHandle.OpenPrivate(_memory, TaskDirectory.TraverseOnly)
                 : DirectoryHandle.Open(Path.GetDirectoryName(directory)!);
-            return parent.CreateDirectory(Path.GetFileName(directory), TaskDirectory.PassThrough);
+            return parent.CreateDirectory(Path.GetFileName(directory), TaskDirectory.TraverseOnly);
         }
     }
 
@@ -135,7 +135,7 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
     {
         try
         {
-            DirectoryHandle.OpenOwn(path, TaskDirectory.PassThrough).Dispose();
+            DirectoryHandle.OpenPrivate(path, TaskDirectory.TraverseOnly).Dispose();
             return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -22,10 +22,10 @@ namespace Swarm.Runtime.Process;
 internal sealed class ServiceUsers
 {
     // systemd, SSSD and container tools do not allocate IDs in this range.
-    private static readonly UserRange s_usual = new(0x7800_0000, 0x0700_0000);
+    private static readonly UserRange s_defaultRange = new(0x7800_0000, 0x0700_0000);
 
     // Fallback for containers, which often map only the first 65,536 IDs. Few accounts use this range.
-    private static readonly UserRange s_small = new(30_000, 30_000);
+    private static readonly UserRange s_fallbackRange = new(30_000, 30_000);
 
     private readonly Lock _lock = new();
     private readonly Lock _volumeLock = new();
@@ -58,7 +58,7 @@ internal sealed class ServiceUsers
     /// <param name="users">The content of <c>/proc/self/uid_map</c>.</param>
     /// <param name="groups">The content of <c>/proc/self/gid_map</c>.</param>
     public static UserRange? SelectRange(string users, string groups) =>
-        new UserRange?[] { s_usual, s_small }.FirstOrDefault(range => range!.Value.IsIn(users) && range.Value.IsIn(groups));
+        new UserRange?[] { s_defaultRange, s_fallbackRange }.FirstOrDefault(range => range!.Value.IsMappedBy(users) && range.Value.IsMappedBy(groups));
 
     /// <summary>Reserves a user for a task until <see cref="Release"/> is called.</summary>
     /// <exception cref="TaskControllerException">No UID is available on this machine.</exception>
@@ -67,7 +67,7 @@ internal sealed class ServiceUsers
         const int maxAttempts = 1000;
         UserRange range = _range
             ?? throw new TaskControllerException(
-                $"this node's user namespace has no user IDs from {s_small.First} to {s_small.First + s_small.Count - 1}. Add them, "
+                $"this node's user namespace has no user IDs from {s_fallbackRange.First} to {s_fallbackRange.First + s_fallbackRange.Count - 1}. Add them, "
                     + "or set a user for all tasks of this node with 'swarmd --process-user USER'"
             );
 
@@ -75,7 +75,7 @@ internal sealed class ServiceUsers
         string service =
             !TaskSettings.IsStandalone(task) && task.ServiceAnnotations?.Name is { Length: > 0 } name
                 ? name
-                : ServiceUser.NameOfTask(task.Id);
+                : ServiceUser.GetTaskUserName(task.Id);
         lock (_lock)
         {
             ServiceUser? user = _tasks.Values.FirstOrDefault(other => other.Service == service);
@@ -169,7 +169,7 @@ internal sealed class ServiceUsers
 
     // Check running processes too, because another node on this machine may have picked the same ID.
     private bool IsFree(uint id) =>
-        _tasks.Values.All(other => other.Id != id) && !UserAccount.Exists(id) && !UserGroup.Exists(id) && !ProcessTable.HasProcessOf(id);
+        _tasks.Values.All(other => other.Id != id) && !UserAccount.Exists(id) && !UserGroup.Exists(id) && !ProcessTable.HasProcessOwnedBy(id);
 }
 
 /// <summary>The user assigned to a service.</summary>
@@ -178,7 +178,7 @@ internal sealed class ServiceUsers
 internal sealed record ServiceUser(uint Id, string Service)
 {
     /// <summary>Gets the name for a user that belongs to a single task. No service can have this name.</summary>
-    public static string NameOfTask(string taskId) => $"task {taskId}";
+    public static string GetTaskUserName(string taskId) => $"task {taskId}";
 }
 
 /// <summary>A range of UIDs and the matching GIDs.</summary>
@@ -187,7 +187,7 @@ internal sealed record ServiceUser(uint Id, string Service)
 internal readonly record struct UserRange(uint First, uint Count)
 {
     /// <summary>Determines whether a uid_map or gid_map covers the entire range.</summary>
-    public bool IsIn(string map)
+    public bool IsMappedBy(string map)
     {
         // Each line holds the first ID inside the namespace, the first ID outside it, and the count.
         ulong first = First;

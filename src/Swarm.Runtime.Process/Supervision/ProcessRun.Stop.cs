@@ -11,7 +11,7 @@ internal sealed partial class ProcessRun
     public async Task StopAsync(bool immediately, CancellationToken cancellationToken)
     {
         await _launch.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        RestoreAgain();
+        RetryRestore();
         await KillWithoutRecordAsync(cancellationToken);
         if (State != RunState.Running)
         {
@@ -19,7 +19,7 @@ internal sealed partial class ProcessRun
         }
 
         TaskRecord record = _record!;
-        if (!immediately && _processes.SendStopSignal(record) && await WaitEndAsync(record.StopGrace, cancellationToken))
+        if (!immediately && _processes.SendStopSignal(record) && await WaitForExitAsync(record.StopGrace, cancellationToken))
         {
             return;
         }
@@ -29,7 +29,7 @@ internal sealed partial class ProcessRun
 
         // The command may have suspended its whole process group, including the supervisor.
         TaskProcesses.Signal(record, StopSignal.Continue);
-        if (!await WaitEndAsync(limit, cancellationToken))
+        if (!await WaitForExitAsync(limit, cancellationToken))
         {
             throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,

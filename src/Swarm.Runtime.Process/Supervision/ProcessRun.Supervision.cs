@@ -23,7 +23,7 @@ internal sealed partial class ProcessRun
     }
 
     /// <summary>Starts cleanup. Called on the watcher thread when the supervisor exits.</summary>
-    public void OnSupervisorEnded() => BeginCleanUp(_record!.SupervisorPid);
+    public void OnSupervisorExited() => BeginCleanUp(_record!.SupervisorPid);
 
     // Picks up where a previous agent left off.
     private void Restore(RecoveredTask found)

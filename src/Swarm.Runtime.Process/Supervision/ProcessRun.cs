@@ -210,7 +210,7 @@ internal sealed partial class ProcessRun : IDisposable
     }
 
     /// <summary>Waits for all of the task's processes to exit. Returns false on timeout.</summary>
-    public async Task<bool> WaitEndAsync(TimeSpan limit, CancellationToken cancellationToken)
+    public async Task<bool> WaitForExitAsync(TimeSpan limit, CancellationToken cancellationToken)
     {
         try
         {
@@ -254,7 +254,7 @@ internal sealed partial class ProcessRun : IDisposable
         int code = _exitCode;
         if (code == 0 && _record?.IsFromEarlierBoot() == true)
         {
-            throw TaskControllerException.Create(StatusReason.TaskEndedWithMachine);
+            throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
         }
 
         if (code == 0)
@@ -334,7 +334,7 @@ internal sealed partial class ProcessRun : IDisposable
 
     private void RequireState()
     {
-        RestoreAgain();
+        RetryRestore();
         if (_restoreError is { } error)
         {
             throw new TaskControllerException(
@@ -345,7 +345,7 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 
-    private void RestoreAgain()
+    private void RetryRestore()
     {
         if (_restoreError is not null)
         {

@@ -27,7 +27,7 @@ internal sealed class ProcessScan
         ?? MarkerOfOutput(pid, descriptor: 2);
 
     private static string? MarkerOfOutput(int pid, int descriptor) =>
-        ProcessTable.ReadDescriptor(pid, descriptor) is { } file ? TaskDirectory.WorkByOutput(file) : null;
+        ProcessTable.ReadDescriptor(pid, descriptor) is { } file ? TaskDirectory.FindWorkDirectoryForOutput(file) : null;
 }
 
 /// <summary>

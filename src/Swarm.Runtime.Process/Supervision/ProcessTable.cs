@@ -73,7 +73,7 @@ internal static class ProcessTable
     public static List<ProcessEntry> ReadAll() => [.. ListIds().Order().Select(Read).OfType<ProcessEntry>()];
 
     /// <summary>Determines whether any process is running as the given user.</summary>
-    public static bool HasProcessOf(uint user) => ListIds().Any(pid => OwnerOf(pid) == user && Read(pid) is { IsDead: false });
+    public static bool HasProcessOwnedBy(uint user) => ListIds().Any(pid => OwnerOf(pid) == user && Read(pid) is { IsDead: false });
 
     /// <summary>Reads a variable from a process's initial environment. Returns null if it is not set or access is denied.</summary>
     public static string? ReadVariable(int pid, string name)

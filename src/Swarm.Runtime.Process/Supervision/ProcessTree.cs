@@ -64,7 +64,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
             // A dying process releases its environment and files before it exits, which hides it from the scan. Track killed processes
             // separately.
             List<ProcessEntry> found = await FindAsync(supervisor);
-            List<ProcessEntry> living = [.. found.UnionBy(killed.Values.Where(StillRuns), static process => process.Pid)];
+            List<ProcessEntry> living = [.. found.UnionBy(killed.Values.Where(IsStillRunning), static process => process.Pid)];
             if (living.Count == 0)
             {
                 return;
@@ -90,7 +90,7 @@ internal sealed class ProcessTree(string marker, TaskCgroup? cgroup, ProcessScan
         }
     }
 
-    private static bool StillRuns(ProcessEntry process) =>
+    private static bool IsStillRunning(ProcessEntry process) =>
         ProcessTable.Read(process.Pid) is { IsDead: false } now && now.StartTime == process.StartTime;
 
     private List<ProcessEntry>? FindInCgroup(int supervisor)

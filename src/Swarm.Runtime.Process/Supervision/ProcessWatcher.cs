@@ -54,7 +54,7 @@ internal sealed unsafe class ProcessWatcher : IDisposable
             : throw LibC.Failure("cannot create a pipe");
     }
 
-    public void Add(SafeFileHandle pidFd, ProcessRun run) => AddProcess(pidFd, run.TaskId, run.OnSupervisorEnded, run.Poll);
+    public void Add(SafeFileHandle pidFd, ProcessRun run) => AddProcess(pidFd, run.TaskId, run.OnSupervisorExited, run.Poll);
 
     /// <summary>Takes ownership of a process descriptor, and reports when the process exits.</summary>
     public void AddProcess(SafeFileHandle pidFd, string taskId, Action onExit, Action? onInterval = null)
@@ -177,7 +177,7 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         {
             // All tasks share this thread, so it must survive errors. A full disk, for example, may lose log lines but does not stop the
             // task.
-            ProcessLog.OutputDefect(_logger, watch.TaskId, e);
+            ProcessLog.OutputReadFailed(_logger, watch.TaskId, e);
         }
 
         if (!keep)

@@ -16,7 +16,7 @@ internal readonly record struct RecoveredTask(RunState State, TaskRecord? Record
         TaskRecord? record = null;
         try
         {
-            record = TaskRecord.LoadUnrenamed(directory.Record) ?? TaskRecord.Load(directory.Record);
+            record = TaskRecord.LoadFromTemporaryFile(directory.Record) ?? TaskRecord.Load(directory.Record);
         }
         catch (InvalidDataException e)
         {

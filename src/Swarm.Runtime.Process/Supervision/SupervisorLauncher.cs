@@ -63,7 +63,7 @@ internal static class SupervisorLauncher
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
         using SafeFileHandle go = write;
         files.Add(0, read);
-        string defaultDirectory = isHidden ? SupervisorScript.WorkByDescriptor : directory.Work;
+        string defaultDirectory = isHidden ? SupervisorScript.WorkDescriptorPath : directory.Work;
         int pid = Spawner.Start(
             SupervisorScript.Arguments(plan.WorkingDirectory ?? defaultDirectory, plan, isCaptured),
             TaskEnvironment.Make(task, plan, directory, hasRelativePaths: isHidden, record.DependencyDirectory, options),

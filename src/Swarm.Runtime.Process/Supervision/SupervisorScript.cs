@@ -28,7 +28,7 @@ internal static class SupervisorScript
     public const int InputWriterDescriptor = 4;
 
     /// <summary>The path to the work directory when it is passed as a file descriptor.</summary>
-    public const string WorkByDescriptor = "/proc/self/fd/8";
+    public const string WorkDescriptorPath = "/proc/self/fd/8";
 
     // A pipe's buffer is lost when its last descriptor closes, so the supervisor lingers until an agent saves the output and kills it.
     private const string AwaitAgent = "\nexec 6>&-; while kill -STOP $$; do :; done";

@@ -7,7 +7,7 @@ namespace Swarm.Runtime.Process;
 internal sealed class TaskDirectory(string tasksDirectory, string taskId)
 {
     // The agent owns the directory. Other users can only traverse it, to reach "work" and "run".
-    public const UnixFileMode PassThrough =
+    public const UnixFileMode TraverseOnly =
         UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
 
     public const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
@@ -56,7 +56,7 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
     public static string PipeOf(string output) => output + PipeSuffix;
 
     /// <summary>Gets the working directory of the task that owns a raw output file. Returns null for other files.</summary>
-    public static string? WorkByOutput(string path)
+    public static string? FindWorkDirectoryForOutput(string path)
     {
         // The kernel appends this suffix to the path of a deleted file.
         const string gone = " (deleted)";
@@ -71,7 +71,7 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
 
     public void Create(UserAccount? user)
     {
-        using DirectoryHandle root = DirectoryHandle.OpenOwn(Root, PassThrough);
+        using DirectoryHandle root = DirectoryHandle.OpenPrivate(Root, TraverseOnly);
         root.CreateDirectory(LogsName, Private).Dispose();
         foreach (string own in new[] { WorkName, RunName })
         {
@@ -83,5 +83,5 @@ internal sealed class TaskDirectory(string tasksDirectory, string taskId)
     /// <summary>Deletes the directory and its content. Does nothing if it does not exist.</summary>
     public void Delete() => DirectoryHandle.DeleteTree(Root);
 
-    public static void CreatePassThrough(string path) => Directory.CreateDirectory(path, PassThrough);
+    public static void CreateTraverseOnly(string path) => Directory.CreateDirectory(path, TraverseOnly);
 }

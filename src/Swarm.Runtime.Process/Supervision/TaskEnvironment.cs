@@ -21,7 +21,7 @@ internal static class TaskEnvironment
     )
     {
         var variables = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["PATH"] = options.SearchPath };
-        foreach (string name in options.PassedVariables)
+        foreach (string name in options.InheritedVariables)
         {
             if (Environment.GetEnvironmentVariable(name) is { } value)
             {

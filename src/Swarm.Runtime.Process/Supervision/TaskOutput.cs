@@ -55,7 +55,7 @@ internal sealed class TaskOutput : IDisposable
         error ??= Try(() => changed = _ports.Refresh());
         if (error is not null && (error != _lastError || last))
         {
-            ProcessLog.OutputNotTaken(_logger, _taskId, last ? "" : " now", error);
+            ProcessLog.OutputNotCollected(_logger, _taskId, last ? "" : " now", error);
         }
 
         _lastError = error;

@@ -81,7 +81,7 @@ internal sealed class TaskProcesses(string taskId, TaskDirectory directory, RunS
             }
             catch (TaskControllerException e)
             {
-                ProcessLog.NotEnded(services.Logger, taskId, e.Message);
+                ProcessLog.NotStopped(services.Logger, taskId, e.Message);
             }
 
             await Task.Delay(pause, services.Time, cancellationToken);

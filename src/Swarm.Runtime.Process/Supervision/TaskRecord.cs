@@ -81,7 +81,7 @@ internal sealed record TaskRecord
     }
 
     /// <summary>Reads a standalone task's start record that was flushed, but whose rename was lost in a power failure.</summary>
-    public static TaskRecord? LoadUnrenamed(string path)
+    public static TaskRecord? LoadFromTemporaryFile(string path)
     {
         try
         {

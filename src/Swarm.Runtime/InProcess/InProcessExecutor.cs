@@ -105,7 +105,7 @@ public sealed class InProcessExecutor : ExecutorBase
     }
 
     /// <inheritdoc/>
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies)
     {
         InProcessRun run;
         lock (_lock)

@@ -93,21 +93,21 @@ internal sealed class InProcessRun : IDisposable
             try
             {
                 await work(_stop.Token);
-                OnEnded(0, null);
+                OnExited(0, null);
             }
             catch (OperationCanceledException) when (_stop.IsCancellationRequested)
             {
-                OnEnded(0, null);
+                OnExited(0, null);
             }
             catch (TaskExitException exit)
             {
-                OnEnded(exit.ExitCode, exit.Message);
+                OnExited(exit.ExitCode, exit.Message);
             }
             catch (Exception e)
             {
                 // An exception from user code fails only this task.
                 Log.Append(LogStream.Stderr, System.Text.Encoding.UTF8.GetBytes(e.ToString()));
-                OnEnded(1, $"task: {e.GetType().Name}: {e.Message}");
+                OnExited(1, $"task: {e.GetType().Name}: {e.Message}");
             }
         });
         return true;
@@ -128,7 +128,7 @@ internal sealed class InProcessRun : IDisposable
         }
 
         RequestStop();
-        return WaitEndAsync(waited < GracePeriod ? GracePeriod - waited : TimeSpan.Zero, cancellationToken);
+        return WaitForExitAsync(waited < GracePeriod ? GracePeriod - waited : TimeSpan.Zero, cancellationToken);
     }
 
     /// <summary>Cancels the work from within its mailbox, so that cancellation callbacks never run concurrently with it.</summary>
@@ -247,7 +247,7 @@ internal sealed class InProcessRun : IDisposable
     }
 
     /// <summary>Waits for the work to finish, if it was started. Returns false on timeout.</summary>
-    public async Task<bool> WaitEndAsync(TimeSpan? limit, CancellationToken cancellationToken)
+    public async Task<bool> WaitForExitAsync(TimeSpan? limit, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var waiter = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -300,7 +300,7 @@ internal sealed class InProcessRun : IDisposable
 
     public void Dispose() => _stop.Dispose();
 
-    private void OnEnded(int exitCode, string? message)
+    private void OnExited(int exitCode, string? message)
     {
         TaskCompletionSource<bool>[] waiters;
         lock (_lock)

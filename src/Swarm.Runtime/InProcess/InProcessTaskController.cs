@@ -45,7 +45,7 @@ internal sealed class InProcessTaskController(
     {
         if (_wasInterrupted)
         {
-            throw TaskControllerException.Create(StatusReason.TaskEndedWithNode);
+            throw TaskControllerException.Create(StatusReason.TaskExitedWithNode);
         }
 
         await executor.WaitForApplicationAsync(cancellationToken);
@@ -76,10 +76,10 @@ internal sealed class InProcessTaskController(
         ThrowIfClosed();
         if (!run.Started)
         {
-            throw TaskControllerException.Create(StatusReason.TaskEndedWithNode);
+            throw TaskControllerException.Create(StatusReason.TaskExitedWithNode);
         }
 
-        await run.WaitEndAsync(null, cancellationToken);
+        await run.WaitForExitAsync(null, cancellationToken);
         run.ThrowIfFailed();
     }
 

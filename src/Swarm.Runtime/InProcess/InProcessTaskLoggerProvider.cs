@@ -51,7 +51,7 @@ internal sealed class InProcessTaskLoggerProvider : ILoggerProvider
                 return;
             }
 
-            string line = $"{Word(logLevel)}: {category}[{eventId.Id}]: {formatter(state, exception)}";
+            string line = $"{GetLevelAbbreviation(logLevel)}: {category}[{eventId.Id}]: {formatter(state, exception)}";
             string text = exception is null ? line : $"{line}\n{exception}";
             if (logLevel >= LogLevel.Error)
             {
@@ -64,7 +64,7 @@ internal sealed class InProcessTaskLoggerProvider : ILoggerProvider
         }
 
         // Matches the abbreviations used by the .NET console formatter.
-        private static string Word(LogLevel level) =>
+        private static string GetLevelAbbreviation(LogLevel level) =>
             level switch
             {
                 LogLevel.Trace => "trce",

@@ -26,13 +26,13 @@ public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKi
         error switch
         {
             null => Success(operation),
-            OperationCanceledException => new(operation, TaskOutcomeKind.Cancelled, "cancelled"),
+            OperationCanceledException => new(operation, TaskOutcomeKind.Canceled, "cancelled"),
             TaskExitException exit => new(operation, TaskOutcomeKind.Exited, exit.Message),
             TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted } => Success(
                 operation
             ),
             TaskControllerException { Kind: TaskControllerErrorKind.Temporary } => new(operation, TaskOutcomeKind.Temporary, error.Message),
-            TaskControllerException { Kind: TaskControllerErrorKind.Closed } => new(operation, TaskOutcomeKind.Cancelled, error.Message),
+            TaskControllerException { Kind: TaskControllerErrorKind.Closed } => new(operation, TaskOutcomeKind.Canceled, error.Message),
             SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.Aborted or SwarmErrorCode.DeadlineExceeded } => new(
                 operation,
                 TaskOutcomeKind.Temporary,

@@ -20,5 +20,5 @@ public enum TaskOutcomeKind
     Temporary,
 
     /// <summary>The operation was canceled, for example because the desired state changed.</summary>
-    Cancelled,
+    Canceled,
 }

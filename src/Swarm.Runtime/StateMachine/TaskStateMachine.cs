@@ -95,7 +95,7 @@ public static class TaskStateMachine
                 return reached > observed ? Advance(reached, message) : Next(observed, desired);
             case TaskOutcomeKind.Temporary:
                 return Next(observed, desired) with { Error = outcome.Error, Delay = RetryDelay };
-            case TaskOutcomeKind.Cancelled:
+            case TaskOutcomeKind.Canceled:
                 return Next(observed, desired) with { Delay = RetryDelay };
             default:
                 return observed < TaskState.Starting
@@ -108,7 +108,7 @@ public static class TaskStateMachine
         outcome.Kind switch
         {
             TaskOutcomeKind.Succeeded or TaskOutcomeKind.Exited => new TaskDecision(TaskState.Shutdown, "shutdown", "", TaskOperation.None),
-            TaskOutcomeKind.Temporary or TaskOutcomeKind.Cancelled => Stay(observed, outcome.Operation) with
+            TaskOutcomeKind.Temporary or TaskOutcomeKind.Canceled => Stay(observed, outcome.Operation) with
             {
                 Error = outcome.Error,
                 Delay = RetryDelay,

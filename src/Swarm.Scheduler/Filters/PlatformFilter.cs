@@ -32,7 +32,7 @@ internal sealed class PlatformFilter : IFilterPlugin
 
         foreach (Platform desired in platforms)
         {
-            if (Fits(desired.Os, actual.Os) && Fits(Normal(desired.Architecture), Normal(actual.Architecture)))
+            if (Fits(desired.Os, actual.Os) && Fits(NormalizeArchitecture(desired.Architecture), NormalizeArchitecture(actual.Architecture)))
             {
                 return true;
             }
@@ -45,7 +45,7 @@ internal sealed class PlatformFilter : IFilterPlugin
         desired.Length == 0 || string.Equals(desired, actual, StringComparison.OrdinalIgnoreCase);
 
     // Images use Go's architecture names, while kernels report uname's.
-    private static string Normal(string architecture) =>
+    private static string NormalizeArchitecture(string architecture) =>
         architecture switch
         {
             "x86_64" => "amd64",

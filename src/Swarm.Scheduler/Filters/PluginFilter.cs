@@ -20,7 +20,7 @@ internal sealed class PluginFilter : IFilterPlugin
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(node);
-        return context.Requirements.Drivers.AreOn(node.Node) ? null : "missing plugin";
+        return context.Requirements.Drivers.AreAvailableOn(node.Node) ? null : "missing plugin";
     }
 
     /// <inheritdoc/>
@@ -72,7 +72,7 @@ internal sealed class RequiredDrivers
     }
 
     /// <summary>Determines whether a node advertises the runtime and all required drivers.</summary>
-    public bool AreOn(Node node)
+    public bool AreAvailableOn(Node node)
     {
         if (node.Description?.Engine is not { } engine)
         {

@@ -88,12 +88,12 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
         var resources = new List<ResourceShortage>();
         if (TaskDemands.NanoCpus(task) is > 0 and var nanoCpus)
         {
-            resources.Add(new ResourceShortage("CPUs", nanoCpus, static n => n.FreeNanoCpus, Processors));
+            resources.Add(new ResourceShortage("CPUs", nanoCpus, static n => n.FreeNanoCpus, FormatCpus));
         }
 
         if (TaskDemands.MemoryBytes(task) is > 0 and var bytes)
         {
-            resources.Add(new ResourceShortage("memory", bytes, static n => n.FreeMemoryBytes, Size));
+            resources.Add(new ResourceShortage("memory", bytes, static n => n.FreeMemoryBytes, FormatSize));
         }
 
         foreach ((string kind, Int128 count) in TaskDemands.Generic(task))
@@ -137,10 +137,10 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
         + $"({format(needed)} needed, {(_maxFree > 0 ? "at most " + format(_maxFree) : "none")} free)";
 
     /// <summary>Formats nano-CPUs as a CPU count, such as "1.5".</summary>
-    private static string Processors(Int128 nanoCpus) => Round((double)nanoCpus / 1e9);
+    private static string FormatCpus(Int128 nanoCpus) => Round((double)nanoCpus / 1e9);
 
     /// <summary>Formats a number of bytes. Example: "3.5 GiB".</summary>
-    private static string Size(Int128 bytes)
+    private static string FormatSize(Int128 bytes)
     {
         double value = (double)bytes;
         int unit = 0;

@@ -40,7 +40,7 @@ internal sealed class NetworkTaskCounts
     }
 
     /// <summary>Adds a task to its networks' counts (sign 1) or removes it (sign -1).</summary>
-    public void Book(ClusterTask task, NetworkReach reach, int sign)
+    public void Adjust(ClusterTask task, NetworkReach reach, int sign)
     {
         if (task.Networks.Count == 0 || reach is NetworkReach.None or NetworkReach.All)
         {

@@ -24,7 +24,7 @@ internal sealed class ConstrainedOrders(NodeSet nodes)
             if (_slots[i].Key == key)
             {
                 _slots[i].LastUse = _useCount;
-                return _slots[i].Order ?? Make(i);
+                return _slots[i].Order ?? BuildOrder(i);
             }
         }
 
@@ -68,7 +68,7 @@ internal sealed class ConstrainedOrders(NodeSet nodes)
         }
     }
 
-    private NodeOrder Make(int at)
+    private NodeOrder BuildOrder(int at)
     {
         var order = new NodeOrder();
         foreach (NodeInfo node in nodes.Nodes)

@@ -13,7 +13,7 @@ internal sealed class GenericResourceLedger
     private readonly Dictionary<string, Int128> _counts = new(StringComparer.Ordinal);
 
     /// <summary>Reserves (sign 1) or releases (sign -1) a task's resources.</summary>
-    public void Book(IEnumerable<GenericResource> held, int sign)
+    public void Adjust(IEnumerable<GenericResource> held, int sign)
     {
         foreach (GenericResource resource in held)
         {

@@ -21,7 +21,7 @@ internal static class NodeDifference
             old.Status?.State != now.Status?.State
             || old.Spec?.Availability != now.Spec?.Availability
             || IsEngineFull(old) != IsEngineFull(now)
-            || OtherCluster.Stops(old) != OtherCluster.Stops(now)
+            || OtherCluster.IsClusterStopped(old) != OtherCluster.IsClusterStopped(now)
         )
         {
             kinds |= NodeChangeKinds.Readiness;

@@ -13,7 +13,7 @@ public sealed class NodeInfo
     private readonly Dictionary<string, int> _activeByService = new(StringComparer.Ordinal);
     private readonly Dictionary<(PortConfig.Types.Protocol, uint), int> _hostPorts = [];
     private readonly GenericResourceLedger _generic = new();
-    private Dictionary<string, int>? _endingByService;
+    private Dictionary<string, int>? _outgoingByService;
     private Dictionary<string, int>? _tasksWithVolumes;
     private Node? _nodeCopy;
     private Int128 _reservedNanoCpus;
@@ -120,7 +120,7 @@ public sealed class NodeInfo
     /// <summary>
     /// Gets how many of a service's running tasks are excluded from <see cref="ActiveTasksOf"/> because they are about to stop.
     /// </summary>
-    internal int EndingTasksOf(string serviceId) => _endingByService?.GetValueOrDefault(serviceId) ?? 0;
+    internal int OutgoingTasksOf(string serviceId) => _outgoingByService?.GetValueOrDefault(serviceId) ?? 0;
 
     internal IReadOnlyList<GenericResource> ChooseGenericResources(ClusterTask task) =>
         TaskDemands.Generic(task) is { Count: > 0 } demands
@@ -143,13 +143,13 @@ public sealed class NodeInfo
         Reach = NetworkTaskCounts.ReachOf(node);
         HasProblem = node.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
         IsEngineFull = HasProblem && NodeDifference.IsEngineFull(node);
-        ReservedReason = ReservedNodes.Of(node) is { Length: > 0 } name ? $"reserved for '{ForeignText.Cut(name, 63)}'" : null;
+        ReservedReason = ReservedNodes.Of(node) is { Length: > 0 } name ? $"reserved for '{UntrustedText.Truncate(name, 63)}'" : null;
         IsDescribed = node.Description.IsComplete();
         CountFree();
         IsReady =
             (node.Status?.State ?? NodeStatus.Types.State.Unknown) == NodeStatus.Types.State.Ready
             && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
-            && !OtherCluster.Stops(node);
+            && !OtherCluster.IsClusterStopped(node);
     }
 
     internal void RemoveNode()
@@ -163,7 +163,7 @@ public sealed class NodeInfo
     }
 
     /// <summary>Reserves (sign 1) or releases (sign -1) a task's resources.</summary>
-    internal void Book(ClusterTask task, int sign)
+    internal void AdjustReservations(ClusterTask task, int sign)
     {
         if (TaskDemands.HasLocalVolumes(task))
         {
@@ -177,7 +177,7 @@ public sealed class NodeInfo
         CountFree();
         if (task.AssignedGenericResources.Count > 0)
         {
-            _generic.Book(task.AssignedGenericResources, sign);
+            _generic.Adjust(task.AssignedGenericResources, sign);
         }
 
         foreach ((PortConfig.Types.Protocol, uint) port in TaskDemands.HostPorts(task))
@@ -197,7 +197,7 @@ public sealed class NodeInfo
     }
 
     /// <summary>Increments (sign 1) or decrements (sign -1) the count of tasks that are about to stop.</summary>
-    internal void CountEnding(string serviceId, int sign) => Tally.Add(_endingByService ??= new(StringComparer.Ordinal), serviceId, sign);
+    internal void CountOutgoing(string serviceId, int sign) => Tally.Add(_outgoingByService ??= new(StringComparer.Ordinal), serviceId, sign);
 
     private void CountFree()
     {

@@ -5,9 +5,9 @@ namespace Swarm.Scheduler;
 /// <remarks>Nodes are stored in short sorted segments, so moving one shifts only a few others, even in a large cluster.</remarks>
 internal sealed class NodeOrder
 {
-    private const int MaxPart = 512;
+    private const int MaxChunkSize = 512;
 
-    private readonly List<List<NodeInfo>> _parts =
+    private readonly List<List<NodeInfo>> _chunks =
     [
         [],
     ];
@@ -17,17 +17,17 @@ internal sealed class NodeOrder
     /// <summary>Gets a counter that increments on every change. Positions are valid only until it changes.</summary>
     public long Version { get; private set; }
 
-    public IEnumerable<NodeInfo> Nodes => _parts.SelectMany(static p => p);
+    public IEnumerable<NodeInfo> Nodes => _chunks.SelectMany(static p => p);
 
     public void Add(NodeInfo node)
     {
         (int part, int index) = PlaceOf(node.ActiveTasks, node.Id);
-        List<NodeInfo> nodes = _parts[part];
+        List<NodeInfo> nodes = _chunks[part];
         nodes.Insert(index, node);
-        if (nodes.Count > MaxPart)
+        if (nodes.Count > MaxChunkSize)
         {
-            const int Half = MaxPart / 2;
-            _parts.Insert(part + 1, nodes.GetRange(Half, nodes.Count - Half));
+            const int Half = MaxChunkSize / 2;
+            _chunks.Insert(part + 1, nodes.GetRange(Half, nodes.Count - Half));
             nodes.RemoveRange(Half, nodes.Count - Half);
         }
 
@@ -38,16 +38,16 @@ internal sealed class NodeOrder
     public void Remove(NodeInfo node)
     {
         (int part, int index) = PlaceOf(node.ActiveTasks, node.Id);
-        List<NodeInfo> nodes = _parts[part];
+        List<NodeInfo> nodes = _chunks[part];
         nodes.RemoveAt(index);
-        if (part + 1 < _parts.Count && nodes.Count + _parts[part + 1].Count <= MaxPart / 2)
+        if (part + 1 < _chunks.Count && nodes.Count + _chunks[part + 1].Count <= MaxChunkSize / 2)
         {
-            nodes.AddRange(_parts[part + 1]);
-            _parts.RemoveAt(part + 1);
+            nodes.AddRange(_chunks[part + 1]);
+            _chunks.RemoveAt(part + 1);
         }
-        else if (nodes.Count == 0 && _parts.Count > 1)
+        else if (nodes.Count == 0 && _chunks.Count > 1)
         {
-            _parts.RemoveAt(part);
+            _chunks.RemoveAt(part);
         }
 
         Count--;
@@ -64,11 +64,11 @@ internal sealed class NodeOrder
     public (int Part, int Index) PlaceOf(int activeTasks, string id)
     {
         int part = 0;
-        int last = _parts.Count - 1;
+        int last = _chunks.Count - 1;
         while (part < last)
         {
             int middle = (part + last) / 2;
-            if (IsBefore(_parts[middle][^1], activeTasks, id))
+            if (IsBefore(_chunks[middle][^1], activeTasks, id))
             {
                 part = middle + 1;
             }
@@ -78,7 +78,7 @@ internal sealed class NodeOrder
             }
         }
 
-        List<NodeInfo> nodes = _parts[part];
+        List<NodeInfo> nodes = _chunks[part];
         int index = 0;
         int end = nodes.Count;
         while (index < end)
@@ -101,9 +101,9 @@ internal sealed class NodeOrder
     /// <param name="place">The position, which is advanced to the next segment if it is at the end of one.</param>
     public NodeInfo? At(ref (int Part, int Index) place)
     {
-        while (place.Index >= _parts[place.Part].Count)
+        while (place.Index >= _chunks[place.Part].Count)
         {
-            if (place.Part + 1 >= _parts.Count)
+            if (place.Part + 1 >= _chunks.Count)
             {
                 return null;
             }
@@ -111,7 +111,7 @@ internal sealed class NodeOrder
             place = (place.Part + 1, 0);
         }
 
-        return _parts[place.Part][place.Index];
+        return _chunks[place.Part][place.Index];
     }
 
     /// <summary>Gets the last node that sorts before the given key, or null if there is none.</summary>
@@ -120,10 +120,10 @@ internal sealed class NodeOrder
         (int part, int index) = PlaceOf(activeTasks, id);
         if (index > 0)
         {
-            return _parts[part][index - 1];
+            return _chunks[part][index - 1];
         }
 
-        return part > 0 ? _parts[part - 1][^1] : null;
+        return part > 0 ? _chunks[part - 1][^1] : null;
     }
 
     private static bool IsBefore(NodeInfo node, int activeTasks, string id) =>

@@ -31,7 +31,7 @@ public sealed class NodeSet
     {
         Options = options ?? new PlacementOptions();
         Options.Validate();
-        Failures = new FailureMemory(Options);
+        Failures = new FailureHistory(Options);
         Constrained = new ConstrainedOrders(this);
     }
 
@@ -50,7 +50,7 @@ public sealed class NodeSet
     /// <summary>Gets the cached subsets of <see cref="Ready"/> that match recently used constraints.</summary>
     internal ConstrainedOrders Constrained { get; }
 
-    internal FailureMemory Failures { get; }
+    internal FailureHistory Failures { get; }
 
     /// <summary>Gets the per-network counts of tasks that hold node resources.</summary>
     internal NetworkTaskCounts Networks { get; } = new();
@@ -173,9 +173,9 @@ public sealed class NodeSet
         }
 
         NodeInfo node = GetOrAdd(task.NodeId);
-        node.Book(task, 1);
-        Networks.Book(task, node.Reach, 1);
-        Volumes.Book(task, 1);
+        node.AdjustReservations(task, 1);
+        Networks.Adjust(task, node.Reach, 1);
+        Volumes.AdjustReservations(task, 1);
         placed = new Placed(node, task, active);
         _tasks.Add(task.Id, placed);
         if (_tasksByNode is not null)
@@ -198,9 +198,9 @@ public sealed class NodeSet
         }
 
         _tasksByNode?[placed.Node].Remove(placed);
-        placed.Node.Book(placed.Task, -1);
-        Networks.Book(placed.Task, placed.Node.Reach, -1);
-        Volumes.Book(placed.Task, -1);
+        placed.Node.AdjustReservations(placed.Task, -1);
+        Networks.Adjust(placed.Task, placed.Node.Reach, -1);
+        Volumes.AdjustReservations(placed.Task, -1);
         CountTask(placed, -1);
         DropIfEmpty(placed.Node);
         NodeChangeKinds tasks = placed.IsActive ? NodeChangeKinds.ServiceTasks : NodeChangeKinds.None;
@@ -231,20 +231,20 @@ public sealed class NodeSet
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public void SetEnding(string taskId, bool isEnding)
+    public void SetOutgoing(string taskId, bool isOutgoing)
     {
-        if (_tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding != isEnding)
+        if (_tasks.TryGetValue(taskId, out Placed? placed) && placed.IsOutgoing != isOutgoing)
         {
             CountTask(placed, -1);
-            placed.IsEnding = isEnding;
+            placed.IsOutgoing = isOutgoing;
             CountTask(placed, 1);
         }
     }
 
-    /// <summary>Gets whether a task is about to stop. See <see cref="SetEnding"/>.</summary>
+    /// <summary>Gets whether a task is about to stop. See <see cref="SetOutgoing"/>.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool IsEnding(string taskId) => _tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding;
+    public bool IsOutgoing(string taskId) => _tasks.TryGetValue(taskId, out Placed? placed) && placed.IsOutgoing;
 
     /// <summary>Gets the ready nodes that have active tasks for a service.</summary>
     internal ServiceNodes NodesOf(string serviceId) => _services.NodesOf(serviceId);
@@ -264,7 +264,7 @@ public sealed class NodeSet
         {
             if (stays(placed.Task))
             {
-                future.Book(placed.Task, 1);
+                future.AdjustReservations(placed.Task, 1);
                 future.CountActive(placed.Task.ServiceId, 1);
             }
         }
@@ -279,7 +279,7 @@ public sealed class NodeSet
         if (
             !TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
-            || task.Status.HasEndedWithHost()
+            || task.Status.HasExitedWithHost()
             || (TaskSettings.IsStandalone(task) && TaskExits.Of(task.Status).Outcome != Api.Ext.TaskExit.Types.Outcome.FailedToStart)
             || TaskDemands.FailureKeyOf(task) is not { } version
         )
@@ -334,9 +334,9 @@ public sealed class NodeSet
 
         NodeInfo node = placed.Node;
         string serviceId = placed.Task.ServiceId;
-        if (placed.IsEnding)
+        if (placed.IsOutgoing)
         {
-            node.CountEnding(serviceId, sign);
+            node.CountOutgoing(serviceId, sign);
             return;
         }
 
@@ -355,8 +355,8 @@ public sealed class NodeSet
     {
         foreach (Placed placed in _tasks.Values.Where(p => p.Node == node))
         {
-            Networks.Book(placed.Task, from, -1);
-            Networks.Book(placed.Task, node.Reach, 1);
+            Networks.Adjust(placed.Task, from, -1);
+            Networks.Adjust(placed.Task, node.Reach, 1);
         }
     }
 
@@ -410,7 +410,7 @@ public sealed class NodeSet
 
         public bool IsActive { get; set; } = isActive;
 
-        public bool IsEnding { get; set; }
+        public bool IsOutgoing { get; set; }
 
         public ClusterTask Task { get; set; } = task;
     }

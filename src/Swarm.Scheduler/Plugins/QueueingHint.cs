@@ -7,13 +7,13 @@ namespace Swarm.Scheduler;
 /// <summary>Identifies changes that could unblock a task rejected by an <see cref="IFilterPlugin"/>. This type is immutable.</summary>
 public sealed class QueueingHint
 {
-    private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? _canHelp;
+    private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? _canUnblock;
 
-    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? canHelp)
+    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? canUnblock)
     {
         NodeChanges = nodeChanges;
         Objects = objects;
-        _canHelp = canHelp;
+        _canUnblock = canUnblock;
     }
 
     /// <summary>Gets the default hints for plugins that declare none.</summary>
@@ -33,21 +33,21 @@ public sealed class QueueingHint
 
     /// <summary>Creates a hint for changes to other objects, such as services or volumes. The task is retried against all nodes.</summary>
     /// <typeparam name="T">The object type.</typeparam>
-    /// <param name="canHelp">
+    /// <param name="canUnblock">
     /// Receives a waiting task, the old object (null if created) and the new object (null if removed). Returns true to retry the task.
     /// </param>
-    public static QueueingHint For<T>(Func<ClusterTask, T?, T?, bool> canHelp)
+    public static QueueingHint For<T>(Func<ClusterTask, T?, T?, bool> canUnblock)
         where T : class, IStoreObject
     {
-        ArgumentNullException.ThrowIfNull(canHelp);
+        ArgumentNullException.ThrowIfNull(canUnblock);
         return new(NodeChangeKinds.None, typeof(T), (task, old, now, isolate) =>
             isolate
-                ? canHelp(task.Clone(), PlacementContext.Copy((T?)old), PlacementContext.Copy((T?)now))
-                : canHelp(task, (T?)old, (T?)now)
+                ? canUnblock(task.Clone(), PlacementContext.Copy((T?)old), PlacementContext.Copy((T?)now))
+                : canUnblock(task, (T?)old, (T?)now)
         );
     }
 
     /// <summary>Determines whether a change to an object of type <see cref="Objects"/> could unblock a waiting task.</summary>
-    internal bool CanHelp(ClusterTask task, IStoreObject? old, IStoreObject? now, bool isolate = false) =>
-        _canHelp?.Invoke(task, old, now, isolate) == true;
+    internal bool CanUnblock(ClusterTask task, IStoreObject? old, IStoreObject? now, bool isolate = false) =>
+        _canUnblock?.Invoke(task, old, now, isolate) == true;
 }

@@ -114,9 +114,9 @@ public sealed class RebalancePlanner(TaskPlacer placer)
 
         // The old task holds its cluster volumes until its replacement is running.
         ClusterTask old = task.WithId("old");
-        placer.Nodes.Volumes.Book(old, 1);
+        placer.Nodes.Volumes.AdjustReservations(old, 1);
         PlacementDecision decision = placer.PlaceWithoutData(WithoutNode(task), now);
-        placer.Nodes.Volumes.Book(old, -1);
+        placer.Nodes.Volumes.AdjustReservations(old, -1);
         if (
             decision.Failure is null
             && decision.NodeId != from.Id

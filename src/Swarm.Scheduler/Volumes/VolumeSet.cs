@@ -56,7 +56,7 @@ internal sealed class VolumeSet
     }
 
     /// <summary>Reserves (sign 1) or releases (sign -1) a task's volumes.</summary>
-    public void Book(ClusterTask task, int sign)
+    public void AdjustReservations(ClusterTask task, int sign)
     {
         IReadOnlyList<VolumeAttachment> volumes = task.GetVolumes();
         if (volumes.Count == 0)

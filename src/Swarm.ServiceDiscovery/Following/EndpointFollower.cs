@@ -8,7 +8,7 @@ namespace Swarm.ServiceDiscovery.Following;
 
 /// <summary>Watches the cluster state for <see cref="SwarmEndpoints"/>, without logging the same error repeatedly.</summary>
 internal sealed class EndpointFollower(SwarmClient client, Action<Action<IClusterCopy>> apply, TimeProvider time, ILogger logger)
-    : ClusterFollower(client, time, minDelay: TimeSpan.FromMilliseconds(100), maxDelay: TimeSpan.FromSeconds(5))
+    : ClusterMirror(client, time, minDelay: TimeSpan.FromMilliseconds(100), maxDelay: TimeSpan.FromSeconds(5))
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ConcurrentDictionary<string, bool> _listedKinds = new(StringComparer.Ordinal);
@@ -23,7 +23,7 @@ internal sealed class EndpointFollower(SwarmClient client, Action<Action<ICluste
     {
         if (_errors.TryRemove(kind, out _))
         {
-            ServiceDiscoveryLog.ClusterFollowed(logger, kind);
+            ServiceDiscoveryLog.WatchResumed(logger, kind);
         }
 
         if (_listedKinds.TryAdd(kind, true) && _listedKinds.Count == Kinds)
@@ -37,7 +37,7 @@ internal sealed class EndpointFollower(SwarmClient client, Action<Action<ICluste
         if (error is not null && error != _errors.GetValueOrDefault(kind))
         {
             _errors[kind] = error;
-            ServiceDiscoveryLog.ClusterNotFollowed(logger, kind, error);
+            ServiceDiscoveryLog.WatchFailed(logger, kind, error);
         }
     }
 }

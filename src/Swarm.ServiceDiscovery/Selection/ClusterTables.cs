@@ -27,7 +27,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     private readonly Dictionary<string, SortedDictionary<string, ClusterTask>> _tasksOfServices = new(StringComparer.Ordinal);
 
     // Maps each task that has one of the local addresses to its network IDs.
-    private readonly Dictionary<string, string[]> _ownNetworks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string[]> _localNetworks = new(StringComparer.Ordinal);
 
     // Services already reported as having no endpoints. The queried port is kept, because queries for other ports may succeed.
     private readonly Dictionary<string, string?> _reportedPorts = new(StringComparer.Ordinal);
@@ -46,7 +46,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             : [];
 
     /// <summary>Determines whether all endpoints are load balancers, which are identified by their node's ID.</summary>
-    public bool AreBalancers(IReadOnlyList<SwarmEndpoint> endpoints) => endpoints.Count > 0 && endpoints.All(e => _nodes.ContainsKey(e.Id));
+    public bool AreLoadBalancers(IReadOnlyList<SwarmEndpoint> endpoints) => endpoints.Count > 0 && endpoints.All(e => _nodes.ContainsKey(e.Id));
 
     /// <summary>
     /// Explains why a service has no endpoints and how to fix it. The message is not returned again until the service has recovered.
@@ -85,7 +85,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         switch (o)
         {
             case Node node:
-                _haveAllChanged |= !EndpointFacts.AreSame(_nodes.GetValueOrDefault(node.Id), node);
+                _haveAllChanged |= !EndpointEligibility.AreSame(_nodes.GetValueOrDefault(node.Id), node);
                 _nodes[node.Id] = node;
                 break;
             case Service service:
@@ -187,14 +187,14 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
 
     private void PutTask(string id, ClusterTask? task)
     {
-        PutOwnNetworks(id, task);
+        PutLocalNetworks(id, task);
         _tasks.Remove(id, out ClusterTask? before);
         if (before is not null && _tasksOfServices.TryGetValue(before.ServiceId, out var others) && others.Remove(id) && others.Count == 0)
         {
             _tasksOfServices.Remove(before.ServiceId);
         }
 
-        if (task is not null && EndpointFacts.GetStanding(task) != TaskStanding.None)
+        if (task is not null && EndpointEligibility.GetReadiness(task) != TaskReadiness.None)
         {
             _tasks.Add(id, task);
             if (!_tasksOfServices.TryGetValue(task.ServiceId, out var tasks))
@@ -206,34 +206,34 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             tasks.Add(id, task);
         }
 
-        if (!EndpointFacts.AreSame(before, task))
+        if (!EndpointEligibility.AreSame(before, task))
         {
             _changedServices.Add((before ?? task)!.ServiceId);
         }
     }
 
-    private void PutOwnNetworks(string id, ClusterTask? task)
+    private void PutLocalNetworks(string id, ClusterTask? task)
     {
         string[] own =
-            task is null || task.ObservedState().IsTerminal() ? [] : [.. task.Networks.Where(IsOwn).Select(static a => a.Network.Id)];
+            task is null || task.ObservedState().IsTerminal() ? [] : [.. task.Networks.Where(IsLocal).Select(static a => a.Network.Id)];
         if (own.Length > 0)
         {
-            _haveAllChanged |= _ownNetworks.TryAdd(id, own);
+            _haveAllChanged |= _localNetworks.TryAdd(id, own);
         }
         else
         {
-            _haveAllChanged |= _ownNetworks.Remove(id);
+            _haveAllChanged |= _localNetworks.Remove(id);
         }
     }
 
-    private bool IsOwn(NetworkAttachment attachment) =>
+    private bool IsLocal(NetworkAttachment attachment) =>
         attachment.Network is not null
         && attachment.Addresses.Select(NetworkObjects.ParseAddress).Any(a => a is not null && ownAddresses.Contains(a));
 
     private bool IsShared(Network network) =>
         networks.Contains(network.Id)
         || networks.Contains(ObjectNaming.GetName(network))
-        || _ownNetworks.Values.Any(ids => ids.Contains(network.Id));
+        || _localNetworks.Values.Any(ids => ids.Contains(network.Id));
 }
 
 /// <summary>The changes accumulated by <see cref="ClusterTables"/>.</summary>

@@ -35,25 +35,25 @@ internal sealed class EndpointSelector(
     /// </returns>
     public IReadOnlyList<SwarmEndpoint> Select(IReadOnlyCollection<ClusterTask> tasks)
     {
-        Add(tasks, static (standing, isLost) => standing == TaskStanding.Ready && !isLost);
+        Add(tasks, static (standing, isLost) => standing == TaskReadiness.Ready && !isLost);
         if (_found.Count == 0)
         {
-            Add(tasks, static (standing, isLost) => standing == TaskStanding.Draining && !isLost);
+            Add(tasks, static (standing, isLost) => standing == TaskReadiness.Draining && !isLost);
         }
 
         if (_found.Count == 0)
         {
-            Add(tasks, static (standing, isLost) => standing != TaskStanding.None && isLost);
+            Add(tasks, static (standing, isLost) => standing != TaskReadiness.None && isLost);
         }
 
         return [.. _found.Values];
     }
 
-    private void Add(IEnumerable<ClusterTask> tasks, Func<TaskStanding, bool, bool> isUsed)
+    private void Add(IEnumerable<ClusterTask> tasks, Func<TaskReadiness, bool, bool> isUsed)
     {
         foreach (ClusterTask task in tasks)
         {
-            if (nodes.TryGetValue(task.NodeId, out Node? node) && isUsed(EndpointFacts.GetStanding(task), node.HasLost(task)))
+            if (nodes.TryGetValue(task.NodeId, out Node? node) && isUsed(EndpointEligibility.GetReadiness(task), node.HasLost(task)))
             {
                 Add(task, node);
             }
@@ -125,8 +125,8 @@ internal sealed class EndpointSelector(
 
     private void AddAllNodes(PortConfig port, PublishOptions options)
     {
-        Node[] up = [.. nodes.Values.Where(EndpointFacts.IsUp)];
-        Node[] forwarding = [.. up.Where(EndpointFacts.HasOverlays)];
+        Node[] up = [.. nodes.Values.Where(EndpointEligibility.IsUp)];
+        Node[] forwarding = [.. up.Where(EndpointEligibility.HasOverlays)];
         foreach (Node node in forwarding.Length > 0 ? forwarding : up)
         {
             Add(node.Id, GetHost(node, options), port.PublishedPort, port);

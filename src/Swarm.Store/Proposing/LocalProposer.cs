@@ -13,7 +13,7 @@ public sealed class LocalProposer : IProposer, IDisposable
     private ITimer? _timer;
     private ulong _term;
     private ulong _lastIndex;
-    private bool _leads;
+    private bool _isLeading;
     private bool _disposed;
 
     /// <summary>Creates a log.</summary>
@@ -60,7 +60,7 @@ public sealed class LocalProposer : IProposer, IDisposable
     {
         if (!_disposed)
         {
-            _leads = true;
+            _isLeading = true;
             _term++;
             _listener!.StartedLeading(_term, _lastIndex);
         }
@@ -68,7 +68,7 @@ public sealed class LocalProposer : IProposer, IDisposable
 
     private void Commit(StoreProposal proposal)
     {
-        if (_disposed || !_leads || proposal.Term != _term)
+        if (_disposed || !_isLeading || proposal.Term != _term)
         {
             return;
         }
@@ -85,12 +85,12 @@ public sealed class LocalProposer : IProposer, IDisposable
 
     private void StopLeading(ulong term)
     {
-        if (_disposed || !_leads || term != _term)
+        if (_disposed || !_isLeading || term != _term)
         {
             return;
         }
 
-        _leads = false;
+        _isLeading = false;
         _listener!.StoppedLeading(term);
         _timer?.Dispose();
         _timer = _mailbox.Time.CreateTimer(

@@ -28,7 +28,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
     private ulong _committed;
     private int _faultyTermsLeft;
     private int _remainingAccepts;
-    private bool _leads;
+    private bool _isLeading;
     private bool _dropping;
     private bool _disposed;
 
@@ -98,7 +98,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
 
     private void Append(StoreProposal proposal)
     {
-        if (!_leads || proposal.Term != _term)
+        if (!_isLeading || proposal.Term != _term)
         {
             return;
         }
@@ -136,7 +136,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         _lastDue = Max(_lastDue, _mailbox.Time.GetUtcNow() + Delay());
         ScheduleAt(_lastDue, () =>
         {
-            if (_leads && term == _term)
+            if (_isLeading && term == _term)
             {
                 CommitNext();
             }
@@ -145,12 +145,12 @@ internal sealed class FaultyProposer : IProposer, IDisposable
 
     private void StopLeading()
     {
-        if (!_leads)
+        if (!_isLeading)
         {
             return;
         }
 
-        _leads = false;
+        _isLeading = false;
         _faultyTermsLeft = Math.Max(0, _faultyTermsLeft - 1);
         TermsEnded++;
         _listener!.StoppedLeading(_term);
@@ -184,7 +184,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         _term += 1 + (ulong)_random.Next(3);
         _remainingAccepts = _random.Next(_options.MaxProposalsPerFaultyTerm);
         _dropping = false;
-        _leads = true;
+        _isLeading = true;
         if (_random.Next(2) == 0)
         {
             _appended++;
@@ -203,7 +203,7 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         Appended next = _uncommitted.Dequeue();
         _committed++;
         InternalRaftRequest? request = next.Proposal?.Request;
-        if (next.Proposal is not null && (next.Term != _term || !_leads))
+        if (next.Proposal is not null && (next.Term != _term || !_isLeading))
         {
             // The proposal's term has ended, so simulate reading the entry back from the log.
             EntriesCommittedLate++;

@@ -11,15 +11,15 @@ namespace Swarm.Store.Writer;
 internal sealed class ChangeRecorder
 {
     // Most transactions are small. Up to this size, a linear search is faster than a dictionary.
-    private const int MaxSearched = 8;
+    private const int LinearSearchLimit = 8;
 
     // Clearing a dictionary is O(capacity), so reusing a large one would slow down later transactions.
-    private const int MaxKept = 1_000;
+    private const int MaxRetainedCapacity = 1_000;
 
     private readonly List<StoreChange?> _changes = [];
     private readonly List<StoreChange> _taken = [];
 
-    // The position of each object's last change. Populated only once there are more than MaxSearched changes.
+    // The position of each object's last change. Populated only once there are more than LinearSearchLimit changes.
     private Dictionary<(ObjectKind Kind, string Id), int> _last = [];
 
     /// <summary>The number of changes after coalescing.</summary>
@@ -28,7 +28,7 @@ internal sealed class ChangeRecorder
     public void Add(in StoreChange change)
     {
         int at = FindLast(change.Subject);
-        if (at < 0 || _changes[at] is not { } before || !Join(before, change, at))
+        if (at < 0 || _changes[at] is not { } before || !Coalesce(before, change, at))
         {
             Append(change);
         }
@@ -47,7 +47,7 @@ internal sealed class ChangeRecorder
         }
 
         _changes.Clear();
-        if (_last.Count > MaxKept)
+        if (_last.Count > MaxRetainedCapacity)
         {
             _last = [];
         }
@@ -79,7 +79,7 @@ internal sealed class ChangeRecorder
     {
         _changes.Add(change);
         Count++;
-        if (_changes.Count > MaxSearched)
+        if (_changes.Count > LinearSearchLimit)
         {
             for (int i = _last.Count > 0 ? _changes.Count - 1 : 0; i < _changes.Count; i++)
             {
@@ -96,7 +96,7 @@ internal sealed class ChangeRecorder
         }
     }
 
-    private bool Join(in StoreChange before, in StoreChange change, int at)
+    private bool Coalesce(in StoreChange before, in StoreChange change, int at)
     {
         switch (before.Action, change.Action)
         {

@@ -76,7 +76,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
         {
             _controller.Initialize(this);
         }
-        catch (Exception e) when (IsDefect(e))
+        catch (Exception e) when (IsUnexpected(e))
         {
             throw new ControllerFailedException(Name, e);
         }
@@ -128,7 +128,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
             _hasMoreWork = false;
             return e;
         }
-        catch (Exception e) when (IsDefect(e))
+        catch (Exception e) when (IsUnexpected(e))
         {
             throw new ControllerFailedException(Name, e);
         }
@@ -218,7 +218,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
 
     public void CancelTimer(string key) => _timers.Cancel(key);
 
-    private static bool IsDefect(Exception e) => e is not (SwarmException or ControllerFailedException or StoreInvariantException);
+    private static bool IsUnexpected(Exception e) => e is not (SwarmException or ControllerFailedException or StoreInvariantException);
 }
 
 /// <summary>A controller's timers, ordered by due time and then by the order in which they were set.</summary>
@@ -279,11 +279,11 @@ internal sealed class ControllerFailedException(string controller, Exception cau
 internal interface IControllerObserver
 {
     /// <summary>Called before a controller runs.</summary>
-    void Started();
+    void OnStarted();
 
     /// <summary>Called after a controller runs.</summary>
-    void Ended(string controller);
+    void OnCompleted(string controller);
 
     /// <summary>Called when a controller counts an event with <see cref="IControllerContext.CountEvent"/>.</summary>
-    void Counted(string controller, string name);
+    void OnEventCounted(string controller, string name);
 }

@@ -127,7 +127,7 @@ internal sealed class LeaderSession
         _now = Timestamp.FromDateTimeOffset(now);
         for (; _commandsLeft > 0 && commands.TryPeek(out WriterCommand? command); _commandsLeft--)
         {
-            if (!command.IsCancelled && !RunCommand(command))
+            if (!command.IsCanceled && !RunCommand(command))
             {
                 return;
             }
@@ -288,7 +288,7 @@ internal sealed class LeaderSession
             int before = _entry.Bytes;
             _entry.Add(changes, _sizes, canJoin: command is null);
             AddedBytes += _entry.Bytes - before;
-            _head.KeepUpdate(changes);
+            _head.CommitUpdate(changes);
         }
 
         if (command is not null)
@@ -359,9 +359,9 @@ internal sealed class LeaderSession
             return;
         }
 
-        _observer.Started();
+        _observer.OnStarted();
         SwarmException? error = controller.Reconcile(now, drift);
-        _observer.Ended(controller.Name);
+        _observer.OnCompleted(controller.Name);
         _counters.CountWrites(controller.Name, controller.Writes);
         if (error is not null)
         {
@@ -417,7 +417,7 @@ internal sealed class LeaderSession
     }
 
     /// <summary>Records a controller event in the metrics.</summary>
-    public void CountEvent(string controller, string name) => _observer.Counted(controller, name);
+    public void CountEvent(string controller, string name) => _observer.OnEventCounted(controller, name);
 
     /// <summary>
     /// Logs a non-error controller event once the changes that led to it commit. The message is dropped if leadership is lost first.

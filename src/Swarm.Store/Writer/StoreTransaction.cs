@@ -101,7 +101,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
 
     /// <summary>Ends the transaction.</summary>
     /// <returns>
-    /// The changes. The list is valid until the next transaction ends. Call <see cref="KeepUpdate"/> to keep the changes, or
+    /// The changes. The list is valid until the next transaction ends. Call <see cref="CommitUpdate"/> to keep the changes, or
     /// <see cref="RollBackUpdate"/> to undo them.
     /// </returns>
     public List<StoreChange> EndUpdate()
@@ -110,7 +110,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         return _changes.Take();
     }
 
-    public void KeepUpdate(List<StoreChange> changes)
+    public void CommitUpdate(List<StoreChange> changes)
     {
         _entryHasUpdates = true;
         _nextId = _ids?.Next ?? _nextId;

@@ -12,7 +12,7 @@ internal abstract class WriterCommand(string name)
     public object? Payload { get; init; }
 
     /// <summary>Whether the caller canceled the command before it ran.</summary>
-    public bool IsCancelled { get; set; }
+    public bool IsCanceled { get; set; }
 
     /// <summary>Runs the command on Head. May be called twice.</summary>
     public abstract void Execute(IStoreTransaction transaction);
@@ -65,7 +65,7 @@ internal sealed class WriterCommand<T>(
 
     public void Cancel(CancellationToken token)
     {
-        IsCancelled = true;
+        IsCanceled = true;
         _result.TrySetCanceled(token);
     }
 }

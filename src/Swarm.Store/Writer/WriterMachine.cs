@@ -64,7 +64,7 @@ internal sealed class WriterMachine
 
     public void Submit(WriterCommand command)
     {
-        if (command.IsCancelled)
+        if (command.IsCanceled)
         {
             return;
         }

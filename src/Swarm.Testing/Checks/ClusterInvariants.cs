@@ -34,7 +34,7 @@ public static class ClusterInvariants
         {
             if (service.IsBatchJob())
             {
-                if (!ServiceCompletion.HasRunEnded(service, state))
+                if (!ServiceCompletion.HasRunFinished(service, state))
                 {
                     return $"the run of batch job {service.Spec.Annotations.Name} has not finished";
                 }

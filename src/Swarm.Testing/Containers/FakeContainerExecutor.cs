@@ -56,7 +56,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         return Task.CompletedTask;
     }
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         new FakeContainerController(task, engine, images.LastOrDefault(image => image.Matches(task.Spec.Container.Image)), _node);
 }
 
@@ -66,7 +66,7 @@ internal sealed class FakeImage(string name, Func<FakeProcess, Task<int>> progra
 
     public Func<FakeProcess, Task<int>> Program => program;
 
-    public bool Matches(string image) => ImageReference.FindProblem(image) is null && Normalize(image) == _name;
+    public bool Matches(string image) => ImageReference.FindError(image) is null && Normalize(image) == _name;
 
     private static string Normalize(string image)
     {

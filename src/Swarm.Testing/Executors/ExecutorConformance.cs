@@ -16,7 +16,7 @@ public sealed class ExecutorConformance
         var cases = new CaseList(target);
         ContractCases.AddTo(cases);
         OrderCases.AddTo(cases);
-        EndCases.AddTo(cases);
+        TerminationCases.AddTo(cases);
         CancellationCases.AddTo(cases);
         CrashCases.AddTo(cases);
         LogCases.AddTo(cases);

@@ -17,7 +17,7 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
     private readonly SteppedClock _time = new(clock.GetUtcNow());
 
     // Work the store posts to itself, which must drain before time advances.
-    private readonly Queue<Action> _own = new();
+    private readonly Queue<Action> _selfPosted = new();
 
     public override TimeProvider Time => _time;
 
@@ -25,7 +25,7 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
     {
         if (Current == this)
         {
-            _own.Enqueue(() => d(state));
+            _selfPosted.Enqueue(() => d(state));
             return;
         }
 
@@ -34,7 +34,7 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
             {
                 CatchUp();
                 d(state);
-                RunOwnWork();
+                RunSelfPostedWork();
             },
             null
         );
@@ -49,15 +49,15 @@ internal sealed class ControllerMailbox(Mailbox inner, TimeProvider clock) : Wra
         {
             _time.Set(due);
             timer.Fire();
-            RunOwnWork();
+            RunSelfPostedWork();
         }
 
         _time.Set(now);
     }
 
-    private void RunOwnWork()
+    private void RunSelfPostedWork()
     {
-        while (_own.TryDequeue(out Action? work))
+        while (_selfPosted.TryDequeue(out Action? work))
         {
             work();
         }

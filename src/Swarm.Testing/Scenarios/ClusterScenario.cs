@@ -26,7 +26,7 @@ public sealed class ClusterScenario
 
     private readonly ClusterScenarioOptions _options;
     private readonly SimulatedCluster _cluster;
-    private readonly RepeatedCalls _calls;
+    private readonly RetryingCalls _calls;
     private readonly SeededRandom _random;
     private readonly List<string> _services = [];
     private readonly SortedDictionary<string, long> _faults = new(StringComparer.Ordinal);
@@ -55,7 +55,7 @@ public sealed class ClusterScenario
                 },
             }
         );
-        _calls = new RepeatedCalls(_cluster, Count);
+        _calls = new RetryingCalls(_cluster, Count);
         _random = _cluster.Loop.ForkRandom();
     }
 
@@ -445,7 +445,7 @@ public sealed class ClusterScenario
 
 /// <summary>Calls a simulated cluster's manager, retrying as a client should when there is no leader or the outcome is unknown.</summary>
 /// <param name="count">Increments a named counter.</param>
-internal sealed class RepeatedCalls(SimulatedCluster cluster, Action<string> count)
+internal sealed class RetryingCalls(SimulatedCluster cluster, Action<string> count)
 {
     private const int MaxAttempts = 30;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);

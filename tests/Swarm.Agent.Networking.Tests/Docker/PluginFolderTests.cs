@@ -27,16 +27,16 @@ public sealed class PluginFolderTests : IDisposable
         PluginFolder.RemoveUnused(Path.Combine(_directory, "none"), DateTimeOffset.MaxValue);
 
     [Fact]
-    public void RemoveUnusedDescriptions_OfNodesWithoutADirectory_AreRemoved()
+    public void RemoveUnusedFallbackSpecs_OfNodesWithoutADirectory_AreRemoved()
     {
-        PluginFolder.DescribeAbsence(_directory, "swarm-here", _directory);
-        PluginFolder.DescribeAbsence(_directory, "swarm-gone", Path.Combine(_directory, "none"));
+        PluginFolder.WriteFallbackSpec(_directory, "swarm-here", _directory);
+        PluginFolder.WriteFallbackSpec(_directory, "swarm-gone", Path.Combine(_directory, "none"));
         File.WriteAllText(Path.Combine(_directory, "swarm-other.json"), "no JSON");
 
-        PluginFolder.RemoveUnusedDescriptions(_directory);
+        PluginFolder.RemoveUnusedFallbackSpecs(_directory);
 
         Assert.Equal(["swarm-here.json", "swarm-other.json"], Names());
-        PluginFolder.RemoveUnusedDescriptions(Path.Combine(_directory, "none"));
+        PluginFolder.RemoveUnusedFallbackSpecs(Path.Combine(_directory, "none"));
     }
 
     private Socket Listen(string name)

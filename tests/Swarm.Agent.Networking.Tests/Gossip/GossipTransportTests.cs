@@ -95,7 +95,7 @@ public sealed class GossipTransportTests : IAsyncDisposable
         public Task StartAsync(IReadOnlyList<IPEndPoint> others) =>
             Transport.RunAsync(machine =>
             {
-                machine.SetEntryPoints(others);
+                machine.SetSeeds(others);
                 Set(machine, "1");
                 machine.Start(Transport.Now);
                 return true;

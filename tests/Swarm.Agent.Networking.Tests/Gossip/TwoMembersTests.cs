@@ -95,6 +95,6 @@ public sealed class TwoMembersTests : IAsyncDisposable
 
     private static Task HasTasksAsync(NetworkNamespace client, int count) =>
         Eventually.TrueAsync($"tasks.web has {count} addresses", async () =>
-            (await NameClient.ResolveAsync(client, "tasks.web")).Count == count
+            (await TaskDnsClient.ResolveAsync(client, "tasks.web")).Count == count
         );
 }

@@ -36,7 +36,7 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
         TaskNamespace? created = await Node.Networks.CreateNamespaceAsync(TaskObject(1, IngressNetwork(), BackNetwork()));
         using NetworkNamespace task = NetworkNamespace.Open(created!.Path);
         using var server = new TaskServer("web1", task);
-        Assert.Equal([IPAddress.Parse("10.0.1.2")], await NameClient.ResolveAsync(task, "web"));
+        Assert.Equal([IPAddress.Parse("10.0.1.2")], await TaskDnsClient.ResolveAsync(task, "web"));
 
         // The next run has only its saved content.
         await Node.RestartAsync();

@@ -191,7 +191,7 @@ public sealed class HostPartsTests
             ("eth0", "", "169.254.193.3"),
         ];
 
-        IReadOnlyList<string> owners = FormerNetworks.FindOwners(
+        IReadOnlyList<string> owners = OrphanedNetworks.FindOwners(
             "nfedcba9",
             IPNetwork.Parse("169.254.192.0/20"),
             [.. links.Select(static (l, i) => new Link(i, l.Name, l.Kind, IsUp: true, Mtu: 1500, Address: null, Master: 0))],

@@ -50,9 +50,9 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         Assert.Equal([5, 5], (await OverlayHosts.CountAsync(second, VirtualAddress, 10)).Values);
         Assert.Equal(("web1", "10.0.1.12"), await OverlayHosts.AskAsync(second, IPAddress.Parse("10.0.1.11")));
 
-        Assert.Equal([VirtualAddress], await NameClient.ResolveAsync(first, "web"));
-        Assert.Equal(2, (await NameClient.ResolveAsync(first, "tasks.web")).Count);
-        Assert.Equal([IPAddress.Parse("10.0.1.12")], await NameClient.ResolveAsync(first, "web.2.task2.back"));
+        Assert.Equal([VirtualAddress], await TaskDnsClient.ResolveAsync(first, "web"));
+        Assert.Equal(2, (await TaskDnsClient.ResolveAsync(first, "tasks.web")).Count);
+        Assert.Equal([IPAddress.Parse("10.0.1.12")], await TaskDnsClient.ResolveAsync(first, "web.2.task2.back"));
 
         // The other machine is outside of the networks.
         Serve("outside", _hosts.Second.Machine);
@@ -73,9 +73,9 @@ public sealed class NodeNetworksTests : IAsyncDisposable
             });
         await _hosts.First.Manager.SendAsync(own, other);
 
-        Assert.Equal([VirtualAddress], await NameClient.ResolveAsync(task, "web"));
-        Assert.Equal([VirtualAddress], await NameClient.ResolveAsync(task, "web.back"));
-        Assert.Equal([IPAddress.Parse("10.0.1.3")], await NameClient.ResolveAsync(task, "b_web"));
+        Assert.Equal([VirtualAddress], await TaskDnsClient.ResolveAsync(task, "web"));
+        Assert.Equal([VirtualAddress], await TaskDnsClient.ResolveAsync(task, "web.back"));
+        Assert.Equal([IPAddress.Parse("10.0.1.3")], await TaskDnsClient.ResolveAsync(task, "b_web"));
 
         static void Change(NetworkService service, string stack)
         {

@@ -55,7 +55,7 @@ public sealed class ChangeOrderTests
         {
             content.Update(message);
             state = desired.Create(content, Settings, Own, []);
-            HostNetworksCheck.ThrowIfInvalid(state);
+            HostNetworksValidator.ThrowIfInvalid(state);
         }
 
         return DesiredText.Of(state!);

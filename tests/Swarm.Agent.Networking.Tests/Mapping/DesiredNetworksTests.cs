@@ -175,11 +175,11 @@ public sealed class DesiredNetworksTests
         ];
         HostNetworks desired = Create(items, [Own]);
 
-        KeptAddresses kept = desired.Networks.Single(static n => n.Name == "ingress").KeptAddresses!;
+        ClientAddressPreservation kept = desired.Networks.Single(static n => n.Name == "ingress").ClientAddressPreservation!;
         Assert.Equal(["02420A0000CA", "02420A0000CB"], kept.Balancers.Select(static b => $"{b}"));
         Assert.Equal([Ip("10.0.0.13")], kept.ExceptTasks);
         Assert.Equal([IPNetwork.Parse("10.0.1.0/24")], kept.ExceptClients);
-        Assert.Null(desired.Networks.Single(static n => n.Name == "back").KeptAddresses);
+        Assert.Null(desired.Networks.Single(static n => n.Name == "back").ClientAddressPreservation);
         Assert.Same(desired, Create(items, [Own]));
 
         NetworkChange translated = WebService(static s => s.Ports[0].IsTranslated = true);
@@ -224,7 +224,7 @@ public sealed class DesiredNetworksTests
         HostNetworks desired = _desired.Create(Content(IngressNetwork(), NodeItem(1), Web(1, 1)), Settings, [], [container]);
 
         Assert.True(Assert.Single(desired.Networks).HasUplink);
-        HostNetworksCheck.ThrowIfInvalid(desired);
+        HostNetworksValidator.ThrowIfInvalid(desired);
     }
 
     [Fact]
@@ -304,7 +304,7 @@ public sealed class DesiredNetworksTests
     private HostNetworks Create(IEnumerable<NetworkChange> changes, IReadOnlyList<LocalTask> tasks)
     {
         HostNetworks desired = _desired.Create(Content(changes), Settings, tasks, []);
-        HostNetworksCheck.ThrowIfInvalid(desired);
+        HostNetworksValidator.ThrowIfInvalid(desired);
         return desired;
     }
 }

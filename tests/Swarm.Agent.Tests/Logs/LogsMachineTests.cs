@@ -64,15 +64,15 @@ public sealed class LogsMachineTests
     }
 
     [Fact]
-    public void ReaderEnded_Last_SaysCloseAfterTheLastLine()
+    public void ReaderCompleted_Last_SaysCloseAfterTheLastLine()
     {
         Subscribe("s");
         Line("s", "one");
         Line("s", "two");
-        Assert.Empty(_machine.ReaderEnded("s", "a"));
+        Assert.Empty(_machine.ReaderCompleted("s", "a"));
         Assert.False(Sends(_machine.Sent("s")).Close);
         Assert.True(Sends(_machine.Sent("s")).Close);
-        Assert.False(Assert.IsType<LogsOutput.Close>(Assert.Single(_machine.Sent("s"))).AtOnce);
+        Assert.False(Assert.IsType<LogsOutput.Close>(Assert.Single(_machine.Sent("s"))).Immediately);
         Assert.Equal(0, _machine.Count);
     }
 
@@ -137,8 +137,8 @@ public sealed class LogsMachineTests
         Assert.Equal(("follows", "late"), (read.SubscriptionId, read.TaskId));
         Assert.True(read.Options.Follow);
         Assert.Empty(_machine.TaskAdded(late));
-        Assert.Empty(_machine.ReaderEnded("follows", "a"));
-        Assert.Empty(_machine.ReaderEnded("follows", "late"));
+        Assert.Empty(_machine.ReaderCompleted("follows", "a"));
+        Assert.Empty(_machine.ReaderCompleted("follows", "late"));
     }
 
     [Fact]
@@ -149,7 +149,7 @@ public sealed class LogsMachineTests
         Assert.Empty(Subscribe("s"));
         Assert.Empty(_machine.TaskAdded(Samples.Task("late")));
         Assert.Empty(Line("s", "two"));
-        Assert.Empty(_machine.ReaderEnded("s", "a"));
+        Assert.Empty(_machine.ReaderCompleted("s", "a"));
 
         Assert.Equal("two\n", Assert.Single(Sends(_machine.Sent("s")).Messages).Data.ToStringUtf8());
         Assert.True(Sends(_machine.Sent("s")).Close);
@@ -168,7 +168,7 @@ public sealed class LogsMachineTests
     {
         Subscribe("s", follow: true);
         var outputs = _machine.Subscribed(new SubscriptionMessage { Id = "s", Close = true }, [A]);
-        Assert.True(Assert.IsType<LogsOutput.Close>(Assert.Single(outputs)).AtOnce);
+        Assert.True(Assert.IsType<LogsOutput.Close>(Assert.Single(outputs)).Immediately);
         Assert.Empty(Line("s", "late"));
     }
 
@@ -197,7 +197,7 @@ public sealed class LogsMachineTests
     {
         Subscribe("1");
         Subscribe("2");
-        Assert.Equal(2, _machine.SessionLost().OfType<LogsOutput.Close>().Count(static close => close.AtOnce));
+        Assert.Equal(2, _machine.SessionLost().OfType<LogsOutput.Close>().Count(static close => close.Immediately));
         Assert.Equal(0, _machine.Count);
         Assert.Empty(_machine.Sent("1"));
     }

@@ -41,7 +41,7 @@ public sealed class UnreachableExecutorTests
     [Fact]
     public void StopAsync_DrainOfATaskThatBlocksAndCannotBeTerminated_EndsSoonAfterTheTimeLimit()
     {
-        _world.Executor.IsStubborn = true;
+        _world.Executor.HangsOnShutdown = true;
         StartTask();
         Fail("terminate t1");
         DateTimeOffset before = _world.Loop.Now;

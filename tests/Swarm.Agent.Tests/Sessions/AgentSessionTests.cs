@@ -58,11 +58,11 @@ public sealed class AgentSessionTests
     [Fact]
     public void SessionSilent_FirstMessageOrHeartbeatMissing_TriesAgain()
     {
-        _manager.Answers = false;
+        _manager.RespondsToSessions = false;
         _world.Start();
         _world.Until(() => _world.Observer.Events.Contains("lost DeadlineExceeded"), "the attempt to fail");
-        _manager.Answers = true;
-        _manager.AnswersHeartbeats = false;
+        _manager.RespondsToSessions = true;
+        _manager.AcknowledgesHeartbeats = false;
         _world.Until(() => _manager.Sessions.Count >= 3 && _manager.Session.Heartbeats > 0, "a session whose heartbeats get no response");
         Assert.Equal(1, _world.Connector.Open);
     }

@@ -22,7 +22,7 @@ public sealed class AgentMetricsTests
         _world.Start();
         Until((TaskState.Running, 2));
 
-        _world.Executor.World["t2"].End(3);
+        _world.Executor.World["t2"].Exit(3);
         Until((TaskState.Running, 1), (TaskState.Failed, 1));
         _world.Crash();
         _world.Start();

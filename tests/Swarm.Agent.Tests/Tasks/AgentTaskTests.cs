@@ -31,7 +31,7 @@ public sealed class AgentTaskTests
         Assert.Equal((7, "started"), (running.Container.Pid, running.Message));
         Assert.NotNull(running.Timestamp);
 
-        _world.Executor.World["t1"].End(3);
+        _world.Executor.World["t1"].Exit(3);
         _world.UntilReported("t1", TaskState.Failed);
         Assert.Equal(3, _manager.Session.Last("t1")!.Container.ExitCode);
         Assert.Contains("3", _manager.Session.Last("t1")!.Err, StringComparison.Ordinal);
@@ -131,7 +131,7 @@ public sealed class AgentTaskTests
 
         Assert.Single(_manager.Sessions);
         Assert.Equal(2, _manager.Session.Assignments.Count);
-        Assert.True(_manager.Session.Assignments[0].IsOver);
+        Assert.True(_manager.Session.Assignments[0].IsCompleted);
         _world.Until(() => _world.Store.Tasks.Count == 2, "the unassigned task to be deleted");
         Assert.True(_world.Executor.World["t1"].IsRemoved);
         Assert.True(_world.Executor.World["t2"].IsRunning);

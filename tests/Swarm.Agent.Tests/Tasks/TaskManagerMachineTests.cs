@@ -25,7 +25,7 @@ public sealed class TaskManagerMachineTests
         End(machine, TaskOperation.Wait);
         Assert.Equal(TaskState.Complete, Save(machine));
         Waits(machine);
-        Assert.True(machine.HasEnded);
+        Assert.True(machine.IsTerminalStateSaved);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class TaskManagerMachineTests
         machine.Assign(Samples.Task("t1", TaskState.Shutdown));
 
         Assert.True(machine.ShouldCancel(TaskOperation.Wait));
-        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Cancelled, interrupted: true);
+        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Canceled, interrupted: true);
         Save(machine);
         Assert.False(machine.ShouldCancel(TaskOperation.Shutdown));
         End(machine, TaskOperation.Shutdown);
@@ -70,7 +70,7 @@ public sealed class TaskManagerMachineTests
         machine.Assign(changed);
 
         Assert.True(machine.ShouldCancel(TaskOperation.Wait));
-        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Cancelled, interrupted: true);
+        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Canceled, interrupted: true);
         Save(machine);
         TaskStep update = machine.Next(_now);
         Assert.Equal(TaskStepKind.Update, update.Kind);
@@ -94,7 +94,7 @@ public sealed class TaskManagerMachineTests
     {
         TaskManagerMachine machine = Make(Samples.Task("t1"));
         RunTo(machine, TaskOperation.Prepare);
-        machine.Ended(new TaskOutcome(TaskOperation.Prepare, TaskOutcomeKind.Temporary, "registry busy"), false, default, _now);
+        machine.OperationCompleted(new TaskOutcome(TaskOperation.Prepare, TaskOutcomeKind.Temporary, "registry busy"), false, default, _now);
         Assert.Equal(TaskState.Preparing, Save(machine));
         Assert.Equal("registry busy", machine.Status.Err);
         Assert.Equal(_now + Second, machine.Next(_now).Until);
@@ -107,7 +107,7 @@ public sealed class TaskManagerMachineTests
     {
         TaskManagerMachine machine = Make(Samples.Task("t1"));
         RunTo(machine, TaskOperation.Prepare);
-        machine.Ended(new TaskOutcome(TaskOperation.Prepare, TaskOutcomeKind.Temporary, "busy"), false, default, _now);
+        machine.OperationCompleted(new TaskOutcome(TaskOperation.Prepare, TaskOutcomeKind.Temporary, "busy"), false, default, _now);
         machine.Assign(Samples.Task("t1", TaskState.Shutdown));
         Save(machine);
         Operates(machine, TaskOperation.Shutdown);
@@ -121,7 +121,7 @@ public sealed class TaskManagerMachineTests
     {
         TaskManagerMachine machine = Make(Samples.Task("t1"));
         RunTo(machine, operation);
-        machine.Ended(new TaskOutcome(operation, TaskOutcomeKind.Failed, "broken"), false, default, _now);
+        machine.OperationCompleted(new TaskOutcome(operation, TaskOutcomeKind.Failed, "broken"), false, default, _now);
         Assert.Equal(expected, Save(machine));
         Assert.Equal("broken", machine.Status.Err);
         Waits(machine);
@@ -153,32 +153,32 @@ public sealed class TaskManagerMachineTests
         TaskManagerMachine machine = Running();
         machine.Unassign();
         Assert.True(machine.ShouldCancel(TaskOperation.Wait));
-        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Cancelled, interrupted: true);
+        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Canceled, interrupted: true);
         TaskStep save = machine.Next(_now);
         Assert.False(save.Value!.IsAssigned);
         machine.Saved(save.Value);
         End(machine, TaskOperation.Shutdown);
         Assert.Equal(TaskState.Shutdown, Save(machine));
         Assert.Equal(TaskStepKind.Remove, machine.Next(_now).Kind);
-        machine.RemoveEnded(false, _now);
+        machine.RemoveCompleted(false, _now);
         Assert.Equal(_now + Second, machine.Next(_now).Until);
         _now += Second;
         Assert.Equal(TaskStepKind.Remove, machine.Next(_now).Kind);
-        machine.RemoveEnded(true, _now);
+        machine.RemoveCompleted(true, _now);
         Assert.Equal(TaskStepKind.Delete, machine.Next(_now).Kind);
         machine.Deleted();
         Assert.Equal(TaskStepKind.Done, machine.Next(_now).Kind);
     }
 
     [Fact]
-    public void RemoveEnded_KeepsFailing_IsGivenUpAfterFiveTries()
+    public void RemoveCompleted_KeepsFailing_IsGivenUpAfterFiveTries()
     {
         var machine = new TaskManagerMachine(Stored(TaskState.Shutdown) with { IsAssigned = false }, true, Second);
         machine.ControllerCreated();
         for (int i = 0; i < 5; i++)
         {
             Assert.Equal(TaskStepKind.Remove, machine.Next(_now).Kind);
-            machine.RemoveEnded(false, _now);
+            machine.RemoveCompleted(false, _now);
             _now += Second;
         }
 
@@ -192,7 +192,7 @@ public sealed class TaskManagerMachineTests
         machine.Unassign();
         ClusterTask again = Samples.Task("t1");
         machine.Assign(again);
-        Assert.Same(again, machine.AssignedAgain);
+        Assert.Same(again, machine.Reassignment);
         Assert.True(machine.IsUnassigned);
     }
 
@@ -201,13 +201,13 @@ public sealed class TaskManagerMachineTests
     {
         TaskManagerMachine machine = Running();
         machine.Drain();
-        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Cancelled, interrupted: true);
+        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Canceled, interrupted: true);
         Operates(machine, TaskOperation.Shutdown);
         machine.Terminate();
         Assert.True(machine.ShouldCancel(TaskOperation.Shutdown));
-        machine.Ended(new TaskOutcome(TaskOperation.Shutdown, TaskOutcomeKind.Cancelled), true, default, _now);
+        machine.OperationCompleted(new TaskOutcome(TaskOperation.Shutdown, TaskOutcomeKind.Canceled), true, default, _now);
         Operates(machine, TaskOperation.Terminate);
-        machine.Ended(TaskOutcome.Success(TaskOperation.Terminate), false, default, _now);
+        machine.OperationCompleted(TaskOutcome.Success(TaskOperation.Terminate), false, default, _now);
         Assert.Equal(TaskState.Shutdown, Save(machine));
     }
 
@@ -231,7 +231,7 @@ public sealed class TaskManagerMachineTests
         var facts = new TaskRuntimeStatus(null, new PortStatus { Ports = { new PortConfig { PublishedPort = 8080 } } });
         machine.Observe(facts);
         Assert.True(machine.ShouldCancel(TaskOperation.Wait));
-        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Cancelled, interrupted: true);
+        EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Canceled, interrupted: true);
         Save(machine);
         Assert.Equal(8080u, machine.SavedStatus.PortStatus.Ports[0].PublishedPort);
         Operates(machine, TaskOperation.Wait);
@@ -281,7 +281,7 @@ public sealed class TaskManagerMachineTests
 
                             TaskState onDisk = disk!.Status!.State;
                             Assert.True(step.Operation != TaskOperation.Start || onDisk == TaskState.Starting);
-                            machine.Ended(TaskOutcome.Success(step.Operation), false, default, _now);
+                            machine.OperationCompleted(TaskOutcome.Success(step.Operation), false, default, _now);
                         }
                     }
                 }
@@ -325,7 +325,7 @@ public sealed class TaskManagerMachineTests
             }
             else
             {
-                machine.Ended(TaskOutcome.Success(step.Operation), false, default, _now);
+                machine.OperationCompleted(TaskOutcome.Success(step.Operation), false, default, _now);
             }
         }
 
@@ -350,7 +350,7 @@ public sealed class TaskManagerMachineTests
             Operates(machine, operation);
         }
 
-        machine.Ended(new TaskOutcome(operation, kind), interrupted, default, _now);
+        machine.OperationCompleted(new TaskOutcome(operation, kind), interrupted, default, _now);
     }
 
     private void Operates(TaskManagerMachine machine, TaskOperation operation)

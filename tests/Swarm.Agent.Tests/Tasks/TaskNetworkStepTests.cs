@@ -20,7 +20,7 @@ public sealed class TaskNetworkStepTests
         Assert.Equal(TaskStepKind.Drain, machine.Next(_now).Kind);
         machine.Drained();
         Operates(machine, TaskOperation.Shutdown);
-        machine.Ended(new TaskOutcome(TaskOperation.Shutdown, TaskOutcomeKind.Temporary, "busy"), false, default, _now);
+        machine.OperationCompleted(new TaskOutcome(TaskOperation.Shutdown, TaskOutcomeKind.Temporary, "busy"), false, default, _now);
         Save(machine);
 
         Assert.Equal(new TaskStep(TaskStepKind.Operate, TaskOperation.Shutdown), machine.Next(_now + Second));
@@ -65,26 +65,26 @@ public sealed class TaskNetworkStepTests
     public void Next_WorkHasEnded_SavesTheStateAndThenReleases()
     {
         TaskManagerMachine machine = Create(TaskState.Running, TaskState.Running);
-        machine.Ended(TaskOutcome.Success(TaskOperation.Wait), false, default, _now);
+        machine.OperationCompleted(TaskOutcome.Success(TaskOperation.Wait), false, default, _now);
         Assert.Equal(TaskState.Complete, Save(machine));
-        Assert.True(machine.HasEnded);
+        Assert.True(machine.IsTerminalStateSaved);
         Assert.False(machine.IsFinished);
         Assert.Equal(TaskStepKind.Release, machine.Next(_now).Kind);
-        machine.ReleaseEnded(true, _now);
+        machine.ReleaseCompleted(true, _now);
 
         Assert.True(machine.IsFinished);
         Assert.Equal(new TaskStep(TaskStepKind.Wait), machine.Next(_now));
     }
 
     [Fact]
-    public void ReleaseEnded_KeepsFailing_IsGivenUpAfterFiveTriesAndTheTaskIsRemoved()
+    public void ReleaseCompleted_KeepsFailing_IsGivenUpAfterFiveTriesAndTheTaskIsRemoved()
     {
         TaskManagerMachine machine = Create(TaskState.Shutdown, TaskState.Remove, isAssigned: false);
         DateTimeOffset now = _now;
         for (int i = 0; i < 5; i++)
         {
             Assert.Equal(TaskStepKind.Release, machine.Next(now).Kind);
-            machine.ReleaseEnded(false, now);
+            machine.ReleaseCompleted(false, now);
             DateTimeOffset? next = i < 4 ? now + Second : null;
             Assert.Equal(next, machine.Next(now).Until);
             now += Second;

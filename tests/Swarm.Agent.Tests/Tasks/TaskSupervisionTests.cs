@@ -51,7 +51,7 @@ public sealed class TaskSupervisionTests
     {
         Start(TaskSettings.TimeoutLabel, "30s", TaskState.Running);
         _world.Crash();
-        Work.End(3);
+        Work.Exit(3);
         _world.For(TimeSpan.FromMinutes(1));
 
         _world.Start().UntilReported("t1", TaskState.Failed);
@@ -101,7 +101,7 @@ public sealed class TaskSupervisionTests
     [InlineData(false)]
     public void Stop_StandaloneTask_SurvivesOnlyIfTheNodeReturns(bool returns)
     {
-        _world.Options.KeepsIrreplaceableTasks = () => returns;
+        _world.Options.ShouldKeepIrreplaceableTasks = () => returns;
         _world.Options.IsFinalShutdown = () => !returns;
         _world.Start().UntilReported("t1", TaskState.Running);
 
@@ -115,7 +115,7 @@ public sealed class TaskSupervisionTests
     [InlineData(false)]
     public void Stop_RemovalHasNotBeenSentYet_RemovesTheTask(bool drain)
     {
-        _world.Options.KeepsIrreplaceableTasks = static () => true;
+        _world.Options.ShouldKeepIrreplaceableTasks = static () => true;
         _world.Start().UntilReported("t1", TaskState.Running);
         _task.DesiredState = TaskState.Remove;
 

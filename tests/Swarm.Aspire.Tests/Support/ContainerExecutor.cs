@@ -63,7 +63,7 @@ internal sealed class ContainerExecutor() : ExecutorBase(RuntimePlugins.Docker),
     public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force = false, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<NodeImage>>(_images.TryRemove(name, out NodeImage? image) ? [image] : []);
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) => new Container(task);
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) => new Container(task);
 
     private sealed class Container(ClusterTask task) : TaskControllerBase(task)
     {

@@ -105,7 +105,7 @@ public sealed class BackupTests : IDisposable
         Assert.Equal((ulong)saved.Counts.Sum(static c => c.Value), restored.Restored);
         Assert.Equal(new FileInfo(Path).Length, saved.Bytes);
         Assert.Equal("host-1", Assert.Single(saved.Nodes).Description.Hostname);
-        Assert.True(FileRights.IsPrivate(Path));
+        Assert.True(TestFilePermissions.IsPrivate(Path));
         OnlyTheFile();
         byte[] bytes = await File.ReadAllBytesAsync(Path, Cancellation);
         Secret secret = from.Writer.Committed.All<Secret>().First(static s => s.Spec.Data.Length > 20);

@@ -33,7 +33,7 @@ public sealed class ClientFileTests : IDisposable
         Assert.Equal(_file.Credentials.Pair.KeyPem, loaded.Credentials.Pair.KeyPem);
         Assert.Equal(["alice.swarm"], Directory.GetFiles(_home).Select(Path.GetFileName));
         Assert.DoesNotContain("PRIVATE", loaded.ToString(), StringComparison.Ordinal);
-        Assert.True(FileRights.IsPrivate(path));
+        Assert.True(TestFilePermissions.IsPrivate(path));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public sealed class ClientFileTests : IDisposable
         string path = Path.Combine(_home, "alice.swarm");
         _file.Save(path);
         JsonNode json = JsonNode.Parse(File.ReadAllText(path))!;
-        json[property] = TestAuthority.DamageSignature((string)json[property]!);
+        json[property] = TestCertificateAuthority.CorruptSignature((string)json[property]!);
 
         SwarmException e = Assert.Throws<SwarmException>(() => ClientFile.Parse(json.ToJsonString()));
 

@@ -54,7 +54,7 @@ public sealed class FromFileTests
         await using ServedManagers managers = await ServedManagers.StartAsync(3);
         await using SwarmClient client = SwarmClient.FromFile(await managers.CreateFileAsync("alice"));
         var earlier = new List<DateTimeOffset>();
-        SwarmClient reader = client.AcceptEarlierState(earlier.Add);
+        SwarmClient reader = client.AllowStaleReads(earlier.Add);
         DateTimeOffset since = DateTimeOffset.UtcNow;
         managers.WithoutLeader[0] = since;
         managers.WithoutLeader[1] = since;

@@ -160,9 +160,9 @@ internal sealed class ServedManagers : IAsyncDisposable
             UnaryServerMethod<TRequest, TResponse> continuation
         )
         {
-            if (withoutLeader.TryGetValue(manager, out DateTimeOffset since) && EarlierState.IsAccepted(context.RequestHeaders))
+            if (withoutLeader.TryGetValue(manager, out DateTimeOffset since) && StaleReads.IsAccepted(context.RequestHeaders))
             {
-                EarlierState.Use(context, since);
+                StaleReads.MarkStale(context, since);
             }
 
             return continuation(request, context);

@@ -120,8 +120,8 @@ public sealed class EventTests
     }
 
     [Theory]
-    [InlineData(StatusReason.CanariesStart, StatusReason.CanariesWait, "canary-waits")]
-    [InlineData(StatusReason.CanariesWait, StatusReason.CanariesPromoted, "canary-promoted")]
+    [InlineData(StatusReason.CanariesStarting, StatusReason.CanariesAwaitingPromotion, "canary-waits")]
+    [InlineData(StatusReason.CanariesAwaitingPromotion, StatusReason.CanariesPromoted, "canary-promoted")]
     public void Describe_Canaries_ReportsTheWaitAndThePromotion(StatusReason before, StatusReason after, string action)
     {
         Service old = TestObjects.Service();

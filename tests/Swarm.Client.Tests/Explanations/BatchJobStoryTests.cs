@@ -17,7 +17,7 @@ public sealed class BatchJobStoryTests
         ClusterTask[] tasks = [TestObjects.Created(TestObjects.Task("a", job), 60), TestObjects.Created(TestObjects.Task("b", job), 2)];
         Array.ForEach(tasks, static t => t.DesiredState = TaskState.Complete);
 
-        SlotStory slot = Assert.Single(ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now).Slots);
+        SlotExplanation slot = Assert.Single(ServiceExplanation.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now).Slots);
 
         Assert.Equal("is still running on host-n1", Assert.Single(slot.Attempts).Text);
     }
@@ -85,7 +85,7 @@ public sealed class BatchJobStoryTests
         });
         tasks[0].JobIteration = new ObjectVersion { Index = 2 };
 
-        ServiceStory story = ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
+        ServiceExplanation story = ServiceExplanation.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
 
         Assert.Equal("1 of 2 tasks have completed in run 3, and 1 task is running", story.Summary);
         Assert.Equal(["has completed on host-n1", "is running on host-n1"], story.Slots.Select(static s => s.Summary));
@@ -101,7 +101,7 @@ public sealed class BatchJobStoryTests
         BatchJobSchedule.Write(job.Spec.Annotations, "30 3 * * *");
         var now = new DateTimeOffset(2026, 12, 21, 4, 0, 0, TimeSpan.Zero);
 
-        ServiceStory story = ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], now);
+        ServiceExplanation story = ServiceExplanation.Of(job, [], [TestObjects.Node("n1", "host-n1")], now);
 
         var planned = new Api.Ext.ScheduleStatus { Next = Google.Protobuf.WellKnownTypes.Timestamp.FromDateTimeOffset(now.AddHours(1)) };
         Assert.Equal(
@@ -122,7 +122,7 @@ public sealed class BatchJobStoryTests
         job.Spec.GlobalJob = new GlobalJob();
         job.Spec.Annotations.Name = "import";
         job.JobStatus = BatchJobRuns.CreateWaiting(run);
-        Assert.Equal(expected, ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], TestManager.Now).Summary);
+        Assert.Equal(expected, ServiceExplanation.Of(job, [], [TestObjects.Node("n1", "host-n1")], TestManager.Now).Summary);
     }
 
     [Fact]
@@ -131,17 +131,17 @@ public sealed class BatchJobStoryTests
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.JobStatus = BatchJobRuns.StartNext(job, Timestamp.FromDateTimeOffset(TestManager.Now));
-        ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
+        ClusterTask failed = TestObjects.Replaced(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
         ClusterTask next = TestObjects.Created(TestObjects.Task("b", job, 0, node: "n2"), 2);
-        ClusterTask earlierRun = TestObjects.Ended(TestObjects.Task("old", job, 0, TaskState.Complete), 90);
+        ClusterTask earlierRun = TestObjects.Replaced(TestObjects.Task("old", job, 0, TaskState.Complete), 90);
         failed.JobIteration = job.JobStatus.JobIteration;
         next.JobIteration = job.JobStatus.JobIteration;
         Node[] nodes = [TestObjects.Node("n1", "host-n1"), TestObjects.Node("n2", "host-n2")];
 
-        SlotStory slot = Assert.Single(ServiceStory.Of(job, [earlierRun, failed, next], nodes, TestManager.Now).Slots);
+        SlotExplanation slot = Assert.Single(ServiceExplanation.Of(job, [earlierRun, failed, next], nodes, TestManager.Now).Slots);
 
         Assert.Equal(("web.0", "is running on host-n2"), (slot.Name, slot.Summary));
         Assert.Equal("failed on host-n1: exit 3", Assert.Single(slot.Attempts).Text);
-        Assert.Equal(slot.Attempts, ServiceStory.OfTask(failed, job, [earlierRun, failed, next], nodes, TestManager.Now).Attempts);
+        Assert.Equal(slot.Attempts, ServiceExplanation.OfTask(failed, job, [earlierRun, failed, next], nodes, TestManager.Now).Attempts);
     }
 }

@@ -46,7 +46,7 @@ public sealed class NetworkCheckPlanTests
         task.Status.State = state;
         task.Status.Err = reason;
 
-        Assert.Equal(hasEnded, NetworkCheckPlan.HasEnded(task));
+        Assert.Equal(hasEnded, NetworkCheckPlan.HasFinished(task));
     }
 
     [Fact]

@@ -96,7 +96,7 @@ internal static class NetworkedCluster
         node.Status.Addr = $"192.0.2.{number}";
         node.Description.Engine = new EngineDescription
         {
-            Labels = { [ClientAddresses.Label] = ClientAddresses.Kept },
+            Labels = { [ClientAddresses.Label] = ClientAddresses.Preserved },
             Plugins =
             {
                 new PluginDescription { Type = "Network", Name = NetworkObjects.Overlay },

@@ -18,7 +18,7 @@ public sealed class BatchJobScheduleTests
         ServiceSpec job = Job();
         BatchJobSchedule.Write(job.Annotations, expression, zone, CronOverlap.Wait, TimeSpan.FromSeconds(90));
         BatchJobSchedule.Validate(job);
-        CronRule schedule = BatchJobSchedule.Find(job)!;
+        CronSchedule schedule = BatchJobSchedule.Find(job)!;
 
         Assert.Equal(Time(next), schedule.GetNext(Time(after)));
         Assert.Equal(
@@ -32,9 +32,9 @@ public sealed class BatchJobScheduleTests
     {
         ServiceSpec job = Job();
         BatchJobSchedule.Write(job.Annotations, "30 3 * * *", "Europe/Vienna");
-        CronRule stored = BatchJobSchedule.Find(job)!;
+        CronSchedule stored = BatchJobSchedule.Find(job)!;
 
-        Assert.True(CronRule.TryCreate("30 3 * * *", "Europe/Vienna", out CronRule? rule, out _));
+        Assert.True(CronSchedule.TryCreate("30 3 * * *", "Europe/Vienna", out CronSchedule? rule, out _));
 
         Assert.Equal((stored.Overlap, stored.Deadline), (rule.Overlap, rule.Deadline));
         Assert.Equal(stored.GetNext(DateTimeOffset.UnixEpoch), rule.GetNext(DateTimeOffset.UnixEpoch));
@@ -120,7 +120,7 @@ public sealed class BatchJobScheduleTests
         BatchJobSchedule.Write(job.Annotations, "@daily", "Europe/Vienna", CronOverlap.Replace, TimeSpan.FromHours(1));
         BatchJobSchedule.Write(job.Annotations, "@hourly");
         Assert.Equal(("UTC", CronOverlap.Skip), (BatchJobSchedule.Find(job)!.TimeZone.Id, BatchJobSchedule.Find(job)!.Overlap));
-        Assert.Equal(CronRule.DefaultDeadline, BatchJobSchedule.Find(job)!.Deadline);
+        Assert.Equal(CronSchedule.DefaultDeadline, BatchJobSchedule.Find(job)!.Deadline);
 
         BatchJobSchedule.Remove(job.Annotations);
         Assert.Equal("own", Assert.Single(job.Annotations.Labels).Key);

@@ -38,7 +38,7 @@ public sealed class NodeInstancesTests
             }
         }
 
-        Assert.Equal(copies, string.Concat("abcd".Where(id => NodeInstances.IsCopy(node, Describe($"{id}")))));
+        Assert.Equal(copies, string.Concat("abcd".Where(id => NodeInstances.IsClone(node, Describe($"{id}")))));
     }
 
     [Theory]
@@ -58,7 +58,7 @@ public sealed class NodeInstancesTests
         NodeDescription sent = Describe("b");
         sent.CsiInfo.Add(new NodeCSIInfo { PluginName = "disks", NodeId = machine });
 
-        Assert.Equal(isCopy, NodeInstances.IsCopy(node, sent));
+        Assert.Equal(isCopy, NodeInstances.IsClone(node, sent));
     }
 
     private static NodeDescription Describe(string instance) =>

@@ -71,7 +71,7 @@ public sealed class ServiceBuilderTests
             .Schedule("30 3 * * *", "Europe/Vienna", CronOverlap.Wait, TimeSpan.FromHours(1))
             .KeepRuns(7)
             .StartAfter("database", "cache");
-        CronRule schedule = BatchJobSchedule.Find(job)!;
+        CronSchedule schedule = BatchJobSchedule.Find(job)!;
         Assert.Equal(
             ("30 3 * * *", CronOverlap.Wait, 7),
             (schedule.Expression, schedule.Overlap, BatchJobRuns.GetHistory(job.Annotations))

@@ -16,7 +16,7 @@ public sealed class TextRulesTests
         [TextRules.Ratio.Id] = static () => SpecText.ParseRatio("1.1"),
         [TextRules.FileMode.Id] = static () => SpecText.ParseMode("9", "0777"),
         [TextRules.PortForm.Id] = static () => PortText.Parse("80"),
-        [TextRules.PortRepeated.Id] = static () => PortText.Parse("target=80,target=81"),
+        [TextRules.DuplicatePortField.Id] = static () => PortText.Parse("target=80,target=81"),
         [TextRules.PortNumber.Id] = static () => PortText.Parse("web:70000"),
         [TextRules.PortProtocol.Id] = static () => PortText.Parse("web:80/icmp"),
         [TextRules.PortProtocols.Id] = static () => PortText.Parse("web:80/tcp:80/udp"),

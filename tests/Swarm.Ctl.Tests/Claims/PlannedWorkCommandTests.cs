@@ -180,7 +180,7 @@ public sealed class PlannedWorkCommandTests
         var waits = new UpdateStatus
         {
             State = UpdateStatus.Types.UpdateState.Updating,
-            Message = StatusText.Create(StatusReason.CanariesWait),
+            Message = StatusText.Create(StatusReason.CanariesAwaitingPromotion),
         };
         await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("web")!.WithUpdateStatus(waits)));
 

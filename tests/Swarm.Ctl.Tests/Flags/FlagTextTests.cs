@@ -11,10 +11,10 @@ public sealed class FlagTextTests
 {
     private static readonly Dictionary<string, Action> _rejected = new(StringComparer.Ordinal)
     {
-        [FlagRules.NetworkForm.Id] = static () => FlagText.ParseNetworks("alias=db"),
-        [FlagRules.MountForm.Id] = static () => FlagText.ParseMount(MountType.Bind, "/a"),
-        [FlagRules.TmpfsForm.Id] = static () => FlagText.ParseTmpfs("/t:depth=3"),
-        [FlagRules.FileForm.Id] = static () => FileReference.ParseAll("name:"),
+        [FlagRules.NetworkFormat.Id] = static () => FlagText.ParseNetworks("alias=db"),
+        [FlagRules.MountFormat.Id] = static () => FlagText.ParseMount(MountType.Bind, "/a"),
+        [FlagRules.TmpfsFormat.Id] = static () => FlagText.ParseTmpfs("/t:depth=3"),
+        [FlagRules.FileFormat.Id] = static () => FileReference.ParseAll("name:"),
         [FlagRules.FileField.Id] = static () => FileReference.ParseAll("source=a,colour=red"),
         [FlagRules.FileSource.Id] = static () => FileReference.ParseAll("target=a"),
         [FlagRules.FileOwner.Id] = static () => FileReference.ParseAll("source=a,uid=me"),
@@ -101,5 +101,5 @@ public sealed class FlagTextTests
     [InlineData("back,alias=")]
     [InlineData("back,colour=red")]
     public void Networks_OtherText_IsRejected(string text) =>
-        Assert.Equal(FlagRules.NetworkForm.Id, Assert.Throws<SwarmException>(() => FlagText.ParseNetworks(text)).Reason);
+        Assert.Equal(FlagRules.NetworkFormat.Id, Assert.Throws<SwarmException>(() => FlagText.ParseNetworks(text)).Reason);
 }

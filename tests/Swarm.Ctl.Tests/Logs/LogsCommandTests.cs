@@ -39,11 +39,11 @@ public sealed class LogsCommandTests
             .Output;
 
         Assert.Equal("2026-11-23T15:26:30Z web.1.t1@node-1    | tier=front,A=1 hello\n", output);
-        Assert.Equal(["n1"], logs.Asked!.Selector.NodeIds);
-        Assert.Equal((-3L, 1_769_860_800L), (logs.Asked.Options.Tail, logs.Asked.Options.Since.Seconds));
+        Assert.Equal(["n1"], logs.LastRequest!.Selector.NodeIds);
+        Assert.Equal((-3L, 1_769_860_800L), (logs.LastRequest.Options.Tail, logs.LastRequest.Options.Since.Seconds));
 
         Assert.Equal("hello\n", (await manager.CtlAsync("task", "logs", "t1", "--raw", "--tail", "all")).Succeeded().Output);
-        Assert.Equal(("t1", 0L), (Assert.Single(logs.Asked.Selector.TaskIds), logs.Asked.Options.Tail));
+        Assert.Equal(("t1", 0L), (Assert.Single(logs.LastRequest.Selector.TaskIds), logs.LastRequest.Options.Tail));
         Assert.Equal("web.1@node-1    | hello\n", (await manager.CtlAsync("service", "logs", "web", "--no-task-ids")).Succeeded().Output);
         (await manager.CtlAsync("service", "logs", "web", "--since", "yesterday")).FailedWith("use a duration such as 10m, or a timestamp");
     }
@@ -119,7 +119,7 @@ public sealed class LogsCommandTests
         );
         await using TestManager manager = await TestManager.StartAsync(logs: logs);
         await manager.PutAsync(TestObjects.Service());
-        logs.Meanwhile = async () =>
+        logs.OnSubscribed = async () =>
         {
             await manager.PutAsync(TestObjects.Node("n2", "node-2"));
             await manager.PutAsync(TestObjects.Task("t2", TestObjects.Service()));

@@ -19,7 +19,7 @@ public sealed class BatchJobFlagsTests
         );
 
         Assert.Equal(new ReplicatedJob { TotalCompletions = 5, MaxConcurrent = 2 }, job.ReplicatedJob);
-        CronRule schedule = BatchJobSchedule.Find(job)!;
+        CronSchedule schedule = BatchJobSchedule.Find(job)!;
         Assert.Equal(
             ("@daily", "Europe/Vienna", CronOverlap.Wait, TimeSpan.FromHours(1)),
             (schedule.Expression, schedule.TimeZoneName, schedule.Overlap, schedule.Deadline)

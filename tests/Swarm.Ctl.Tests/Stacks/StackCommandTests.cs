@@ -293,7 +293,7 @@ public sealed class StackCommandTests : IDisposable
         var waits = new UpdateStatus
         {
             State = UpdateStatus.Types.UpdateState.Updating,
-            Message = StatusText.Create(StatusReason.CanariesWait),
+            Message = StatusText.Create(StatusReason.CanariesAwaitingPromotion),
         };
         await manager.WriteAsync(tx => tx.Update(tx.GetByName<Service>("st_web")!.WithUpdateStatus(waits)));
         Write("site.conf", "3");

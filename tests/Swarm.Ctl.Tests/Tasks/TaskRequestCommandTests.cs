@@ -41,7 +41,7 @@ public sealed class TaskRequestCommandTests
     public async Task Exec_NameOfAServiceOrSlot_UsesARunningTask(string name, string? task)
     {
         await using TestManager manager = await StartAsync();
-        await manager.PutAsync(TestObjects.Ended(TestObjects.Task("t0", TestObjects.Service(), slot: 2), 10));
+        await manager.PutAsync(TestObjects.Replaced(TestObjects.Task("t0", TestObjects.Service(), slot: 2), 10));
         await manager.PutAsync(TestObjects.Task("t3", TestObjects.Service(), slot: 2));
 
         CtlResult result = await manager.CtlAsync("task", "exec", name, "cat");
@@ -127,7 +127,7 @@ public sealed class TaskRequestCommandTests
         CtlResult result = await manager.CtlAsync("stats", "web", "--by", by, "--format", "{{.name}} {{.tasks}} {{.cpus}}");
 
         Assert.Equal(expected + "\n", result.Output);
-        Assert.Equal(["s1"], _usage.Asked!.ServiceIds);
+        Assert.Equal(["s1"], _usage.LastRequest!.ServiceIds);
     }
 
     private async Task<TestManager> StartAsync()

@@ -48,7 +48,7 @@ public sealed class SiteCheckTests
     [Theory]
     [InlineData(false, true)]
     [InlineData(true, false)]
-    public void IsFromOtherPage_NameWithADot_NeedsAClientCertificate(bool hasCertificate, bool isRejected)
+    public void IsCrossSiteRequest_NameWithADot_NeedsAClientCertificate(bool hasCertificate, bool isRejected)
     {
         using var key = ECDsa.Create();
         using X509Certificate2 certificate = new CertificateRequest("CN=client", key, HashAlgorithmName.SHA256).CreateSelfSigned(
@@ -61,7 +61,7 @@ public sealed class SiteCheckTests
         http.Request.Host = new HostString("manager.example.com", 2376);
         AddHeader(http.Request, "Accept-Language", "en");
 
-        Assert.Equal(isRejected, SiteCheck.IsFromOtherPage(http));
+        Assert.Equal(isRejected, SiteCheck.IsCrossSiteRequest(http));
     }
 
     private static void AddHeader(HttpRequest request, string name, string value)

@@ -22,7 +22,7 @@ public sealed class DashboardLinkServiceTests
 
         Assert.StartsWith("https://swarm.example/login#", response.Address, StringComparison.Ordinal);
         string clientId = role == CallerRole.Manager ? "" : "caller";
-        Assert.Equal(new LinkPermissions(isReadOnly, clientId), _links.Use(new Uri(response.Address).Fragment[1..]));
+        Assert.Equal(new LinkPermissions(isReadOnly, clientId), _links.Redeem(new Uri(response.Address).Fragment[1..]));
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class DashboardLinkServiceTests
         time.Offset = TimeSpan.FromDays(-365);
         time.Advance(TimeSpan.FromHours(1));
 
-        Assert.Null(links.Use(link.Address.Fragment[1..]));
+        Assert.Null(links.Redeem(link.Address.Fragment[1..]));
     }
 
     private async Task<CreateDashboardLinkResponse> CreateAsync(CallerRole role, bool isReadOnly)

@@ -136,10 +136,10 @@ public sealed class LoginTests : IAsyncLifetime
         string newer = CodeOf(_links.Create(isReadOnly: true));
         _time.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.Null(_links.Use(old));
-        Assert.Null(_links.Use(""));
-        Assert.True(_links.Use(newer)?.IsReadOnly);
-        Assert.Null(_links.Use(newer));
+        Assert.Null(_links.Redeem(old));
+        Assert.Null(_links.Redeem(""));
+        Assert.True(_links.Redeem(newer)?.IsReadOnly);
+        Assert.Null(_links.Redeem(newer));
     }
 
     [Fact]
@@ -147,8 +147,8 @@ public sealed class LoginTests : IAsyncLifetime
     {
         string[] codes = [.. Enumerable.Range(0, SwarmDashboardLinks.MaxLinks + 1).Select(_ => CodeOf(_links.Create(isReadOnly: false)))];
 
-        Assert.Null(_links.Use(codes[0]));
-        Assert.False(_links.Use(codes[1])?.IsReadOnly);
+        Assert.Null(_links.Redeem(codes[0]));
+        Assert.False(_links.Redeem(codes[1])?.IsReadOnly);
         Assert.Equal(codes.Length, codes.Distinct().Count());
     }
 

@@ -70,7 +70,7 @@ public sealed class LogFeedTests
 
         ValueTask<bool> next = events.MoveNextAsync();
         Assert.False(next.IsCompleted);
-        time.Advance(LiveFeed.AliveInterval);
+        time.Advance(LiveFeed.KeepAliveInterval);
 
         Assert.True(await next);
         Assert.Equal("alive", events.Current.EventType);

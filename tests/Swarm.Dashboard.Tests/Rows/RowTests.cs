@@ -37,7 +37,7 @@ public sealed class RowTests
         var waits = new UpdateStatus
         {
             State = UpdateStatus.Types.UpdateState.Updating,
-            Message = StatusText.Create(StatusReason.CanariesWait),
+            Message = StatusText.Create(StatusReason.CanariesAwaitingPromotion),
         };
 
         Assert.Equal([true, false], TaskRows.Create(next.WithUpdateStatus(waits), tasks).Select(static r => r.IsCanary));

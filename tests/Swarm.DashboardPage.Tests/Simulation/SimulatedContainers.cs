@@ -34,7 +34,7 @@ internal sealed class SimulatedContainers() : ExecutorBase(RuntimePlugins.Docker
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         new SimulatedController(
             task,
             _containers.GetOrAdd(task.Id, _ => new SimulatedContainer(task.ServiceId, Interlocked.Increment(ref _count))),

@@ -31,7 +31,7 @@ internal sealed class RecordingMember : IAsyncDisposable
         ReadOnlyMemory<byte>[] newest = [gossip[1].Key.Memory, gossip[2].Key.Memory];
         _cipher = new GossipCipher(hasOldestKey ? [.. newest, gossip[0].Key.Memory] : newest);
         _machine = new GossipMachine(new GossipOptions { Name = $"recorder{address.Port}", Address = address }, seed: 1);
-        _machine.SetEntryPoints([engine]);
+        _machine.SetSeeds([engine]);
         _udp = new UdpClient(address);
         _tcp = new TcpListener(address);
         _tcp.Start();
@@ -142,7 +142,7 @@ internal sealed class RecordingMember : IAsyncDisposable
         });
         Step(machine =>
         {
-            machine.OnConnectionEnded(connect.Id, response, DateTimeOffset.UtcNow);
+            machine.OnConnectionCompleted(connect.Id, response, DateTimeOffset.UtcNow);
             return true;
         });
     }

@@ -122,7 +122,7 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
         Assert.Equal(1, await cluster.CountAttachmentsAsync());
 
         await cluster.Engine(1).KillAsync(Cancel);
-        await cluster.Engine(1).StartAgainAsync(Cancel);
+        await cluster.Engine(1).RestartAsync(Cancel);
         await UntilNoAttachmentsAsync();
         await cluster.UntilServiceRunsAsync();
         await cluster.UntilPublishedAsync(1);

@@ -18,7 +18,7 @@ public sealed class ReturningNodeTests(ReturningNode node) : IClassFixture<Retur
         {
             await n.StopAsync();
             await n.Engine.KillAsync();
-            await n.Engine.StartAgainAsync();
+            await n.Engine.RestartAsync();
             await n.StartAsync();
         },
         ["reboot, node first"] = static async n =>
@@ -26,7 +26,7 @@ public sealed class ReturningNodeTests(ReturningNode node) : IClassFixture<Retur
             await n.StopAsync();
             await n.Engine.KillAsync();
             await n.StartAsync();
-            await n.Engine.StartAgainAsync();
+            await n.Engine.RestartAsync();
         },
         ["lost disk"] = static async n =>
         {

@@ -50,7 +50,7 @@ internal sealed class EmbeddedApplication(string home, PrivateEngine engine) : L
     public override async ValueTask DisposeAsync()
     {
         await StopAsync();
-        await File.WriteAllLinesAsync(KeptLogs.PathOf(Name), _log);
+        await File.WriteAllLinesAsync(TestLogFiles.PathOf(Name), _log);
     }
 
     private sealed class QueueLog(ConcurrentQueue<string> lines) : ILoggerProvider, ILogger

@@ -255,7 +255,7 @@ public sealed class SandboxClusterTests
                 $"{problems.Length} of {_runs.Count} runs are wrong:\n{string.Join('\n', problems.Take(20))}"
             );
             Assert.InRange(_interrupted.Count, 0, _runs.Count / 50);
-            File.WriteAllLines(KeptLogs.PathOf("interrupted-starts"), _interrupted.Keys.Select(static number => $"run-{number}"));
+            File.WriteAllLines(TestLogFiles.PathOf("interrupted-starts"), _interrupted.Keys.Select(static number => $"run-{number}"));
         }
 
         private static string IdOf(int number) => $"run-{number}";

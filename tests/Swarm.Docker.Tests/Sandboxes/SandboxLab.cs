@@ -46,7 +46,7 @@ internal sealed class SandboxLab : IAsyncDisposable
         {
             string[] reports = await Task.WhenAll(lab._applications.Select(static app => app.DescribeAsync()));
             string objects = await TryReadAsync(lab.ListEngineObjectsAsync);
-            Assert.Fail($"{e}\n\nOn the engines:\n{objects}\n\n{string.Join("\n\n", reports)}\n\nFull logs: {KeptLogs.PathOf("*")}");
+            Assert.Fail($"{e}\n\nOn the engines:\n{objects}\n\n{string.Join("\n\n", reports)}\n\nFull logs: {TestLogFiles.PathOf("*")}");
         }
     }
 

@@ -121,7 +121,7 @@ public sealed class SandboxOnEngineTests
             await (await app.Client.Sandboxes.FindAsync("run"))!.WaitUntilReadyAsync();
 
             await engine.StopAsync();
-            await engine.StartAgainAsync();
+            await engine.RestartAsync();
 
             (await run).Expect(static r =>
                 r.Outcome == RunOutcome.NodeLost && r.Message.Contains("Docker Engine", StringComparison.Ordinal)

@@ -50,8 +50,8 @@ public sealed class StandaloneEngines : IAsyncLifetime, ICollectionFixture<Stand
 
         // An engine waits 15 s for the plugin of a node that another test has killed. That is longer than swarmd waits for the engine.
         Engines = await Task.WhenAll(
-            PrivateEngine.StartAsync(new() { Name = "node-1", HasOwnRunDirectory = true }, cancel),
-            PrivateEngine.StartAsync(new() { Name = "node-2", HasOwnRunDirectory = true }, cancel)
+            PrivateEngine.StartAsync(new() { Name = "node-1", HasPrivateRunDirectory = true }, cancel),
+            PrivateEngine.StartAsync(new() { Name = "node-2", HasPrivateRunDirectory = true }, cancel)
         );
         string engines = string.Join(',', Engines.Select(static e => e.Endpoint.OriginalString));
         _swarmd = NodeProcess.Start("--standalone", "-H", engines, "--docker-api", $"unix://{SocketPath}");

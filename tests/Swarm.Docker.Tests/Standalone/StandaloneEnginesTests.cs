@@ -87,7 +87,7 @@ public sealed class StandaloneEnginesTests(StandaloneEngines engines)
         string name = await engines.SucceedAsync("docker ps --no-trunc --format '{{.Names}}' --filter id=" + created);
         Assert.StartsWith("node-1/", name, StringComparison.Ordinal);
 
-        await second.StartAgainAsync(TestContext.Current.CancellationToken);
+        await second.RestartAsync(TestContext.Current.CancellationToken);
 
         await engines.WaitAsync("docker start stays && docker exec stays true");
         await engines.SucceedAsync("docker ps --all --quiet | xargs docker rm --force");

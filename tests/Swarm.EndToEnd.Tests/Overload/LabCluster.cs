@@ -393,7 +393,7 @@ internal sealed class LabCluster : IAsyncDisposable
         return Checker.Report([.. Checker.Safety(_history), .. _findings])
             + $"Running: {string.Join(", ", kinds.Select(kind => $"{_history.Running(kind).Count} {kind}"))}.\n"
             + $"Since the fault: {Checker.LostLeases(_history).Count()} lost leases, {Checker.Elections(_history).Count()} elections.\n"
-            + $"The fault began at {_history.FaultTime:F1} s. All events: sort -n {KeptLogs.PathOf($"{_home.Name}-*")}";
+            + $"The fault began at {_history.FaultTime:F1} s. All events: sort -n {TestLogFiles.PathOf($"{_home.Name}-*")}";
     }
 
     private async Task<bool> IsReadyAsync(int host)
@@ -458,7 +458,7 @@ internal sealed class LabCluster : IAsyncDisposable
     private void Record(EventKind kind, int host = NoHost) =>
         File.AppendAllText(EventFile(NoHost), new LabEvent(LabEvent.Now, host, kind).ToLine());
 
-    private string EventFile(int host) => KeptLogs.PathOf(host == NoHost ? $"{_home.Name}-test" : $"{_home.Name}-host-{host}");
+    private string EventFile(int host) => TestLogFiles.PathOf(host == NoHost ? $"{_home.Name}-test" : $"{_home.Name}-host-{host}");
 
     private string UnixSocketOf(int port) => PathOf($"web-{port}");
 

@@ -49,7 +49,7 @@ public sealed class ClusterMappingTests
 
         Assert.True(cluster.RootRotationInProgress);
         Assert.Equal(before.CertificatePem.ToStringUtf8(), cluster.TlsInfo.TrustRoot);
-        Assert.Equal(issuer.ReadAuthority(after.CertificatePem).PublicKey.ToByteArray(), cluster.TlsInfo.CertIssuerPublicKey);
+        Assert.Equal(issuer.ReadCaCertificate(after.CertificatePem).PublicKey.ToByteArray(), cluster.TlsInfo.CertIssuerPublicKey);
         Assert.Null(cluster.JoinTokens);
     }
 

@@ -29,7 +29,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
 
         EngineResponse response = await worker.JoinAsync(await manager.GetTokenAsync("Worker"));
 
-        Assert.Equal((503, ClusterMembership.JoinContinues), (response.Status, response.Error));
+        Assert.Equal((503, ClusterMembership.JoinTimedOut), (response.Status, response.Error));
         await Eventually.TrueAsync("the node is a worker", async () => await worker.GetStateAsync() == "active/worker");
     }
 
@@ -39,7 +39,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         // Nothing listens at the address. The clock stands still, so the node never gives up.
         EngineApp app = await _kit.StartAsync(configure: WithoutPatience, time: new FakeTimeProvider());
         string token = ClusterCa.Create(TestIssuer.Instance, DateTimeOffset.UtcNow).CreateToken().Text;
-        Assert.Equal(ClusterMembership.JoinContinues, (await app.JoinAsync(token, "10.0.0.9:2377")).Error);
+        Assert.Equal(ClusterMembership.JoinTimedOut, (await app.JoinAsync(token, "10.0.0.9:2377")).Error);
         Assert.Equal(ClusterMembership.AlreadyInSwarm, (await app.InitAsync()).Error);
 
         EngineResponse response = await app.LeaveAsync();
@@ -69,7 +69,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         EngineApiException late = await Assert.ThrowsAsync<EngineApiException>(() =>
             options.Start(() => membership.JoinAsync(join, TestContext.Current.CancellationToken))
         );
-        Assert.Equal(ClusterMembership.JoinContinues, late.Message);
+        Assert.Equal(ClusterMembership.JoinTimedOut, late.Message);
         await options.Joined.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
 
         Task leaving = membership.LeaveAsync(force: false, TestContext.Current.CancellationToken);
@@ -164,7 +164,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     [InlineData(2, 0, "participating as a manager. Removing this node leaves 1 managers out of 2. Without")]
     [InlineData(3, 0, "participating as a manager. The only way to restore a swarm that has lost consensus is")]
     [InlineData(3, 2, "participating as a manager. Removing this node leaves 2 managers out of 5. Without")]
-    public void DescribeLoss_SeveralManagers_SaysWhetherTheMajorityIsLost(int reachable, int unreachable, string words)
+    public void DescribeLeaveImpact_SeveralManagers_SaysWhetherTheMajorityIsLost(int reachable, int unreachable, string words)
     {
         ManagerMember[] members =
         [
@@ -178,12 +178,12 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
                 )),
         ];
 
-        Assert.Contains(words, ClusterMembership.DescribeLoss(members), StringComparison.Ordinal);
+        Assert.Contains(words, ClusterMembership.DescribeLeaveImpact(members), StringComparison.Ordinal);
     }
 
     [Fact]
-    public void DescribeLoss_ManagerPartDoesNotRun_WarnsAboutTheConsensus() =>
-        Assert.Contains("Doing so may lose the consensus of your cluster.", ClusterMembership.DescribeLoss(null), StringComparison.Ordinal);
+    public void DescribeLeaveImpact_ManagerPartDoesNotRun_WarnsAboutTheConsensus() =>
+        Assert.Contains("Doing so may lose the consensus of your cluster.", ClusterMembership.DescribeLeaveImpact(null), StringComparison.Ordinal);
 
     private static void WithoutPatience(IServiceCollection services) =>
         services.Configure<DockerEngineApiOptions>(static o => o.JoinTimeout = TimeSpan.Zero);

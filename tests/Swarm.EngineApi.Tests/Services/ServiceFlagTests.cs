@@ -81,7 +81,7 @@ public sealed partial class ServiceFlagTests
         SpecValidator.Validate(spec);
         if (stored is not null)
         {
-            SpecForm.Keep(spec, stored);
+            SpecNormalizer.Keep(spec, stored);
         }
 
         return spec;

@@ -69,7 +69,7 @@ public sealed class CreateBodyTests
             body.GetReferences().Select(static r => $"{r.Kind} {r.Name.Split('/')[^1]}").Order(StringComparer.Ordinal)
         );
 
-        body.ChangeReferences(static (kind, name) => $"{kind}-{name.Split('/')[^1]}");
+        body.RewriteReferences(static (kind, name) => $"{kind}-{name.Split('/')[^1]}");
 
         JsonNode host = body.Json["HostConfig"]!;
         Assert.Equal(

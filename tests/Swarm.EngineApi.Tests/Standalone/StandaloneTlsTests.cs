@@ -11,7 +11,7 @@ namespace Swarm.EngineApi.Tests.Standalone;
 public sealed class StandaloneTlsTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-tls-").FullName;
-    private readonly TestAuthority _authority = new();
+    private readonly TestCertificateAuthority _authority = new();
 
     public void Dispose()
     {

@@ -24,7 +24,7 @@ namespace Swarm.Gateway.Tests.Support;
 /// <summary>A host with <c>AddSwarmGateway</c>, and the web servers behind it. The test acts as the manager. All names lead to the gateway.</summary>
 internal sealed class HttpsGateway : IAsyncDisposable
 {
-    private readonly TestAuthority _authority;
+    private readonly TestCertificateAuthority _authority;
     private readonly bool _ownsAuthority;
     private readonly Manager _manager = new();
     private readonly List<IHost> _hosts = [];

@@ -190,7 +190,7 @@ public sealed class BroadcastDetourTests : IDisposable
         _world.Stop(_world.Machines[1]);
         _received.Remove(1);
         Talk(seconds: 20);
-        _world.TurnOn();
+        _world.PowerOnAll();
         Talk(seconds: 12);
 
         Assert.Equal(0, _world.Logged("broadcasts"));
@@ -207,12 +207,12 @@ public sealed class BroadcastDetourTests : IDisposable
 
         Cut("01");
         _world.RunFor(15);
-        broadcast.RequireHeard(_world.Machines, since);
+        broadcast.RequireDelivered(_world.Machines, since);
         Assert.Null(broadcast.Violation);
 
         Cut("02");
         _world.RunFor(15);
-        broadcast.RequireHeard(_world.Machines, since);
+        broadcast.RequireDelivered(_world.Machines, since);
         Assert.NotNull(broadcast.Violation);
     }
 

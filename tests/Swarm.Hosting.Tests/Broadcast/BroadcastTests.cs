@@ -122,7 +122,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         {
             Publish(host, $"{host}");
             _world.Stop(_world.Machines[host]);
-            _world.TurnOn();
+            _world.PowerOnAll();
             _world.RunFor(3);
         }
 

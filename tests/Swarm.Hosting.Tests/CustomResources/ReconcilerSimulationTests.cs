@@ -42,7 +42,7 @@ public sealed class ReconcilerSimulationTests
 
             Run(1 + random.Next(10));
             world.StopFaults();
-            world.TurnOn();
+            world.PowerOnAll();
             Run(5);
         }
 

@@ -53,7 +53,7 @@ internal sealed class ReconcilerWorld(ulong seed = 1) : SimulatedWorld<Simulated
     {
         Application = application;
         Machines.ForEach(machine => Kill(machine));
-        TurnOn();
+        PowerOnAll();
         Machines.ForEach(machine => Await(machine.Started));
     }
 

@@ -101,7 +101,7 @@ public sealed class HealthTests : IDisposable
             "replaces a manager" => Well with
             {
                 ExpectedManagers = 3,
-                OwnAddress = "m:2",
+                ManagerAddress = "m:2",
                 Managers = new Dictionary<string, string>
                 {
                     ["a"] = "m:1",

@@ -67,15 +67,15 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
     [Theory]
     [Slow(KeepFirstRow = true)]
-    [InlineData(FileDamage.Shortened)]
-    [InlineData(FileDamage.Deleted)]
-    [InlineData(FileDamage.ZeroedBlock)]
-    [InlineData(FileDamage.OlderVersion)]
-    public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileDamage damage) => DamageEachFile(damage);
+    [InlineData(FileCorruption.Truncated)]
+    [InlineData(FileCorruption.Deleted)]
+    [InlineData(FileCorruption.ZeroedBlock)]
+    [InlineData(FileCorruption.OlderVersion)]
+    public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileCorruption damage) => DamageEachFile(damage);
 
     [Fact]
     [Slow]
-    public void Load_AnyOneFileHasAFlippedBit_GivesWhatWasSaved() => DamageEachFile(FileDamage.FlippedBit);
+    public void Load_AnyOneFileHasAFlippedBit_GivesWhatWasSaved() => DamageEachFile(FileCorruption.FlippedBit);
 
     [Theory]
     [Slow(KeepFirstRow = true)]
@@ -208,7 +208,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         Assert.Empty(state.LoadFeatureState("b"));
     }
 
-    private void DamageEachFile(FileDamage damage)
+    private void DamageEachFile(FileCorruption damage)
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         ClusterCa ca = ClusterCa.Create(Issuer, Now);
@@ -219,12 +219,12 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         Dictionary<string, byte[]> intact = files.ToDictionary(static file => file, File.ReadAllBytes);
         Assert.Equal(16, files.Length);
 
-        for (int i = 0; i < (damage is FileDamage.Shortened or FileDamage.FlippedBit ? 4 : 1) * files.Length; i++)
+        for (int i = 0; i < (damage is FileCorruption.Truncated or FileCorruption.FlippedBit ? 4 : 1) * files.Length; i++)
         {
             SimulatedDisk disk = ToDisk(files, (ulong)i);
             string name = $"/{i % files.Length}";
             string file = files[i % files.Length];
-            disk.Damage(name, damage, earlier);
+            disk.Corrupt(name, damage, earlier);
             File.Delete(file);
             if (disk.Exists(name))
             {
@@ -243,7 +243,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
                 int.Parse(state.LoadAddresses()!.Listen, CultureInfo.InvariantCulture),
                 int.Parse(state.LoadFeatureState("a").Single(), CultureInfo.InvariantCulture),
             ];
-            bool isOlder = damage == FileDamage.OlderVersion && Path.GetDirectoryName(file) == state.File("copy");
+            bool isOlder = damage == FileCorruption.OlderVersion && Path.GetDirectoryName(file) == state.File("copy");
             Assert.Equal([isOlder ? 1 : 2, 2, 2, 2], values.Order());
             Array.ForEach(files, path => File.WriteAllBytes(path, intact[path]));
         }
@@ -251,7 +251,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
     private static byte[] Decode(ByteString pem) => Convert.FromBase64String(pem.ToStringUtf8().Split("-----")[2]);
 
-    private static void DamageSignature(string file) => File.WriteAllText(file, TestAuthority.DamageSignature(File.ReadAllText(file)));
+    private static void DamageSignature(string file) => File.WriteAllText(file, TestCertificateAuthority.CorruptSignature(File.ReadAllText(file)));
 
     private static NodeCredentials Save(NodeStateDirectory state, ClusterCa ca, int version)
     {
@@ -260,7 +260,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         state.Save(credentials);
         state.SaveManagers([$"{version}"]);
         state.SavePort(version);
-        state.SaveAddresses(new UsedAddresses($"{version}", "", ""));
+        state.SaveAddresses(new EffectiveAddresses($"{version}", "", ""));
         state.SaveFeatureState("a", [$"{version}"]);
         return credentials;
     }

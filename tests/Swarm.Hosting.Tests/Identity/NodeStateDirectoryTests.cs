@@ -48,7 +48,7 @@ public sealed class NodeStateDirectoryTests : IDisposable
     {
         using var state = new NodeStateDirectory(Path.Combine(_parent, "node"), new OperatingSystemCertificateIssuer());
         Assert.Null(state.LoadAddresses());
-        var addresses = new UsedAddresses("0.0.0.0:2377", "", "eth1");
+        var addresses = new EffectiveAddresses("0.0.0.0:2377", "", "eth1");
 
         state.SaveAddresses(addresses);
         Assert.Equal(addresses, state.LoadAddresses());

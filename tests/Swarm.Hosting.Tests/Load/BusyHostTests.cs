@@ -162,7 +162,7 @@ public sealed class BusyHostTests : IDisposable
         worker.Host.Load.BlockPool(2 * Minute);
         _world.RunFor(1);
 
-        worker.Host.CreateVital("signal").Post(worker.Program.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
+        worker.Host.CreateDedicated("signal").Post(worker.Program.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
 
         Assert.InRange(_world.Until(() => _world.Tenants.Count == 10), 5, 12);
         Assert.True(held.Lost.IsCancellationRequested);

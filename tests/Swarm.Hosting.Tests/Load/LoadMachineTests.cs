@@ -19,7 +19,7 @@ public sealed class LoadMachineTests
     {
         Add(pool, write, new ProcessUsage(TimeSpan.FromSeconds(cpu), TimeSpan.FromSeconds(gc), throttled));
 
-        Assert.Equal(expected.Length == 0, _machine.Current.IsWell);
+        Assert.Equal(expected.Length == 0, _machine.Current.IsHealthy);
         Assert.Contains(expected, _machine.Current.Problem, StringComparison.Ordinal);
     }
 
@@ -45,7 +45,7 @@ public sealed class LoadMachineTests
 
         Add(0);
 
-        Assert.True(_machine.Current.IsWell);
+        Assert.True(_machine.Current.IsHealthy);
     }
 
     [Fact]

@@ -20,7 +20,7 @@ public sealed class DeferredLoggerTests
             })
         );
         ILogger logger = loggers.CreateLogger("test");
-        Mailbox vital = new ThreadPoolMailboxFactory().CreateVital("vital");
+        Mailbox vital = new ThreadPoolMailboxFactory().CreateDedicated("vital");
         await vital.InvokeAsync(() => Write(0, 1));
         await Eventually.TrueAsync(() => lines.Count == 1);
 

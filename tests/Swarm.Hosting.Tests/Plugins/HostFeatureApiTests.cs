@@ -92,7 +92,7 @@ public sealed class HostFeatureApiTests
     {
         public override string Name => "foreign";
 
-        public override IReadOnlyList<string> VitalMethods => ["/docker.swarmkit.v1.Control/ListTasks"];
+        public override IReadOnlyList<string> CriticalMethods => ["/docker.swarmkit.v1.Control/ListTasks"];
     }
 
     private sealed class InterruptsOnce : Interceptor

@@ -83,7 +83,7 @@ public sealed class RunRecoveryTests
         _ = world.Launch(static c => c.RunAsync(Sleep.KeepResult(Seconds(10))));
 
         world.Crash(world.Machines[0]);
-        world.TurnOn();
+        world.PowerOnAll();
 
         world.AssertCleansUp(seconds: 60);
     }
@@ -100,7 +100,7 @@ public sealed class RunRecoveryTests
         world.Until(() => world.Worker.Engine.Containers.Any(static c => c.FileSystem.Contents.ContainsKey("/a")));
 
         world.Crash(world.Machines[0]);
-        world.TurnOn();
+        world.PowerOnAll();
         world.RunFor(20);
 
         Assert.Empty(world.Started);
@@ -132,7 +132,7 @@ public sealed class RunRecoveryTests
         world.Until(() => world.Started[0].Exit is not null);
 
         Assert.InRange(world.Started[0].Exit!.RunTime, Seconds(9.9), Seconds(11));
-        world.TurnOn();
+        world.PowerOnAll();
         world.Await(world.Machines[0].Started);
         RunAssert.Is(RunOutcome.TimedOut, world.Run(slow, "a"), "before");
     }
@@ -150,7 +150,7 @@ public sealed class RunRecoveryTests
 
         world.Stop(world.Worker, gracefully);
         world.RunFor(downtime);
-        world.TurnOn();
+        world.PowerOnAll();
 
         RunAssert.Slept(world.Await(run));
         Assert.Equal("before after"u8.ToArray(), streamed.ToArray());
@@ -206,7 +206,7 @@ public sealed class RunRecoveryTests
         {
             case "reboot":
                 world.CutPower(world.Worker);
-                world.TurnOn();
+                world.PowerOnAll();
                 break;
             case "removal":
                 world.Call(() => world.Machines[0].Node.Client.Nodes.RemoveAsync(world.Worker.Node.NodeId, force: true));

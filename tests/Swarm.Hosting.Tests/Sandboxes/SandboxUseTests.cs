@@ -167,7 +167,7 @@ public sealed class SandboxUseTests
         Task<RunResult> duringOutage = world.Begin(_ => lab.ExecAsync(["cat", "/notes"]));
         world.RunFor(60);
         Assert.Equal(SandboxState.Unreachable, world.Find()!.State);
-        world.TurnOn();
+        world.PowerOnAll();
 
         RunResult result = world.Await(command);
         RunAssert.Is(RunOutcome.Exited, result, losesOutput ? "before" : "before after");
@@ -187,7 +187,7 @@ public sealed class SandboxUseTests
 
         world.Stop(world.Machines[0], gracefully: true);
         world.RunFor(30);
-        world.TurnOn();
+        world.PowerOnAll();
         world.Await(world.Machines[0].Started);
 
         Sandbox after = world.Open(local);

@@ -91,7 +91,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         world.Note(summary);
         if (finished < _operations.Count / 3)
         {
-            throw new BrokenRuleException($"only {summary}");
+            throw new InvariantViolationException($"only {summary}");
         }
 
         _sessions.ForEach(session => Add(session));
@@ -104,7 +104,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
     {
         if (!holds)
         {
-            throw new BrokenRuleException(Describe(operation, problem));
+            throw new InvariantViolationException(Describe(operation, problem));
         }
     }
 
@@ -210,7 +210,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         Note(operation, $"{attempt.Caller.Name} got no result: {error?.Message ?? "the caller stopped"}");
         switch (error)
         {
-            case BrokenRuleException:
+            case InvariantViolationException:
                 throw error;
             case SandboxStoppedException stopped when operation.Session is not null:
                 // After a failed start, one caller removes the sandbox, and the others see that.
@@ -235,7 +235,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
                     && world.Machines.Exists(m => m.Host == attempt.Caller && m.StalledAt >= operation.CreatedAt);
                 if (!isOutage && !wasEvicted && !attempt.Caller.Crashed)
                 {
-                    throw new BrokenRuleException(Describe(operation, $"is {attempt.Result.Status}: {error}"));
+                    throw new InvariantViolationException(Describe(operation, $"is {attempt.Result.Status}: {error}"));
                 }
 
                 operation.CallsLeft += operation.Id is null ? 0 : 1;

@@ -41,7 +41,7 @@ public sealed class SimulatedSandboxTests
             }
             catch (Exception e)
             {
-                error = e is BrokenRuleException ? e.Message : e.ToString();
+                error = e is InvariantViolationException ? e.Message : e.ToString();
                 world.NoteState();
             }
 

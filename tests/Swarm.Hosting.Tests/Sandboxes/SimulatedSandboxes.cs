@@ -199,14 +199,14 @@ internal sealed class SimulatedSandboxes : SandboxWorld
     {
         Note("- all faults end");
         StopFaults();
-        TurnOn();
+        PowerOnAll();
         Settle(() => Machines.Find(m => !IsReady(m)) is { } late ? $"{late.Name} is not ready: {late.Node.Status}" : null, seconds: 900);
     }
 
     private bool IsReady(SandboxMachine machine) =>
         machine is { Responds: true, Started.IsCompletedSuccessfully: true, Node.Status.IsReady: true }
         && State.Get<Node>(machine.Node.NodeId) is { Status.State: Api.NodeStatus.Types.State.Ready }
-        && (machine == Worker || (machine.Node.Life.Consensus?.Node.Members.Voters.Count == Managers && machine.Node.Status.HasLeader));
+        && (machine == Worker || (machine.Node.Lifecycle.Consensus?.Node.Members.Voters.Count == Managers && machine.Node.Status.HasLeader));
 
     private string? FindPoolProblem()
     {

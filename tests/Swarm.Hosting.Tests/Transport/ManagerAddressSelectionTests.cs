@@ -40,7 +40,7 @@ public sealed class ManagerAddressSelectionTests
         Assert.Equal("127.0.0.1:5000", first.Advertised);
         Assert.Equal("127.0.0.1:5000", second.Advertised);
         Assert.Equal("127.0.0.1:6000", third.Advertised);
-        Assert.True(third.IsOwn("127.0.0.1:6000"));
+        Assert.True(third.IsLocalManager("127.0.0.1:6000"));
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class ManagerAddressSelectionTests
 
     private ManagerAddress Select(SwarmNodeOptions options, Ports transport)
     {
-        var address = new ManagerAddress(() => UsedAddresses.Of(options), transport, _identity);
+        var address = new ManagerAddress(() => EffectiveAddresses.Of(options), transport, _identity);
         address.Select();
         return address;
     }

@@ -62,7 +62,7 @@ public sealed class TaskStreamTests : IDisposable
         Start(hosts: 2);
         SimulatedMachine host = _world.Machines[0];
         IRpcConnector connector = _world
-            .AddComputer("laptop", host.Host.Create("laptop"))
+            .AddExternalHost("laptop", host.Host.Create("laptop"))
             .CreateConnector(RpcTrust.Mutual(host.Node.Credentials));
         var cluster = new ClusterConnection(connector, () => ["192.0.2.1:2377", host.Endpoint]);
         var client = new SwarmClient(cluster.Invoker, host.Host.Time);

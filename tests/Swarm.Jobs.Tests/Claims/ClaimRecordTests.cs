@@ -46,7 +46,7 @@ public sealed class ClaimRecordTests
             SinceMs = started.ToUnixTimeMilliseconds(),
         };
         world.Call(0, c => c.Node.Manager!.Writer.SubmitAsync("rate", tx => ClaimRecords.Write(tx, "rate", use)));
-        var index = new ClaimIndex(new KeySpreading());
+        var index = new ClaimIndex(new KeyRebalancer());
 
         index.Initialize(world.State);
         Assert.True(index.TryLoadClaims(world.State, new ControllerTime { Now = started, Since = started.AddHours(-1) }));

@@ -74,7 +74,7 @@ public sealed class ClaimSimulationTests
                     host.Host.ClockOffset = TimeSpan.FromSeconds(Math.Pow(seconds - 6, 3));
                     break;
                 case Fault.Election:
-                    world.Leader.Node.Life.Consensus?.StepDown();
+                    world.Leader.Node.Lifecycle.Consensus?.StepDown();
                     break;
                 case Fault.LostResponses when host.Responds && host.Started.IsCompleted:
                     world.Machines.FindAll(other => other != host).ForEach(other => world.Network.CutOneWay(other.Name, host.Name));
@@ -90,7 +90,7 @@ public sealed class ClaimSimulationTests
 
         private string? Run(ClaimWorld world)
         {
-            var shop = new SimulatedShop(world.Loop) { NodesStay = true };
+            var shop = new SimulatedShop(world.Loop) { NeverRemovesLiveNodes = true };
             var broadcast = new SimulatedBroadcast(world.Loop, () => shop.IsOpen);
             world.Application = shop.AddTo;
             world.Application += broadcast.AddTo;
@@ -110,7 +110,7 @@ public sealed class ClaimSimulationTests
                 }
 
                 world.Network.StopFaults();
-                world.TurnOn();
+                world.PowerOnAll();
                 world.RunFor(8 * random.NextDouble());
             }
 

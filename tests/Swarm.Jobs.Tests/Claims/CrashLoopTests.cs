@@ -111,7 +111,7 @@ public sealed class CrashLoopTests
         {
             world.Await(world.BeginStop(world.Machines[0]));
             world.Kill(world.Machines[0]);
-            world.TurnOn();
+            world.PowerOnAll();
             world.RunFor(20);
         }
     }

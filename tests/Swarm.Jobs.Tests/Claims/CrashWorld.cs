@@ -41,7 +41,7 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
     {
         _supervisor = Loop.AddHost("supervisor");
         Machines.AddRange(Enumerable.Range(1, hosts).Select(static number => new SimulatedMachine($"host-{number}", number)));
-        TurnOn();
+        PowerOnAll();
         RunFor(15);
         Call(c => c.Services.GetRequiredService<IKeySet<Key>>().SetAsync(Enumerable.Range(0, keys).Select(static key => $"{key}")));
         for (int i = 0; i < endlessJobs; i++)

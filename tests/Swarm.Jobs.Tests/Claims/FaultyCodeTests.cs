@@ -28,7 +28,7 @@ public sealed class FaultyCodeTests : IDisposable
         _world.Call(0, _ => keys.AddAsync(key));
         _world.Until(() => _world.Tenants.Count == 2);
 
-        Assert.NotNull(_world.Tenants[0].Ended);
+        Assert.NotNull(_world.Tenants[0].StoppedAt);
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class FaultyCodeTests : IDisposable
         await Eventually.TrueAsync(() => held.Lost.IsCancellationRequested);
         await held.DisposeAsync();
         await Eventually.TrueAsync(() =>
-            failing.Status.FeatureProblems.Any(static p => p.Text.Contains("the node has failed", StringComparison.Ordinal))
+            failing.Status.FeatureProblems.Any(static p => p.Message.Contains("the node has failed", StringComparison.Ordinal))
         );
         await host.StopAsync();
     }
@@ -161,7 +161,7 @@ public sealed class FaultyCodeTests : IDisposable
             var run = new TenantRun(key, host, world.Loop.Now, stoppingToken);
             world.Tenants.Add(run);
             await Task.Delay(TimeSpan.FromSeconds(5), host.Host.Time, CancellationToken.None);
-            run.Ended = world.Loop.Now;
+            run.StoppedAt = world.Loop.Now;
         }
 
         private Task FailIfAsync(string name) => key.Key == name ? Task.FromException(new IOException(name)) : Task.CompletedTask;

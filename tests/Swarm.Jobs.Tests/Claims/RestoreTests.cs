@@ -180,7 +180,7 @@ public sealed class RestoreTests : IDisposable
 
         Start(_new).Restore(_old.SaveBackup());
 
-        Assert.Equal([ClusterFacts.RestoredLabel], _new.State.All<Cluster>().Single().Spec.Annotations.Labels.Keys);
+        Assert.Equal([ClusterStateLabels.RestoredLabel], _new.State.All<Cluster>().Single().Spec.Annotations.Labels.Keys);
     }
 
     private static ClaimWorld Start(ClaimWorld world, bool waits = false, int hosts = 1, int shards = Shards)
@@ -282,7 +282,7 @@ public sealed class RestoreTests : IDisposable
             .. world
                 .State.All<Cluster>()
                 .Single()
-                .Spec.Annotations.Labels.Keys.Where(static l => !ClusterFacts.IsFact(l))
+                .Spec.Annotations.Labels.Keys.Where(static l => !ClusterStateLabels.IsStateLabel(l))
                 .Order(StringComparer.Ordinal),
             .. ClaimRecords.GetAllWork(world.State).Select(static w => $"{w.Work} {w.IsPaused} {w.Schedules}"),
             .. world.Claims("key/account").Select(static c => $"{c.Key} {c.State}"),

@@ -74,12 +74,12 @@ public sealed class SleepSimulationTests
                     host.Host.ClockOffset = TimeSpan.FromSeconds(Math.Pow(seconds - 6, 3));
                     break;
                 case Fault.Election:
-                    host.Node.Life.Consensus?.StepDown();
+                    host.Node.Lifecycle.Consensus?.StepDown();
                     break;
             }
 
             world.RunFor(seconds);
-            world.TurnOn();
+            world.PowerOnAll();
             world.Until(() => host.Started.IsCompleted && world.FindLeader() is not null);
         }
 
@@ -101,7 +101,7 @@ public sealed class SleepSimulationTests
 
         private string? Run(ClaimWorld world)
         {
-            var shop = new SimulatedShop(world.Loop) { NodesStay = true };
+            var shop = new SimulatedShop(world.Loop) { NeverRemovesLiveNodes = true };
             var broadcast = new SimulatedBroadcast(world.Loop, () => shop.IsOpen);
             world.Application = shop.AddTo;
             world.Application += broadcast.AddTo;

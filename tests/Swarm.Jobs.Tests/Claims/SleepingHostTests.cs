@@ -36,7 +36,7 @@ public sealed class SleepingHostTests : IDisposable
         _world.RunFor(60);
 
         Assert.InRange((Assert.Single(_world.Mails).Started - enqueued).TotalSeconds, 0, 0.1);
-        Assert.Null(First.Node.Life.Load.Refresh().LastPauseTimestamp);
+        Assert.Null(First.Node.Lifecycle.Load.Refresh().LastPauseTimestamp);
         AssertSleeps();
     }
 

@@ -143,7 +143,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
         // ASP.NET Core accepts the path of a socket only in the form of this system.
         string socket = OperatingSystem.IsWindows() ? "/c:/app.sock" : "/run/app.sock";
 
-        WebEndpoint? selected = OwnWebServer.Select(
+        WebEndpoint? selected = LocalWebServer.Select(
             addresses.Replace("/run/app.sock", socket, StringComparison.Ordinal).Split(' '),
             option
         );

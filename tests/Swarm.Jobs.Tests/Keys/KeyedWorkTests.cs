@@ -59,7 +59,7 @@ public sealed class KeyedWorkTests : IDisposable
 
         Assert.Equal(("100 100 100", 600), (Loads, _world.Tenants.Count));
         Assert.All(_world.Tenants.GroupBy(static t => t.Context.Key), static runs =>
-            Assert.InRange((runs.Last().Started - runs.First().Ended!.Value).TotalSeconds, 0, 1)
+            Assert.InRange((runs.Last().Started - runs.First().StoppedAt!.Value).TotalSeconds, 0, 1)
         );
     }
 
@@ -284,7 +284,7 @@ public sealed class KeyedWorkTests : IDisposable
                     },
                 },
             };
-            _world.Call(0, c => new ClaimRoute(c.Node.Life.Router.Connect(0, isVital: false)).Client.WriteAsync(call).ResponseAsync);
+            _world.Call(0, c => new ClaimRoute(c.Node.Lifecycle.Router.Connect(0, isCritical: false)).Client.WriteAsync(call).ResponseAsync);
         }
     }
 

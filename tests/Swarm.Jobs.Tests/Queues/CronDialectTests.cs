@@ -31,7 +31,7 @@ public sealed class CronDialectTests
         {
             string cron = Generate(random, library);
             string zone = Zones[i % Zones.Length];
-            CronRule rule;
+            CronSchedule rule;
             try
             {
                 rule = Parse(cron, selected, zone);
@@ -107,21 +107,21 @@ public sealed class CronDialectTests
             Parse("0 * * * * ?", CronDialect.Quartz, "Europe/Berlin").GetNext(new DateTimeOffset(2026, 10, 25, 1, 10, 0, TimeSpan.Zero))
         );
 
-    private static CronRule Parse(string cron, CronDialect? selected, string zone)
+    private static CronSchedule Parse(string cron, CronDialect? selected, string zone)
     {
         var stored = (CronDialect)new ScheduleParser(selected).Parse("test", cron, new() { TimeZone = zone }).Dialect;
-        Assert.True(CronRule.TryParse(cron, stored, zone, default, out CronRule? rule, out _));
+        Assert.True(CronSchedule.TryParse(cron, stored, zone, default, out CronSchedule? rule, out _));
         return rule;
     }
 
     private static void AssertAllMatch(IEnumerable<string> expressions, CronDialect? selected, CronDialect library)
     {
-        IEnumerable<CronRule> rules = expressions.SelectMany(cron => Zones.Select(zone => Parse(cron, selected, zone)));
+        IEnumerable<CronSchedule> rules = expressions.SelectMany(cron => Zones.Select(zone => Parse(cron, selected, zone)));
         string[] mismatches = [.. rules.SelectMany(rule => Compare(rule, library).Take(1))];
         Assert.True(mismatches.Length == 0, string.Join('\n', mismatches));
     }
 
-    private static IEnumerable<string> Compare(CronRule rule, CronDialect library)
+    private static IEnumerable<string> Compare(CronSchedule rule, CronDialect library)
     {
         NextTime reference = CreateReference(rule, library);
         foreach (DateTimeOffset start in Starts[rule.TimeZoneName])
@@ -142,7 +142,7 @@ public sealed class CronDialectTests
         }
     }
 
-    private static NextTime CreateReference(CronRule rule, CronDialect library)
+    private static NextTime CreateReference(CronSchedule rule, CronDialect library)
     {
         if (library == CronDialect.Quartz)
         {

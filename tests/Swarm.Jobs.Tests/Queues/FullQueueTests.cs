@@ -279,7 +279,7 @@ public sealed class FullQueueTests : IDisposable
 
         SwarmException error = Assert.Throws<SwarmException>(() => _world.Await(small.Started));
         Assert.Contains("this host has too little memory to become a manager", error.Message, StringComparison.Ordinal);
-        Assert.Single(_world.Machines[0].Node.Life.Consensus!.Members.All);
+        Assert.Single(_world.Machines[0].Node.Lifecycle.Consensus!.Members.All);
     }
 
     [Fact]
@@ -296,7 +296,7 @@ public sealed class FullQueueTests : IDisposable
         _world.RunFor(20);
 
         Assert.Contains("too little memory to become a manager", small.Health.Description, StringComparison.Ordinal);
-        Assert.Equal(3, _world.Leader.Node.Life.Consensus!.Members.All.Count);
+        Assert.Equal(3, _world.Leader.Node.Lifecycle.Consensus!.Members.All.Count);
         RequireOtherWork();
     }
 

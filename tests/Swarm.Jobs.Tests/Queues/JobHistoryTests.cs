@@ -476,7 +476,7 @@ public sealed class JobHistoryTests : IDisposable
 
         _world.Application = static node => node.AddLocks();
         _world.Stop(_world.Machines[0]);
-        _world.TurnOn();
+        _world.PowerOnAll();
         _world.RunFor(30);
         _world.Call(0, static c => c.Node.Client.Work.RemoveAsync("mail"));
         _world.RunFor(5);

@@ -21,7 +21,7 @@ public sealed class JobLimitTests : IDisposable
         _world.RunFor(4);
         Assert.Equal(JobWaitReason.Limit, _world.Find("39").WaitReason);
 
-        _world.Leader.Node.Life.Consensus!.StepDown();
+        _world.Leader.Node.Lifecycle.Consensus!.StepDown();
         _world.Until(() => _world.Mails.Count == 40);
 
         Assert.Equal(4, MaxInAnyWindow(_world.Mails, seconds: 3));

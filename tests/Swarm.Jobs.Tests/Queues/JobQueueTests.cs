@@ -67,7 +67,7 @@ public sealed class JobQueueTests : IDisposable
         streams.OnTimer(_world.Loop.Now);
         Assert.Single(streams.Outputs);
 
-        _world.Leader.Node.Life.Consensus!.StepDown();
+        _world.Leader.Node.Lifecycle.Consensus!.StepDown();
         _world.RunFor(10);
         _world.Call(0, static c => c.Keys.AddAsync("d"));
         _world.RunFor(1);

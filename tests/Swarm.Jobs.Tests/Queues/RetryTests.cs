@@ -215,7 +215,7 @@ public sealed class RetryTests : IDisposable
         _world.RunFor(2);
         Assert.True(_world.Find("a").Progress is { Fraction: 0.5, Text: "row 1000" });
         Assert.Equal(index, _world.State.Index);
-        _world.Leader.Node.Life.Consensus!.StepDown();
+        _world.Leader.Node.Lifecycle.Consensus!.StepDown();
         _world.RunFor(15);
         Assert.Equal(0.5, Assert.Single(_world.Call(0, static c => c.Manager.ListAsync())).Progress?.Fraction);
         _world.RunFor(100);

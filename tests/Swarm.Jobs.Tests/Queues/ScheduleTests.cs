@@ -216,7 +216,7 @@ public sealed class ScheduleTests : IDisposable
         );
 
         _world.Until(() => _world.Mails.Count > Count / 3);
-        _world.Leader.Node.Life.Consensus!.StepDown();
+        _world.Leader.Node.Lifecycle.Consensus!.StepDown();
         _world.RunFor(30);
 
         Assert.Equal((Count, Count), (_world.Mails.Count, Started.Distinct().Count()));
@@ -265,7 +265,7 @@ public sealed class ScheduleTests : IDisposable
     [InlineData("0 1 2 * * ?", "2026-03-08T08:00:00Z", "2026-03-09T07:01:00Z")]
     public void SixFields_AtAChangeOfSummerTime_HaveOneNextTime(string cron, string after, string expected)
     {
-        Assert.True(CronRule.TryParse(cron, CronDialect.Unix, "America/Chicago", default, out CronRule? rule, out _));
+        Assert.True(CronSchedule.TryParse(cron, CronDialect.Unix, "America/Chicago", default, out CronSchedule? rule, out _));
 
         Assert.Equal(
             DateTimeOffset.Parse(expected, CultureInfo.InvariantCulture),
@@ -370,7 +370,7 @@ public sealed class ScheduleTests : IDisposable
         Set("a", "7 3 * * *", new() { TimeZone = "Local" });
         _world.RunFor(1);
 
-        Assert.True(CronRule.TryParse("7 3 * * *", CronDialect.Unix, "Local", default, out CronRule? rule, out _));
+        Assert.True(CronSchedule.TryParse("7 3 * * *", CronDialect.Unix, "Local", default, out CronSchedule? rule, out _));
         Assert.Equal(TimeZoneInfo.Local, rule.TimeZone);
         Assert.Equal(rule.GetNext(_world.Loop.Now), Find("a")!.NextTime);
     }

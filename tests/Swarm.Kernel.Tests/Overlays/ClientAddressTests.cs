@@ -176,13 +176,13 @@ public sealed class ClientAddressTests : IAsyncDisposable
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
         Assert.Equal(before, await OverlayHosts.AskAsync(open));
 
-        _hosts.Change = n => n with { KeptAddresses = Keep(n).KeptAddresses! with { ExceptClients = clients } };
+        _hosts.Change = n => n with { ClientAddressPreservation = Keep(n).ClientAddressPreservation! with { ExceptClients = clients } };
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
         // The host of the task has an older version.
         _hosts.Change = n =>
-            n.Endpoints.Count > 0 ? n : n with { KeptAddresses = Keep(n).KeptAddresses! with { ExceptTasks = _task.Addresses } };
+            n.Endpoints.Count > 0 ? n : n with { ClientAddressPreservation = Keep(n).ClientAddressPreservation! with { ExceptTasks = _task.Addresses } };
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
@@ -232,7 +232,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     private static OverlayNetwork Keep(OverlayNetwork network) =>
         network with
         {
-            KeptAddresses = new KeptAddresses([
+            ClientAddressPreservation = new ClientAddressPreservation([
                 .. network.Peers.TakeLast(2).Select(static balancer => OverlayPlan.LinkAddressOf(balancer.Addresses)),
             ]),
         };

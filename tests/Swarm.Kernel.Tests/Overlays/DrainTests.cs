@@ -56,7 +56,7 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
             {
                 await (watch.IsFaulted ? watch : Task.CompletedTask);
                 Assert.False(watch.IsCompleted, "the clients stopped");
-                return next.Server.Answered > 0 && old.Server.IsIdle;
+                return next.Server.ResponseCount > 0 && old.Server.IsIdle;
             });
             old.IsServing = false;
             _hosts.Apply();
@@ -65,7 +65,7 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
 
         await stop.CancelAsync();
         await watch;
-        long answered = clients.Sum(static c => c.Answered);
+        long answered = clients.Sum(static c => c.ResponseCount);
         output.WriteLine($"{answered} requests, {answered / clock.Elapsed.TotalSeconds:F0} a second, none failed");
     }
 
@@ -79,7 +79,7 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
             {
                 await client.CheckAsync();
             }
-        } while (!clients.All(static c => c.End.IsCompletedSuccessfully) && await timer.WaitForNextTickAsync());
+        } while (!clients.All(static c => c.Completion.IsCompletedSuccessfully) && await timer.WaitForNextTickAsync());
     }
 
     private void AskUntil(RequestClient asker, HostTask client, bool isPublished, bool isKeptAlive, CancellationToken stop)
@@ -96,12 +96,12 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
             while (!stop.IsCancellationRequested)
             {
                 using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-                asker.Ask(socket, target);
+                asker.SendRequest(socket, target);
 
                 // Many real clients use a connection for several requests.
                 for (int more = 1; isKeptAlive && more < RequestsOfAConnection; more++)
                 {
-                    asker.Ask(socket);
+                    asker.SendRequest(socket);
                 }
             }
         });

@@ -68,12 +68,12 @@ public sealed class ExternalTaskTests : IAsyncDisposable
         Assert.Equal(web.Name, (await OverlayHosts.AskAsync(box, web.Addresses[0])).Task);
         Assert.Equal(web.Name, (await OverlayHosts.AskAsync(box, OverlayHosts.VirtualAddress)).Task);
         IPAddress server = IPAddress.Parse("10.0.1.201");
-        Assert.Equal([OverlayHosts.VirtualAddress], await NameClient.ResolveAsync(box, "web", server));
-        Assert.Equal([Address], await NameClient.ResolveAsync(box, "box", server));
+        Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(box, "web", server));
+        Assert.Equal([Address], await TaskDnsClient.ResolveAsync(box, "box", server));
 
         // The task cannot select its DNS server. Its queries go through the balancer, which responds.
         inside.Apply(b => b.AddRoute(new Route(new IPNetwork(OtherServer, 32), server, number)));
-        Assert.Equal([OverlayHosts.VirtualAddress], await NameClient.ResolveAsync(box, "web", OtherServer));
+        Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(box, "web", OtherServer));
 
         _hosts.Change = static n => n;
         _hosts.Apply();
@@ -114,7 +114,7 @@ public sealed class ExternalTaskTests : IAsyncDisposable
                 Assert.Equal(0, rules.ExitCode);
             }
 
-            Assert.Equal([own], await NameClient.ResolveAsync(box, "web"));
+            Assert.Equal([own], await TaskDnsClient.ResolveAsync(box, "web"));
 
             var endpoint = new OverlayEndpoint("box", name, [Address])
             {
@@ -124,14 +124,14 @@ public sealed class ExternalTaskTests : IAsyncDisposable
             };
             _hosts.Change = n => IsOnFirst(n) ? n with { Endpoints = [.. n.Endpoints, endpoint] } : n;
             _hosts.Apply();
-            Assert.Equal([OverlayHosts.VirtualAddress], await NameClient.ResolveAsync(box, "web"));
-            Assert.Equal([own], await NameClient.ResolveAsync(box, "container"));
+            Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(box, "web"));
+            Assert.Equal([own], await TaskDnsClient.ResolveAsync(box, "container"));
 
             // Without this program, the task still has the other server.
             OverlayHosts.Host host = _hosts.Hosts[0];
             await host.Networking.DisposeAsync();
             host.Networking = host.Namespace.Run(static () => new HostNetworking());
-            Assert.Equal([own], await NameClient.ResolveAsync(box, "web"));
+            Assert.Equal([own], await TaskDnsClient.ResolveAsync(box, "web"));
         }
         finally
         {

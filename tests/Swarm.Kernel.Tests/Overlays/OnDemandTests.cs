@@ -95,20 +95,20 @@ public sealed class OnDemandTests : IAsyncDisposable
                 while (!stop.IsCancellationRequested)
                 {
                     using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-                    asker.Ask(socket, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port));
+                    asker.SendRequest(socket, new IPEndPoint(OverlayHosts.VirtualAddress, TaskServer.Port));
                 }
             })
         );
-        await Eventually.TrueAsync(() => load.Answered > 0 || load.End.IsCompleted);
+        await Eventually.TrueAsync(() => load.ResponseCount > 0 || load.Completion.IsCompleted);
 
         task.Weight = 0;
         First.Networking.Apply(_hosts.Desired(First));
-        await Eventually.TrueAsync(() => Volatile.Read(ref _waiting) > 0 || load.End.IsCompleted);
+        await Eventually.TrueAsync(() => Volatile.Read(ref _waiting) > 0 || load.Completion.IsCompleted);
         task.Weight = 1;
         First.Networking.Apply(_hosts.Desired(First));
         await stop.CancelAsync();
 
-        await load.End.WaitAsync(TestLimits.Hang);
+        await load.Completion.WaitAsync(TestLimits.Hang);
         AssertNotRefused(client);
     }
 

@@ -249,12 +249,12 @@ public sealed class OverlayTests : IAsyncDisposable
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(2)];
         _hosts.Apply();
 
-        Assert.Equal([OverlayHosts.VirtualAddress], await NameClient.ResolveAsync(tasks[0].Namespace, "web"));
-        IReadOnlyList<IPAddress> found = await NameClient.ResolveAsync(tasks[1].Namespace, "tasks.web");
+        Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(tasks[0].Namespace, "web"));
+        IReadOnlyList<IPAddress> found = await TaskDnsClient.ResolveAsync(tasks[1].Namespace, "tasks.web");
         Assert.Equal(tasks.Select(static t => t.Addresses[0]), found.OrderBy(static a => a.ToString(), StringComparer.Ordinal));
         tasks[0].IsServing = false;
         _hosts.Apply();
-        Assert.Equal([tasks[1].Addresses[0]], await NameClient.ResolveAsync(tasks[0].Namespace, "tasks.web"));
+        Assert.Equal([tasks[1].Addresses[0]], await TaskDnsClient.ResolveAsync(tasks[0].Namespace, "tasks.web"));
     }
 
     [Fact]
@@ -285,13 +285,13 @@ public sealed class OverlayTests : IAsyncDisposable
         _hosts.Apply();
         Assert.Equal([2, 2], (await OverlayHosts.CountAsync(tasks[0].Namespace, OverlayHosts.VirtualAddress, 4)).Values);
 
-        _hosts.SetCable(2, isUp: false);
+        _hosts.SetLinkState(2, isUp: false);
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
             OverlayHosts.AskAsync(tasks[0].Namespace, tasks[1].Addresses[0], timeout: OverlayHosts.Lost)
         );
         Assert.Equal(tasks[1].Name, (await OverlayHosts.AskAsync(tasks[1].Namespace, tasks[1].Addresses[0])).Task);
 
-        _hosts.SetCable(2, isUp: true);
+        _hosts.SetLinkState(2, isUp: true);
         _hosts.RemoveDrained();
         Assert.Equal([2, 2], (await OverlayHosts.CountAsync(tasks[0].Namespace, OverlayHosts.VirtualAddress, 4)).Values);
     }

@@ -142,14 +142,14 @@ public sealed class TunnelAttackTests : IAsyncDisposable
     {
         OverlayHosts.Host[] nodes = [Node, Other];
         Assert.All(nodes, n => Assert.Empty(n.Networking.Apply(Desired(n, isV6)).Failures));
-        int before = target.Server.Answered;
+        int before = target.Server.ResponseCount;
         foreach (OverlayHosts.Host node in nodes)
         {
             node.Namespace.Run(() => Shell(RemoveRules.Replace("OWNER", _hosts.Desired(node).Owner, StringComparison.Ordinal)));
         }
 
         attack();
-        await Eventually.TrueAsync(() => target.Server.Answered == before + 1);
+        await Eventually.TrueAsync(() => target.Server.ResponseCount == before + 1);
 
         Assert.All(nodes, static n => Assert.Empty(n.Networking.Repair().Failures));
         attack();
@@ -157,7 +157,7 @@ public sealed class TunnelAttackTests : IAsyncDisposable
         // The packets of the attack are faster than the connection of a task that belongs to the network.
         HostTask friend = _hosts.Tasks.FirstOrDefault(t => t != target) ?? target;
         Assert.Equal(target.Name, (await OverlayHosts.AskAsync(friend.Namespace, target.Addresses[0])).Task);
-        Assert.Equal(before + 2, target.Server.Answered);
+        Assert.Equal(before + 2, target.Server.ResponseCount);
     }
 
     // Sends a request to the task in a packet of the tunnel.

@@ -85,7 +85,7 @@ public sealed class BackupServiceTests
 
                     Assert.Equal(RandomStore.Content(from.State), RandomStore.Content(to.State));
                     ClusterSpec settings = to.State.All<Cluster>().Single().Spec;
-                    Assert.False(settings.Annotations.Labels.ContainsKey(ClusterFacts.UnfinishedRestoreLabel));
+                    Assert.False(settings.Annotations.Labels.ContainsKey(ClusterStateLabels.UnfinishedRestoreLabel));
                     Assert.Equal(Duration.FromTimeSpan(TimeSpan.FromSeconds(8)), settings.Dispatcher.HeartbeatPeriod);
                 },
                 iter: 20
@@ -375,7 +375,7 @@ public sealed class BackupServiceTests
     public async Task Restore_OfAnotherBackupThanTheOneBrokenOff_IsRejected()
     {
         Cluster marked = RandomStore.Cluster("new");
-        marked.Spec.Annotations.Labels[ClusterFacts.UnfinishedRestoreLabel] = "another";
+        marked.Spec.Annotations.Labels[ClusterStateLabels.UnfinishedRestoreLabel] = "another";
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), RandomStore.Objects(5));
         await using BackupWorld to = await BackupWorld.StartAsync(marked, []);
 

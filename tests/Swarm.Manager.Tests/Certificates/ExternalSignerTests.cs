@@ -57,13 +57,13 @@ public sealed class ExternalSignerTests
         OperatingSystemCertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         CertificateKeyPair current = issuer.CreateRoot(DateTimeOffset.UtcNow),
             next = issuer.CreateRoot(DateTimeOffset.UtcNow);
-        using var other = new TestAuthority("other");
+        using var other = new TestCertificateAuthority("other");
         var otherPem = ByteString.CopyFromUtf8(other.Certificate.ExportCertificatePem());
 
         ByteString cross = await CrossSignAsync(next.CertificatePem);
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => CrossSignAsync(otherPem));
 
-        Assert.Equal(issuer.ReadAuthority(next.CertificatePem).PublicKey, issuer.ReadAuthority(cross).PublicKey);
+        Assert.Equal(issuer.ReadCaCertificate(next.CertificatePem).PublicKey, issuer.ReadCaCertificate(cross).PublicKey);
         Assert.Equal($"{First} signed the new root certificate with a different subject", rejected.Message);
 
         Task<ByteString> CrossSignAsync(ByteString signed) =>
@@ -111,7 +111,7 @@ public sealed class ExternalSignerTests
         );
     }
 
-    private sealed class Authority(Func<Uri, ExternalCertificateRequest, ByteString> sign) : IExternalAuthority
+    private sealed class Authority(Func<Uri, ExternalCertificateRequest, ByteString> sign) : IExternalCaClient
     {
         public Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken) => Task.CompletedTask;
 

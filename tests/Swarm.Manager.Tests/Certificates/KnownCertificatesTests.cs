@@ -95,7 +95,7 @@ public sealed class KnownCertificatesTests
     {
         ByteString used = Issue();
         ByteString last = Issue();
-        Node node = KnownCertificates.Keep(Create(used), digest: "").WithCertificate(With(last));
+        Node node = KnownCertificates.RecordCurrent(Create(used), digest: "").WithCertificate(With(last));
 
         node = node.WithDescription(KnownCertificates.Complete(node, KnownCertificates.AddSession(Describe(), digest: "")));
 
@@ -173,7 +173,7 @@ public sealed class KnownCertificatesTests
         };
 
     private static Node Renew(Node node, ByteString used, ByteString next) =>
-        KnownCertificates.Keep(node, PemCertificates.GetDigest(used)).WithCertificate(With(next));
+        KnownCertificates.RecordCurrent(node, PemCertificates.GetDigest(used)).WithCertificate(With(next));
 
     private static Node OpenSession(Node node, ByteString used) =>
         node.WithDescription(KnownCertificates.Complete(node, KnownCertificates.AddSession(Describe(), PemCertificates.GetDigest(used))));

@@ -81,7 +81,7 @@ public sealed class RootRotationMachineTests
 
         Assert.Null(Root.RootRotation);
         Assert.Equal(Issuance.Rotate, _state.Get<Node>("n1")!.Certificate.Status.State);
-        ClusterCa ca = ClusterAuthority.Open(_issuer, _state.Get<Cluster>("cluster")!, _state.View);
+        ClusterCa ca = ClusterCaLoader.Open(_issuer, _state.Get<Cluster>("cluster")!, _state.View);
         NodeCredentials issued = ca.IssueCredentials("n1", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), _state.Now);
         _issuer.Verify(issued.Pair.CertificatePem, _old.CertificatePem, _state.Now);
 
@@ -251,7 +251,7 @@ public sealed class RootRotationMachineTests
 
     private RootCA Root => _state.Get<Cluster>("cluster")!.RootCa;
 
-    private RootRotationMachine CreateCore() => new(new CaOptions { RootRotationPatience = Patience }, _issuer);
+    private RootRotationMachine CreateCore() => new(new CaOptions { RootRotationGracePeriod = Patience }, _issuer);
 
     private void AddNodes(int count)
     {
@@ -320,7 +320,7 @@ public sealed class RootRotationMachineTests
 
     private NodeTLSInfo Describe(CertificateKeyPair issuer, CertificateKeyPair trusted)
     {
-        CertificateAuthorityInfo authority = _issuer.ReadAuthority(issuer.CertificatePem);
+        CertificateAuthorityInfo authority = _issuer.ReadCaCertificate(issuer.CertificatePem);
         return new NodeTLSInfo
         {
             CertIssuerSubject = authority.Subject,

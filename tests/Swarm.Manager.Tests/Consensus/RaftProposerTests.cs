@@ -160,7 +160,7 @@ public sealed class RaftProposerTests
         var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1, Seed = 1 } },
             disk.Recover(),
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = disk,
                 StateMachine = proposer,

@@ -17,7 +17,7 @@ public sealed class ResourceRingTests
         ResourceRing[] rings = [new("notesnotes", Capacity), new("notesnotes", Capacity)];
         for (int i = 0; i < 20; i++)
         {
-            world.Do(tx => ManagedKinds.Write(tx, Kind, "", $"n{i}", new Annotations(), rings[i / 3 % 2].MakeRoom(tx)));
+            world.Do(tx => ManagedKinds.Write(tx, Kind, "", $"n{i}", new Annotations(), rings[i / 3 % 2].AllocateSlot(tx)));
 
             Assert.Equal(
                 Enumerable.Range(0, i + 1).TakeLast(Capacity).Select(static n => $"n{n}").ToHashSet(),

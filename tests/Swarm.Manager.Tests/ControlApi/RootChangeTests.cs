@@ -24,9 +24,9 @@ public sealed class RootChangeTests
         Assert.Equal(before.RootCa.CaCert, changed.CaCert);
         Assert.Equal(before.RootCa.JoinTokens, changed.JoinTokens);
         Assert.Equal(1UL, changed.LastForcedRotation);
-        CertificateAuthorityInfo next = harness.Issuer.ReadAuthority(changed.RootRotation.CaCert);
-        Assert.Equal(next.PublicKey, harness.Issuer.ReadAuthority(changed.RootRotation.CrossSignedCaCert).PublicKey);
-        Assert.True(harness.Issuer.IsKeyOf(changed.RootRotation.CaCert, changed.RootRotation.CaKey));
+        CertificateAuthorityInfo next = harness.Issuer.ReadCaCertificate(changed.RootRotation.CaCert);
+        Assert.Equal(next.PublicKey, harness.Issuer.ReadCaCertificate(changed.RootRotation.CrossSignedCaCert).PublicKey);
+        Assert.True(harness.Issuer.MatchesKey(changed.RootRotation.CaCert, changed.RootRotation.CaKey));
         Assert.Equal(changed, await UpdateAsync(harness, static _ => { }));
     }
 

@@ -31,7 +31,7 @@ public sealed class ClosedConnectionsTests
         Array.ForEach(Nodes, id => _h.Register(id));
     }
 
-    private IEnumerable<string> Ended => Nodes.Where(id => _h.State.Get<Node>(id)!.HasEnded());
+    private IEnumerable<string> Ended => Nodes.Where(id => _h.State.Get<Node>(id)!.HasExited());
 
     [Fact]
     public void Closed_NodeDoesNotReturn_HasEndedAfterOneSecond_AndIsDownAfterItsHeartbeats()
@@ -147,8 +147,8 @@ public sealed class ClosedConnectionsTests
         _h.Lead();
         _h.Register("manager");
 
-        _h.Machine.OnFormerLeaderEnded("n1", _h.Now);
-        _h.Machine.OnFormerLeaderEnded("manager", _h.Now);
+        _h.Machine.OnFormerLeaderExited("n1", _h.Now);
+        _h.Machine.OnFormerLeaderExited("manager", _h.Now);
         Advance(1);
         Assert.Equal(["n1"], Ended);
         Advance(10);

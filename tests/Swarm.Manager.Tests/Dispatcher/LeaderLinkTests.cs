@@ -68,9 +68,9 @@ public sealed class LeaderLinkTests
 
         public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => member.Proposer.ReadAsync(cancellationToken);
 
-        public Task<string?> FindEndedLeaderAsync() => Task.FromResult<string?>(null);
+        public Task<string?> FindExitedLeaderAsync() => Task.FromResult<string?>(null);
 
-        public Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
+        public Task<bool> HasExitedAsync(string nodeId) => Task.FromResult(false);
 
         public Task<bool> HasLostQuorumAsync() => Task.FromResult(false);
     }

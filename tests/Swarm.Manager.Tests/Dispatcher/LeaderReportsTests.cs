@@ -16,7 +16,7 @@ public sealed class LeaderReportsTests
 
     public LeaderReportsTests()
     {
-        _h.Machine.CanFollow = true;
+        _h.Machine.CanServeAsFollower = true;
         for (int i = 0; i < 100; i++)
         {
             _h.State.Put(TestObjects.Node($"n{i}", State.Ready));

@@ -150,7 +150,7 @@ public sealed class NodeLivenessTests
         _h.ExecuteOutputs();
         DispatcherOutput.CheckManager check = Assert.Single(_h.ToManagers.OfType<DispatcherOutput.CheckManager>());
 
-        _h.Machine.OnManagerEnded(check.NodeIds, _h.Now);
+        _h.Machine.OnManagerExited(check.NodeIds, _h.Now);
         _h.ExecuteOutputs();
 
         Assert.Equal(("first", State.Disconnected), (check.ManagerId, Stored));

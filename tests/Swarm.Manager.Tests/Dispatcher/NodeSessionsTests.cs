@@ -53,7 +53,7 @@ public sealed class NodeSessionsTests
     {
         string id = Open(1, "", isNew: true).Id;
 
-        Assert.Equal("", _sessions.End("n1").Id);
+        Assert.Equal("", _sessions.Expire("n1").Id);
 
         Assert.Equal((1L, "node must disconnect"), Closed());
         Assert.Equal("node not registered", Assert.Throws<SwarmException>(() => _sessions.Check("n1", id)).Message);

@@ -153,7 +153,7 @@ public sealed class WorkerIntroductionMachineTests
     private WorkerIntroduction Create(params Node[] nodes)
     {
         var core = new WorkerIntroduction(_options, seed: 1);
-        core.SetOwnAddresses([Own]);
+        core.SetLocalAddresses([Own]);
         core.Reset(nodes);
         return core;
     }

@@ -155,7 +155,7 @@ public sealed class NetworkItemsTests
         var engine = new EngineDescription();
         if (obstacle != "older node")
         {
-            engine.Labels[ClientAddresses.Label] = obstacle == "older kernel" ? "needs Linux 5.17" : ClientAddresses.Kept;
+            engine.Labels[ClientAddresses.Label] = obstacle == "older kernel" ? "needs Linux 5.17" : ClientAddresses.Preserved;
         }
 
         var ingress = new Network

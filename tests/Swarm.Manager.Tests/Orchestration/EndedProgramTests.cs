@@ -35,7 +35,7 @@ public sealed class EndedProgramTests
         world.TakeDown("n1", NodeState.Disconnected);
         world.ChangeNode("n1", static n =>
             n.WithStatus(
-                new NodeStatus { State = NodeState.Disconnected, Message = StatusText.Create("any words", StatusReason.NodeEnded) }
+                new NodeStatus { State = NodeState.Disconnected, Message = StatusText.Create("any words", StatusReason.NodeExited) }
             )
         );
         world.RunAgents();

@@ -71,7 +71,7 @@ public sealed class FlatCostTests
         }
 
         var reads = new ReadCounter();
-        Assert.False(ServiceCompletion.HasRunEnded(world.Service(id), new CountingReader(world.View, reads)));
+        Assert.False(ServiceCompletion.HasRunFinished(world.Service(id), new CountingReader(world.View, reads)));
         Assert.InRange(reads.Count, 1, 4);
     }
 

@@ -26,7 +26,7 @@ public sealed class GlobalBatchJobTests : IAsyncDisposable
         _world.Advance(60);
         Assert.Equal(["n2", "n3"], Completed(id));
         Assert.All(_world.Tasks(id), static t => Assert.False(t.HasFirstSlot()));
-        Assert.True(ServiceCompletion.HasRunEnded(_world.Service(id), _world.View));
+        Assert.True(ServiceCompletion.HasRunFinished(_world.Service(id), _world.View));
 
         // A node that fits later also runs the task.
         _world.SetLabel("n1", "disk", "ssd");

@@ -239,7 +239,7 @@ public sealed class ReplicatedBatchJobTests : IAsyncDisposable
         return id;
     }
 
-    private bool HasEnded(string id) => ServiceCompletion.HasRunEnded(_world.Service(id), _world.View);
+    private bool HasEnded(string id) => ServiceCompletion.HasRunFinished(_world.Service(id), _world.View);
 
     private List<ClusterTask> Active(string id) => _world.Tasks(id).FindAll(static t => t.IsActive());
 

@@ -89,7 +89,7 @@ public sealed class ClusterVolumesMachineTests
         var delays = new List<double>();
         for (int i = 0; i < 12; i++)
         {
-            _machine.OnEnded(Assert.Single(TakeCalls()), isDone: false, _state.Now);
+            _machine.OnCallCompleted(Assert.Single(TakeCalls()), isDone: false, _state.Now);
             Assert.Empty(TakeCalls());
             delays.Add((_machine.NextTimer!.Value - _state.Now).TotalSeconds);
             _state.Now = _machine.NextTimer.Value;
@@ -107,7 +107,7 @@ public sealed class ClusterVolumesMachineTests
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingUnpublish)));
         Assert.Empty(TakeCalls());
-        _machine.OnEnded(attach, isDone: true, _state.Now);
+        _machine.OnCallCompleted(attach, isDone: true, _state.Now);
 
         Assert.Equal(new VolumeAction(VolumeActionKind.Unpublish, "v1", "n1"), Assert.Single(TakeCalls()).Action);
     }
@@ -122,7 +122,7 @@ public sealed class ClusterVolumesMachineTests
         _machine.StartLeading(_state.View, _state.Now);
         VolumeCall repeated = Assert.Single(TakeCalls());
         Assert.Equal(old.Action, repeated.Action);
-        _machine.OnEnded(old, isDone: false, _state.Now);
+        _machine.OnCallCompleted(old, isDone: false, _state.Now);
 
         Assert.Null(_machine.NextTimer);
     }
@@ -187,7 +187,7 @@ public sealed class ClusterVolumesMachineTests
         Assert.Equal(kind, call.Action.Kind);
         _state.Apply(write);
         Commit();
-        _machine.OnEnded(call, isDone: true, _state.Now);
+        _machine.OnCallCompleted(call, isDone: true, _state.Now);
         return call;
     }
 

@@ -124,7 +124,7 @@ public sealed class LinkClientTests : IDisposable
             _links[host]
                 .Apply(b =>
                     b.AddAddress(new LinkAddress(vx0, Inner(host), 24))
-                        .SetNeighbour(new Neighbour(vx0, Inner(1 - host), hardware[1 - host]))
+                        .SetNeighbor(new Neighbor(vx0, Inner(1 - host), hardware[1 - host]))
                         .SetFdbEntry(new FdbEntry(vx0, hardware[1 - host], Host(1 - host)))
                 );
         }
@@ -146,13 +146,13 @@ public sealed class LinkClientTests : IDisposable
         Assert.Equal((1422, Inner(0)), (got.ReceivedBytes, ((IPEndPoint)got.RemoteEndPoint).Address));
 
         int link = _links[0].FindLink("vx0")!.Index;
-        var neighbour = new Neighbour(link, Inner(1), hardware[1]);
+        var neighbour = new Neighbor(link, Inner(1), hardware[1]);
         var forwarding = new FdbEntry(link, hardware[1], Host(1));
-        Assert.Equal(neighbour, Assert.Single(_links[0].GetNeighbours()));
+        Assert.Equal(neighbour, Assert.Single(_links[0].GetNeighbors()));
         Assert.Equal(forwarding, Assert.Single(_links[0].GetFdbEntries()));
-        _links[0].Apply(b => b.RemoveFdbEntry(forwarding).RemoveNeighbour(neighbour));
+        _links[0].Apply(b => b.RemoveFdbEntry(forwarding).RemoveNeighbor(neighbour));
         Assert.Empty(_links[0].GetFdbEntries());
-        Assert.Empty(_links[0].GetNeighbours());
+        Assert.Empty(_links[0].GetNeighbors());
     }
 
     private static IPAddress Host(int host) => new([192, 168, 50, (byte)(host + 1)]);

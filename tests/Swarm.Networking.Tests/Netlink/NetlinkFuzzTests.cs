@@ -29,7 +29,7 @@ public sealed class NetlinkFuzzTests
         (16, static (in message) => LinkWire.ReadLink(message)),
         (20, static (in message) => LinkWire.ReadAddress(message)),
         (24, static (in message) => LinkWire.ReadRoute(message)),
-        (28, static (in message) => LinkWire.ReadNeighbour(message)),
+        (28, static (in message) => LinkWire.ReadNeighbor(message)),
         (28, static (in message) => LinkWire.ReadFdbEntry(message)),
         (0x100, static (in message) => ConntrackWire.Read(message)),
         (16, static (in message) => IpsecWire.ReadAssociation(message)),
@@ -98,7 +98,7 @@ public sealed class NetlinkFuzzTests
             links.Apply(b =>
                 b.AddAddress(new LinkAddress(vx0, IPAddress.Parse("10.0.1.1"), 24))
                     .AddRoute(new Route(IPNetwork.Parse("0.0.0.0/0"), IPAddress.Parse("10.0.1.9"), vx0))
-                    .SetNeighbour(new Neighbour(vx0, IPAddress.Parse("10.0.1.13"), there))
+                    .SetNeighbor(new Neighbor(vx0, IPAddress.Parse("10.0.1.13"), there))
                     .SetFdbEntry(new FdbEntry(vx0, there, IPAddress.Parse("192.0.2.1")))
             );
             using var udp = new UdpClient();

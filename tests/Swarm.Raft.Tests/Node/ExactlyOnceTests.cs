@@ -67,10 +67,10 @@ public sealed class ExactlyOnceTests
         }
 
         group.Loss = 0;
-        group.Until(() => group.Members.Values.All(static member => member.Machine.Said.Count >= Commands));
+        group.Until(() => group.Members.Values.All(static member => member.Machine.AppliedCommands.Count >= Commands));
         string[] expected = [.. results.OrderBy(static result => result.Value).Select(static result => $"{result.Key}")];
         Assert.Equal(Enumerable.Range(1, Commands), results.Values.Order());
-        Assert.All(group.Members.Values, member => Assert.Equal(expected, member.Machine.Said));
+        Assert.All(group.Members.Values, member => Assert.Equal(expected, member.Machine.AppliedCommands));
         Assert.Contains(group.Members.Values, static member => member.Machine.Restored > 0);
 
         void Begin(int command, ProposerSession proposer)

@@ -63,8 +63,8 @@ public sealed class KeyRotationTests
             }
 
             said = Say(group, said, 1);
-            group.Until(() => group.Members.Values.All(m => m.Machine.Said.Count == said));
-            Assert.All(group.Members.Values, m => Assert.Equal(Enumerable.Range(1, said).Select(static n => $"{n}"), m.Machine.Said));
+            group.Until(() => group.Members.Values.All(m => m.Machine.AppliedCommands.Count == said));
+            Assert.All(group.Members.Values, m => Assert.Equal(Enumerable.Range(1, said).Select(static n => $"{n}"), m.Machine.AppliedCommands));
         }
     }
 
@@ -135,7 +135,7 @@ public sealed class KeyRotationTests
             _known.Add(key);
             _cipher.Add(key, Keys[key]);
             _cipher.Use(key);
-            _storage!.RotateSoon();
+            _storage!.BeginRotation();
         }
 
         // A manager does the same at its start: its key file shows that a rotation is in progress.
@@ -143,7 +143,7 @@ public sealed class KeyRotationTests
         {
             if (_known.Count > 1)
             {
-                _storage!.RotateSoon();
+                _storage!.BeginRotation();
             }
         }
 
@@ -159,7 +159,7 @@ public sealed class KeyRotationTests
             state = recovered.State;
             var storage = new RaftDiskStorage(_disk, _housework, _writing);
             storage.SnapshotRequired += (_, _) => _group!.Members[_id].Node!.TakeSnapshot();
-            storage.RotationEnded += (_, _) => Ended = storage.KeysInUse.Single();
+            storage.RotationCompleted += (_, _) => Ended = storage.KeysInUse.Single();
             return _storage = storage;
         }
 

@@ -112,7 +112,7 @@ public sealed class LargeStateTests
         for (int i = 0; i < count; i++)
         {
             // Overwrite old values, so that the leader's state stops growing.
-            List<string> state = leader.Machine.Said;
+            List<string> state = leader.Machine.AppliedCommands;
             state.RemoveRange(0, Math.Max(0, state.Count - StateEntries + 1));
             Task done = leader.Node!.ProposeAsync(Command);
             group.Until(() => done.IsCompletedSuccessfully);

@@ -73,9 +73,9 @@ public sealed class RaftNodeHistoryTests
                 return last is { IsCompletedSuccessfully: true };
             });
             Look();
-            List<string> said = _group.Members.Values.Select(static m => m.Machine.Said).MaxBy(static s => s.Count)!;
-            _group.Until(() => _group.Members.Values.All(m => m.Machine.Said.Contains("end")));
-            Assert.All(_group.Members.Values, m => Assert.Equal(said.Take(m.Machine.Said.Count), m.Machine.Said.Take(said.Count)));
+            List<string> said = _group.Members.Values.Select(static m => m.Machine.AppliedCommands).MaxBy(static s => s.Count)!;
+            _group.Until(() => _group.Members.Values.All(m => m.Machine.AppliedCommands.Contains("end")));
+            Assert.All(_group.Members.Values, m => Assert.Equal(said.Take(m.Machine.AppliedCommands.Count), m.Machine.AppliedCommands.Take(said.Count)));
             Assert.All(_acknowledged, text => Assert.Contains(text, said));
             Assert.All(_rejected, text => Assert.DoesNotContain(text, said));
             Assert.Equal(said.Where(static s => s != "end").Distinct().Count(), said.Count(static s => s != "end"));
@@ -149,7 +149,7 @@ public sealed class RaftNodeHistoryTests
                     _reads.RemoveAt(i);
                     if (done.IsCompletedSuccessfully && on.Machine == machine)
                     {
-                        Assert.All(mustHold, text => Assert.Contains(text, machine.Said));
+                        Assert.All(mustHold, text => Assert.Contains(text, machine.AppliedCommands));
                     }
                 }
             }

@@ -17,10 +17,10 @@ public sealed class RaftNodeTests
 
         Task<object?>[] answers = [.. Enumerable.Range(1, 100).Select(n => leader.Node!.ProposeAsync(Bytes($"{n}")))];
         group.Until(() => answers.All(static answer => answer.IsCompleted));
-        group.Until(() => group.Members.Values.All(static member => member.Machine.Said.Count == 100));
+        group.Until(() => group.Members.Values.All(static member => member.Machine.AppliedCommands.Count == 100));
 
         Assert.Equal(Enumerable.Range(1, 100), answers.Select(static answer => (int)answer.Result!));
-        Assert.All(group.Members.Values, static m => Assert.Equal(Enumerable.Range(1, 100).Select(static n => $"{n}"), m.Machine.Said));
+        Assert.All(group.Members.Values, static m => Assert.Equal(Enumerable.Range(1, 100).Select(static n => $"{n}"), m.Machine.AppliedCommands));
     }
 
     [Fact]
@@ -56,8 +56,8 @@ public sealed class RaftNodeTests
         group.Start(follower.Id);
 
         Task<object?> said = leader.Node!.ProposeAsync(Bytes("after"));
-        group.Until(() => said.IsCompleted && follower.Machine.Said.Count == 1);
-        Assert.Equal(["after"], follower.Machine.Said);
+        group.Until(() => said.IsCompleted && follower.Machine.AppliedCommands.Count == 1);
+        Assert.Equal(["after"], follower.Machine.AppliedCommands);
     }
 
     [Fact]
@@ -80,9 +80,9 @@ public sealed class RaftNodeTests
         group.Crash(first.Id);
         SimulatedGroup.Member second = group.Elect();
 
-        Assert.Equal(["before"], second.Machine.Said);
-        Assert.Equal(second.Node!.LeadingTerm, second.Machine.Began.Single().Term);
-        Assert.Equal(second.Node.AppliedIndex, second.Machine.Began.Single().Last);
+        Assert.Equal(["before"], second.Machine.AppliedCommands);
+        Assert.Equal(second.Node!.LeadingTerm, second.Machine.StartedTerms.Single().Term);
+        Assert.Equal(second.Node.AppliedIndex, second.Machine.StartedTerms.Single().Last);
     }
 
     [Fact]
@@ -108,9 +108,9 @@ public sealed class RaftNodeTests
         Task<object?> kept = next.Node!.ProposeAsync(Bytes("kept"));
         group.Until(() => kept.IsCompleted);
         group.Cut.Clear();
-        group.Until(() => old.Machine.Said.Count == 1);
-        Assert.Equal(["kept"], old.Machine.Said);
-        Assert.Single(old.Machine.Ended);
+        group.Until(() => old.Machine.AppliedCommands.Count == 1);
+        Assert.Equal(["kept"], old.Machine.AppliedCommands);
+        Assert.Single(old.Machine.EndedTerms);
     }
 
     [Fact]
@@ -118,17 +118,17 @@ public sealed class RaftNodeTests
     {
         var group = new SimulatedGroup(7, 1);
         SimulatedGroup.Member leader = group.Elect();
-        (ulong term, ulong last) = leader.Machine.Began.Single();
+        (ulong term, ulong last) = leader.Machine.StartedTerms.Single();
         List<(int, RaftErrorCode)> rejected = [];
 
         leader.Node!.ProposeAt(term, last + 1, Bytes("1"), EntryType.Normal, why => rejected.Add((1, why)));
         leader.Node.ProposeAt(term, last + 3, Bytes("2"), EntryType.Normal, why => rejected.Add((2, why)));
         leader.Node.ProposeAt(term, last + 4, Bytes("3"), EntryType.Normal, why => rejected.Add((3, why)));
         leader.Node.ProposeAt(term + 1, last + 2, Bytes("4"), EntryType.Normal, why => rejected.Add((4, why)));
-        group.Until(() => rejected.Count == 3 && leader.Machine.Said.Count == 1);
+        group.Until(() => rejected.Count == 3 && leader.Machine.AppliedCommands.Count == 1);
 
         Assert.Equal([(2, RaftErrorCode.NotLeader), (3, RaftErrorCode.NotLeader), (4, RaftErrorCode.NotLeader)], rejected);
-        Assert.Equal(["1"], leader.Machine.Said);
+        Assert.Equal(["1"], leader.Machine.AppliedCommands);
     }
 
     [Theory]
@@ -162,7 +162,7 @@ public sealed class RaftNodeTests
             Task barrier = follower.Node!.ReadBarrierAsync();
             group.Until(() => barrier.IsCompleted);
             Assert.True(barrier.IsCompletedSuccessfully);
-            Assert.Equal(i + 1, follower.Machine.Said.Count);
+            Assert.Equal(i + 1, follower.Machine.AppliedCommands.Count);
         }
     }
 
@@ -182,10 +182,10 @@ public sealed class RaftNodeTests
         Task<object?> joined = leader.Node!.ChangeMembersAsync(new ConfChange(ConfChangeType.AddNode, 4));
         group.Until(() => joined.IsCompleted);
         Assert.True(joined.IsCompletedSuccessfully);
-        group.Until(() => group.Members[4].Machine.Said.Count == 300);
+        group.Until(() => group.Members[4].Machine.AppliedCommands.Count == 300);
 
         Assert.Equal(1, group.Members[4].Machine.Restored);
-        Assert.Equal(leader.Machine.Said, group.Members[4].Machine.Said);
+        Assert.Equal(leader.Machine.AppliedCommands, group.Members[4].Machine.AppliedCommands);
         Assert.True(group.Members[4].Machine.Members!.IsVoter(4));
     }
 
@@ -211,7 +211,7 @@ public sealed class RaftNodeTests
         }
 
         leader = group.Elect();
-        Assert.Equal(130, leader.Machine.Said.Count);
+        Assert.Equal(130, leader.Machine.AppliedCommands.Count);
         Assert.True(leader.Machine.Restored >= 1);
     }
 
@@ -227,8 +227,8 @@ public sealed class RaftNodeTests
 
         Assert.Equal(RaftErrorCode.Stopped, Assert.IsType<RaftException>(answer.Exception!.InnerException).Code);
         Assert.Equal("no space left on device", leader.Machine.Failures[0].Message);
-        Assert.Single(leader.Machine.Ended);
-        Assert.Empty(leader.Machine.Said);
+        Assert.Single(leader.Machine.EndedTerms);
+        Assert.Empty(leader.Machine.AppliedCommands);
         Task<object?> later = leader.Node.ProposeAsync(Bytes("later"));
         Assert.Equal(RaftErrorCode.Stopped, Assert.IsType<RaftException>(later.Exception!.InnerException).Code);
     }
@@ -295,7 +295,7 @@ public sealed class RaftNodeTests
     }
 
     [Fact]
-    public void SetSnapshots_CountsFromThenOn()
+    public void SetSnapshotLimits_CountsFromThenOn()
     {
         var group = new SimulatedGroup(17, 1, static o =>
         {
@@ -306,12 +306,12 @@ public sealed class RaftNodeTests
         Say(group, leader, 100);
         Assert.Equal(0UL, leader.Storage.SnapshotIndex);
 
-        leader.Node!.SetSnapshots(20, 3);
+        leader.Node!.SetSnapshotLimits(20, 3);
         Say(group, leader, 1);
         group.Until(() => leader.Storage.SnapshotIndex > 100);
         Assert.InRange(leader.Storage.EntryCount, 3, 5);
-        Assert.Throws<ArgumentOutOfRangeException>(() => leader.Node.SetSnapshots(0, 3));
-        Assert.Throws<ArgumentOutOfRangeException>(() => leader.Node.SetSnapshots(1, -1));
+        Assert.Throws<ArgumentOutOfRangeException>(() => leader.Node.SetSnapshotLimits(0, 3));
+        Assert.Throws<ArgumentOutOfRangeException>(() => leader.Node.SetSnapshotLimits(1, -1));
     }
 
     [Theory]
@@ -353,7 +353,7 @@ public sealed class RaftNodeTests
     [Fact]
     public void Waiting_BeyondItsBound_IsRejectedAsBusy()
     {
-        var group = new SimulatedGroup(13, 1, static o => o.MaxWaiting = 3);
+        var group = new SimulatedGroup(13, 1, static o => o.MaxPendingRequests = 3);
         SimulatedGroup.Member leader = group.Elect();
         Task<object?>[] answers = [.. Enumerable.Range(0, 5).Select(n => leader.Node!.ProposeAsync(Bytes($"{n}")))];
         group.Until(() => answers.All(static answer => answer.IsCompleted));

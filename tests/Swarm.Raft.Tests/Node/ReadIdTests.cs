@@ -26,7 +26,7 @@ public sealed class ReadIdTests
         var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1, Seed = 7 } },
             state,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = MemoryStorage.Of(state),
                 StateMachine = new ListMachine(),

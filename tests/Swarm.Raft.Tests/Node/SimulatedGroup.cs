@@ -81,7 +81,7 @@ internal sealed class SimulatedGroup
         member.Node = new RaftNode(
             options,
             state,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = storage,
                 StateMachine = _wrap?.Invoke(member.Machine) ?? member.Machine,
@@ -211,7 +211,7 @@ internal sealed class SimulatedGroup
             Node is null
                 ? $"{Id} down"
                 : $"{Id} term {Node.Term} leader {Node.Leader} applied {Node.AppliedIndex} "
-                    + $"said {Machine.Said.Count} {string.Join(", ", Machine.Failures)}";
+                    + $"said {Machine.AppliedCommands.Count} {string.Join(", ", Machine.Failures)}";
     }
 
     internal sealed class WorkQueue : IRaftWorkQueue

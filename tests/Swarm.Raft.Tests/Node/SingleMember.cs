@@ -33,7 +33,7 @@ internal sealed class SingleMember : IRaftTransport
         Node = new RaftNode(
             options,
             state,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = MemoryStorage.Of(state),
                 StateMachine = Machine,

@@ -53,12 +53,12 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         );
         disk.Write(first.Entries.Span, first.HardState);
         disk.Sync();
-        var workQueues = RaftWorkQueues.OfThreads(1);
+        var workQueues = RaftWorkQueues.CreateDedicated(1);
         var machine = new SoakMachine(32);
         await using var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1, Seed = 1 } },
             first,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
                 StateMachine = machine,

@@ -57,7 +57,7 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
         var node = new RaftNode(
             new RaftNodeOptions { Core = { Id = 1 } },
             initial,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = MemoryStorage.Of(initial),
                 StateMachine = new ListMachine(),

@@ -7,7 +7,7 @@ public sealed class WaitingReadTests
     [Fact]
     public void ReadBarrierAsync_WhileNothingIsApplied_IsBoundedInNumberAndTime()
     {
-        var member = new SingleMember(1, static o => o.MaxWaiting = 3);
+        var member = new SingleMember(1, static o => o.MaxPendingRequests = 3);
         member.Lead();
         member.Applying.IsHeld = true;
         Task[] reads = [Read(member), Read(member), Read(member)];
@@ -30,7 +30,7 @@ public sealed class WaitingReadTests
     [Fact]
     public void ReadBarrierAsync_RejectedWithoutALeader_NoLongerCounts()
     {
-        var member = new SingleMember(3, static o => o.MaxWaiting = 2);
+        var member = new SingleMember(3, static o => o.MaxPendingRequests = 2);
         for (int i = 0; i < 3; i++)
         {
             Task[] reads = [Read(member), Read(member)];

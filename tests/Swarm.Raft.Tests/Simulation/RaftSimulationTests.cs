@@ -42,13 +42,13 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
             {
                 failures.Add($"seed {seed}: {e}\nreplay: eng/checks/simulate.sh raft {seed} 1 trace");
                 Say(failures[^1]);
-                if (!TestSeeds.AreChosen)
+                if (!TestSeeds.AreExplicit)
                 {
                     break;
                 }
             }
 
-            if (TestSeeds.AreChosen && count >= 100 && (index + 1) % (count / 20) == 0)
+            if (TestSeeds.AreExplicit && count >= 100 && (index + 1) % (count / 20) == 0)
             {
                 Say($"{index + 1} of {count} seeds, {failures.Count} failed");
             }
@@ -75,7 +75,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
 
     private void Say(string line)
     {
-        if (TestSeeds.AreChosen)
+        if (TestSeeds.AreExplicit)
         {
             Console.WriteLine(line);
         }

@@ -46,7 +46,7 @@ public sealed class AesGcmLogCipherTests : DiskTestBase
     [Fact]
     public void Encrypt_ManyThreads_NoPairOfSaltAndNumberIsUsedTwice_AlsoWhenSessionsAreFull()
     {
-        using var cipher = new AesGcmLogCipher(null, maxTexts: 100);
+        using var cipher = new AesGcmLogCipher(null, maxEncryptions: 100);
         cipher.Add(1, One);
         cipher.Use(1);
         string[][] seen = new string[4][];

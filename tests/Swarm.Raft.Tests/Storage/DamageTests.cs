@@ -261,7 +261,7 @@ public sealed class DamageTests : DiskTestBase
             Assert.Equal(First, found.TruncatedFile);
             Assert.InRange(found.TruncatedOffset, end, end + 7);
             Assert.InRange(found.TruncatedBytes, 4000, 4200);
-            string loss = Assert.Single(found.Losses);
+            string loss = Assert.Single(found.DataLossWarnings);
             Assert.StartsWith(
                 $"{First}: the last {found.TruncatedBytes} bytes with 2 entries are incomplete",
                 loss,

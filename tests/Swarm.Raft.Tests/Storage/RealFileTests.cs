@@ -50,10 +50,10 @@ public sealed class RealFileTests : IDisposable
         );
         Assert.Equal(50, recovered.State.Entries.Length);
         Assert.Equal(DiskTestBase.Data(1, 260, 500_000), DiskTestBase.ReadAll(again.OpenSnapshot()!));
-        Assert.True(FileRights.IsPrivate(options.Directory));
+        Assert.True(TestFilePermissions.IsPrivate(options.Directory));
         foreach (string file in Directory.GetFiles(options.Directory))
         {
-            Assert.True(FileRights.IsPrivate(file));
+            Assert.True(TestFilePermissions.IsPrivate(file));
         }
     }
 

@@ -6,11 +6,11 @@ namespace Swarm.Raft.Tests.Storage;
 /// <summary>Tests that a log which has lost its end does not open, and that its repair keeps the old files.</summary>
 public sealed class RepairTests : DiskTestBase
 {
-    public static TheoryData<FileDamage> Damages => [.. Enum.GetValues<FileDamage>()];
+    public static TheoryData<FileCorruption> Damages => [.. Enum.GetValues<FileCorruption>()];
 
     [Theory]
     [MemberData(nameof(Damages))]
-    public void AnyFile_DamagedAfterAKill_TheLogIsCompleteOrDoesNotOpen(FileDamage damage)
+    public void AnyFile_DamagedAfterAKill_TheLogIsCompleteOrDoesNotOpen(FileCorruption damage)
     {
         SimulatedDisk earlier = WriteAndKill();
         int rejected = 0;
@@ -19,7 +19,7 @@ public sealed class RepairTests : DiskTestBase
         {
             SimulatedDisk copy = Disk.Copy(seed);
             IReadOnlyList<string> names = copy.List(Home);
-            copy.Damage(PathOf(names[(int)(seed % (ulong)names.Count)]), damage, earlier);
+            copy.Corrupt(PathOf(names[(int)(seed % (ulong)names.Count)]), damage, earlier);
             try
             {
                 RaftInitialState state = RaftDisk.Inspect(new RaftDiskOptions { Directory = Home, FileSystem = copy }).State;
@@ -49,9 +49,9 @@ public sealed class RepairTests : DiskTestBase
     }
 
     [Theory]
-    [InlineData(FileDamage.Deleted)]
-    [InlineData(FileDamage.Shortened)]
-    public void LastSegment_IsOlder_AndTheNoteOfItsEndIsLost_DoesNotOpen(FileDamage damage)
+    [InlineData(FileCorruption.Deleted)]
+    [InlineData(FileCorruption.Truncated)]
+    public void LastSegment_IsOlder_AndTheNoteOfItsEndIsLost_DoesNotOpen(FileCorruption damage)
     {
         using (RaftDisk disk = Open())
         {
@@ -66,8 +66,8 @@ public sealed class RepairTests : DiskTestBase
             disk.Sync();
         }
 
-        Disk.Damage(PathOf(Files(".log")[^1]), FileDamage.OlderVersion, earlier);
-        Disk.Damage(PathOf("log-end"), damage, earlier);
+        Disk.Corrupt(PathOf(Files(".log")[^1]), FileCorruption.OlderVersion, earlier);
+        Disk.Corrupt(PathOf("log-end"), damage, earlier);
 
         Assert.True(Assert.Throws<LogCorruptedException>(() => Open()).CanRepair);
     }
@@ -91,7 +91,7 @@ public sealed class RepairTests : DiskTestBase
 
         SimulatedDisk earlier = Disk.Copy(seed: 1);
         RaftDisk.BeginRepair(Options.With(Disk), Me, "a test");
-        Disk.Damage(PathOf(Assert.Single(Files(".log"))), FileDamage.OlderVersion, earlier);
+        Disk.Corrupt(PathOf(Assert.Single(Files(".log"))), FileCorruption.OlderVersion, earlier);
 
         Assert.True(Assert.Throws<LogCorruptedException>(() => Open()).CanRepair);
     }
@@ -122,18 +122,18 @@ public sealed class RepairTests : DiskTestBase
     }
 
     [Theory]
-    [InlineData(FileDamage.Shortened)]
-    [InlineData(FileDamage.Deleted)]
-    public void LostEnd_AcceptedOnce_IsReported_AndTheLogOpensFromThenOn(FileDamage damage)
+    [InlineData(FileCorruption.Truncated)]
+    [InlineData(FileCorruption.Deleted)]
+    public void LostTail_AcceptedOnce_IsReported_AndTheLogOpensFromThenOn(FileCorruption damage)
     {
         WriteAndKill();
-        Disk.Damage(PathOf(Files(".log")[^1]), damage, Disk);
-        Options.AcceptsLostEnd = true;
+        Disk.Corrupt(PathOf(Files(".log")[^1]), damage, Disk);
+        Options.AllowLostTail = true;
 
         RaftRecovery found = Recover();
-        Options.AcceptsLostEnd = false;
+        Options.AllowLostTail = false;
 
-        Assert.EndsWith("All writes from that point on were lost", Assert.Single(found.Losses), StringComparison.Ordinal);
+        Assert.EndsWith("All writes from that point on were lost", Assert.Single(found.DataLossWarnings), StringComparison.Ordinal);
         Assert.Equal(Text(found.State.Entries), Text(Recover().State.Entries));
     }
 

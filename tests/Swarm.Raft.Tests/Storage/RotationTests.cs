@@ -12,7 +12,7 @@ public sealed class RotationTests : DiskTestBase
     private int _ended;
 
     [Fact]
-    public void RotateSoon_WaitsUntilAllIsCommitted_ThenForASnapshot_ThenForTheRemoval()
+    public void BeginRotation_WaitsUntilAllIsCommitted_ThenForASnapshot_ThenForTheRemoval()
     {
         var cipher = new AesTestCipher(1);
         using RaftDisk disk = Open(cipher);
@@ -26,7 +26,7 @@ public sealed class RotationTests : DiskTestBase
             },
         ]);
         cipher.Add(2);
-        storage.RotateSoon();
+        storage.BeginRotation();
         _writing.Run();
         Assert.Equal((0, 0), (_desired, _ended));
 
@@ -46,35 +46,35 @@ public sealed class RotationTests : DiskTestBase
     }
 
     [Fact]
-    public void RotateSoon_EmptyLog_EndsAtOnce()
+    public void BeginRotation_EmptyLog_EndsAtOnce()
     {
         var cipher = new AesTestCipher(1);
         using RaftDisk disk = Open(cipher);
         RaftDiskStorage storage = Storage(disk, withMaintenance: false);
         cipher.Add(2);
-        storage.RotateSoon();
+        storage.BeginRotation();
         _writing.Run();
         Assert.Equal((0, 1), (_desired, _ended));
         Assert.Equal([2u], storage.KeysInUse);
     }
 
     [Fact]
-    public void RotateSoon_DiskFails_TheNextWriteSaysSo()
+    public void BeginRotation_DiskFails_TheNextWriteSaysSo()
     {
         using RaftDisk disk = Open(new AesTestCipher(1));
         RaftDiskStorage storage = Storage(disk);
         Disk.FailAt(Disk.Calls + 1, InputOutput);
-        storage.RotateSoon();
+        storage.BeginRotation();
         _writing.Run();
         Assert.Throws<LogIOException>(() => storage.Write([new Ready { HardState = new HardState(1, 0, 0), MustSync = true }]));
-        Assert.Throws<InvalidOperationException>(() => new RaftDiskStorage(disk).RotateSoon());
+        Assert.Throws<InvalidOperationException>(() => new RaftDiskStorage(disk).BeginRotation());
     }
 
     private RaftDiskStorage Storage(RaftDisk disk, bool withMaintenance = true)
     {
         var storage = new RaftDiskStorage(disk, withMaintenance ? _housework : null, _writing);
         storage.SnapshotRequired += (_, _) => _desired++;
-        storage.RotationEnded += (_, _) => _ended++;
+        storage.RotationCompleted += (_, _) => _ended++;
         return storage;
     }
 

@@ -346,12 +346,12 @@ public sealed class SnapshotTests : DiskTestBase
         using RaftDisk reopened = Open(out RaftRecovery found);
         while (reopened.Maintain()) { }
 
-        Assert.Null(found.DamagedSnapshot);
+        Assert.Null(found.CorruptSnapshot);
         Assert.Equal([newest], Files(".snap"));
     }
 
     [Fact]
-    public void DamagedSnapshot_IsRejectedByName_OrMadeUpForByAnOlderOne()
+    public void CorruptSnapshot_IsRejectedByName_OrMadeUpForByAnOlderOne()
     {
         foreach (int keep in (int[])[0, 1])
         {
@@ -378,7 +378,7 @@ public sealed class SnapshotTests : DiskTestBase
             }
 
             using RaftDisk again = Open(out RaftRecovery found);
-            Assert.Equal(newest, found.DamagedSnapshot?.File);
+            Assert.Equal(newest, found.CorruptSnapshot?.File);
             Assert.Equal(600u, found.State.Snapshot.Index);
             Assert.InRange(found.State.Entries.Span[0].Index, 1u, 601u);
             Assert.Equal(1000u, new RawNode(new RaftOptions { Id = 7, Seed = 1 }, found.State).LastIndex);

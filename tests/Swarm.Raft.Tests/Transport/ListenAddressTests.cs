@@ -80,7 +80,7 @@ public sealed class ListenAddressTests
     private async Task AssertListensOnlyOnAsync(TcpRaftTransport transport, string address)
     {
         var expected = new IPEndPoint(IPAddress.Parse(address), _port);
-        Assert.NotNull(await transport.AskAsync(expected.ToString(), new byte[1], CancellationToken.None));
+        Assert.NotNull(await transport.RequestReportAsync(expected.ToString(), new byte[1], CancellationToken.None));
         Assert.Equal(expected, Assert.Single(GetListeners()));
     }
 }

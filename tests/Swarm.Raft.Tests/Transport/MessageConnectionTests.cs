@@ -12,11 +12,11 @@ public sealed class MessageConnectionTests
     [Fact]
     public async Task BlockedThreadPool_MembersStillConnectOverTls_AndElectALeader()
     {
-        using var authority = new TestAuthority("authority");
+        using var authority = new TestCertificateAuthority("authority");
         TcpRaftTransportOptions Secure(ulong id) =>
             TcpMember.Options(id) with
             {
-                Authority = authority.Certificate,
+                CaCertificate = authority.Certificate,
                 Certificate = authority.Issue($"member-{id}"),
             };
         TcpMember[] members = [];

@@ -24,7 +24,7 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
         Node = new RaftNode(
             settings,
             initial,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = MemoryStorage.Of(initial),
                 StateMachine = this,
@@ -50,7 +50,7 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
         {
             lock (_gate)
             {
-                return [.. _list.Said];
+                return [.. _list.AppliedCommands];
             }
         }
     }

@@ -162,12 +162,12 @@ public sealed class TcpRaftTransportTests
     [Fact]
     public async Task Tls_ConnectsMembersOfOneAuthorityOnly()
     {
-        using var authority = new TestAuthority("authority");
-        using var stranger = new TestAuthority("authority");
-        TcpRaftTransportOptions Secure(ulong id, TestAuthority issuer) =>
+        using var authority = new TestCertificateAuthority("authority");
+        using var stranger = new TestCertificateAuthority("authority");
+        TcpRaftTransportOptions Secure(ulong id, TestCertificateAuthority issuer) =>
             TcpMember.Options(id) with
             {
-                Authority = issuer.Certificate,
+                CaCertificate = issuer.Certificate,
                 Certificate = issuer.Issue($"member-{id}"),
             };
         TcpRaftTransportOptions[] options = [Secure(1, authority), Secure(2, authority), Secure(3, stranger), TcpMember.Options(4)];

@@ -41,7 +41,7 @@ public sealed class PolledStreamTests
         {
             await reader.ReadExactlyAsync(received);
             await writer.DisposeAsync();
-            return await reader.ReadAsync(new byte[1]) == 0 && VitalThread.IsCurrent;
+            return await reader.ReadAsync(new byte[1]) == 0 && DedicatedThread.IsCurrent;
         }
     }
 

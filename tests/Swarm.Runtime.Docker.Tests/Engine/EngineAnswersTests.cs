@@ -79,7 +79,7 @@ public class EngineAnswersTests
                 _ => call.JsonAsync("""{"Name":"host","ServerVersion":"28.5","NCPU":2}"""),
             }
         );
-        var clock = new ClockWithEarlyLimit(TestLimits.Hang);
+        var clock = new ManualTimeoutClock(TestLimits.Hang);
         await using var executor = new DockerExecutor(fake.Options(), clock) { InfoTimeout = TestLimits.Hang };
         NodeDescription? last = hasDescribed ? await executor.DescribeAsync(Cancel) : null;
         isPulling = true;
@@ -87,7 +87,7 @@ public class EngineAnswersTests
 
         Task<NodeDescription> next = executor.DescribeAsync(Cancel);
         await Eventually.TrueAsync("the request", () => Task.FromResult(fake.Calls.Count(static call => call.Path == "/info") > requests));
-        clock.EndLimit();
+        clock.FireTimeouts();
 
         Assert.Equal(last ?? Unknown, await next);
         Assert.Equal(hasDescribed, (await next).IsComplete());
@@ -99,12 +99,12 @@ public class EngineAnswersTests
         await using var fake = new FakeEngine(static call => call.HangAsync()) { HangsOnVersion = true };
         DockerExecutorOptions options = fake.Options();
         options.CallTimeout = TestLimits.Hang;
-        var clock = new ClockWithEarlyLimit(options.CallTimeout);
+        var clock = new ManualTimeoutClock(options.CallTimeout);
         using var access = new EngineAccess(options, clock);
 
         Task<EngineSession>[] calls = [.. Enumerable.Range(0, 8).Select(_ => access.ConnectAsync(Cancel))];
         Assert.True(SpinWait.SpinUntil(() => !fake.Calls.IsEmpty, TestLimits.Hang));
-        clock.EndLimit();
+        clock.FireTimeouts();
 
         foreach (Task<EngineSession> call in calls)
         {

@@ -17,7 +17,7 @@ using Process = System.Diagnostics.Process;
 public sealed class EngineTlsTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-").FullName;
-    private readonly TestAuthority _authority = new();
+    private readonly TestCertificateAuthority _authority = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -70,7 +70,7 @@ public sealed class EngineTlsTests : IDisposable
         PutAuthority(_authority);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine(name => caller = name);
-        using var other = new TestAuthority("other");
+        using var other = new TestCertificateAuthority("other");
 
         Assert.Equal((0, """{"Name":"host","NCPU":2}"""), await CurlAsync(fake));
         Assert.Equal("CN=me", caller);
@@ -81,7 +81,7 @@ public sealed class EngineTlsTests : IDisposable
     [Fact]
     public async Task Describe_EngineOfAnotherAuthority_IsNotTrusted()
     {
-        using var other = new TestAuthority("other");
+        using var other = new TestCertificateAuthority("other");
         PutAuthority(other);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine();
@@ -227,10 +227,10 @@ public sealed class EngineTlsTests : IDisposable
             }
         );
 
-    private void PutAuthority(TestAuthority authority) =>
+    private void PutAuthority(TestCertificateAuthority authority) =>
         File.WriteAllText(Path.Combine(_directory, "ca.pem"), authority.Certificate.ExportCertificatePem());
 
-    private void PutCaller(TestAuthority authority, string name)
+    private void PutCaller(TestCertificateAuthority authority, string name)
     {
         using X509Certificate2 own = authority.Issue(name);
         using ECDsa key = own.GetECDsaPrivateKey()!;

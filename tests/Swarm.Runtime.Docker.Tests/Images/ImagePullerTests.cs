@@ -66,7 +66,7 @@ public class ImagePullerTests
     [InlineData("pull access denied for web, repository does not exist or may require 'docker login'", true)]
     [InlineData("manifest unknown", false)]
     public void IsLoginRequired_ErrorsOfRegistries_AreRecognized(string error, bool expected) =>
-        Assert.Equal(expected, Docker.Engine.EngineTexts.IsLoginRequired(error));
+        Assert.Equal(expected, Docker.Engine.EngineMessages.IsLoginRequired(error));
 
     [Fact]
     public async Task Prepare_ErrorInTheMiddleOfAPull_IsTheReason()

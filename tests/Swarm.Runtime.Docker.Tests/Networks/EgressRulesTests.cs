@@ -31,6 +31,6 @@ public class EgressRulesTests
 
         Assert.Contains("-D POSTROUTING -j eg1-outbound", script, StringComparison.Ordinal);
         Assert.DoesNotContain("eg2", script, StringComparison.Ordinal);
-        Assert.Empty(_rules.FindOwn(script));
+        Assert.Empty(_rules.FindNodeRules(script));
     }
 }

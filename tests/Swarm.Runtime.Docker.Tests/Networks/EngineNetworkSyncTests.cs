@@ -94,7 +94,7 @@ public class EngineNetworkSyncTests
         using var engineNetworks = new EngineNetworks(access, TimeProvider.System, NullLogger.Instance);
         await using var sync = new EngineNetworkSync(engineNetworks, static () => "node", TimeProvider.System, NullLogger.Instance)
         {
-            EndFormerWorkAsync = static _ => Task.CompletedTask,
+            CleanUpFormerContainersAsync = static _ => Task.CompletedTask,
         };
         var networks = new ClusterNetworks { Driver = "swarm-n1", Networks = [ClusterNetworks.Of("back", 1) with { IsAttachable = true }] };
         await sync.UpdateAsync(networks, "node", Cancel);
@@ -329,7 +329,7 @@ public class EngineNetworkSyncTests
         using var engineNetworks = new EngineNetworks(access, TimeProvider.System, NullLogger.Instance);
         await using var sync = new EngineNetworkSync(engineNetworks, static () => "node", TimeProvider.System, NullLogger.Instance)
         {
-            EndFormerWorkAsync = static _ => Task.CompletedTask,
+            CleanUpFormerContainersAsync = static _ => Task.CompletedTask,
         };
         for (int i = 0; i < times; i++)
         {

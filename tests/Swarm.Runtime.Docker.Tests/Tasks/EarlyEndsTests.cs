@@ -6,7 +6,7 @@ public sealed class EarlyEndsTests
     [Fact]
     public void CrashLoop_KeepsThreeTasks_AlsoIfTheirRemovalIsRepeated()
     {
-        var ends = new EarlyEnds();
+        var ends = new EarlyExitTracker();
         string[] removals = ["a", "a", "b", "a", "c", "d", "c"];
 
         Assert.Equal(["d"], removals.Where(task => !ends.Add("db", task, hasEndedEarly: true)));

@@ -161,7 +161,7 @@ public sealed class TaskStateMachineTests
     [InlineData(TaskControllerErrorKind.AlreadyPrepared, TaskOutcomeKind.Succeeded)]
     [InlineData(TaskControllerErrorKind.AlreadyStarted, TaskOutcomeKind.Succeeded)]
     [InlineData(TaskControllerErrorKind.Temporary, TaskOutcomeKind.Temporary)]
-    [InlineData(TaskControllerErrorKind.Closed, TaskOutcomeKind.Cancelled)]
+    [InlineData(TaskControllerErrorKind.Closed, TaskOutcomeKind.Canceled)]
     [InlineData(TaskControllerErrorKind.Fatal, TaskOutcomeKind.Failed)]
     internal void From_ControllerError_GivesKind(TaskControllerErrorKind error, TaskOutcomeKind expected) =>
         Assert.Equal(expected, TaskOutcome.From(TaskOperation.Prepare, new TaskControllerException(error, "text")).Kind);
@@ -170,7 +170,7 @@ public sealed class TaskStateMachineTests
     public void From_OtherErrors_GivesKindAndText()
     {
         Assert.Equal(TaskOutcome.Success(TaskOperation.Wait), TaskOutcome.From(TaskOperation.Wait, null));
-        Assert.Equal(TaskOutcomeKind.Cancelled, TaskOutcome.From(TaskOperation.Wait, new OperationCanceledException()).Kind);
+        Assert.Equal(TaskOutcomeKind.Canceled, TaskOutcome.From(TaskOperation.Wait, new OperationCanceledException()).Kind);
         var exited = new TaskOutcome(TaskOperation.Wait, TaskOutcomeKind.Exited, "task: non-zero exit (3)");
         Assert.Equal(exited, TaskOutcome.From(TaskOperation.Wait, new TaskExitException(3)));
         var later = new SwarmException(SwarmErrorCode.Unavailable, "later");
@@ -197,7 +197,7 @@ public sealed class TaskStateMachineTests
 
         switch (outcome.Kind)
         {
-            case TaskOutcomeKind.Temporary or TaskOutcomeKind.Cancelled when decision.Operation is not TaskOperation.None:
+            case TaskOutcomeKind.Temporary or TaskOutcomeKind.Canceled when decision.Operation is not TaskOperation.None:
                 Assert.Equal(TaskStateMachine.RetryDelay, decision.Delay);
                 break;
             case TaskOutcomeKind.Failed when !stopping:

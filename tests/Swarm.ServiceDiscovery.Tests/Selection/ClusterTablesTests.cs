@@ -102,7 +102,7 @@ public sealed class ClusterTablesTests
         _tables.Put(Make.Task("t2", "s1", "n1", reported: [Make.Port(8002, 8002)]));
         _tables.TakeChanges();
         Node ended = Make.Node("n1", "192.0.2.1", NodeStatus.Types.State.Disconnected);
-        ended.Status.Message = StatusText.Create(StatusReason.NodeEnded);
+        ended.Status.Message = StatusText.Create(StatusReason.NodeExited);
 
         _tables.Put(ended);
 

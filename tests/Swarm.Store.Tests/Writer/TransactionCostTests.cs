@@ -34,7 +34,7 @@ public sealed class TransactionCostTests
             tx.Create(Make.Task(ids[i], "web", slot: (ulong)i + 1));
         }
 
-        tx.KeepUpdate(tx.EndUpdate());
+        tx.CommitUpdate(tx.EndUpdate());
         tx.BeginEntry(2);
 
         // The first write to a node of the tree copies this node, and some writes enlarge lists. The minimum excludes both.

@@ -10,22 +10,22 @@ public sealed class KitTests
     public void Walks_Together_CoverEveryPairOfCallsInEveryPhase(bool adopts)
     {
         var seen = new HashSet<(Phase, CallerAction?, CallerAction)>();
-        foreach (CallerAction[] walk in OrderCover.CreateSequences(adopts))
+        foreach (CallerAction[] walk in CallOrderCoverage.CreateSequences(adopts))
         {
             Phase phase = Phase.New;
             CallerAction? last = null;
             foreach (CallerAction move in walk)
             {
-                Assert.NotEqual(CallEndKind.None, OrderRules.Expected(phase, move));
+                Assert.NotEqual(CallOutcomeKind.None, CallOrderRules.Expected(phase, move));
                 seen.Add((phase, last, move));
-                phase = OrderRules.After(phase, move);
+                phase = CallOrderRules.After(phase, move);
                 last = move;
             }
         }
 
         foreach ((Phase phase, CallerAction? last, CallerAction _) in seen.ToArray())
         {
-            foreach (CallerAction next in OrderRules.Allowed(phase, adopts))
+            foreach (CallerAction next in CallOrderRules.Allowed(phase, adopts))
             {
                 Assert.Contains((phase, last, next), seen);
             }

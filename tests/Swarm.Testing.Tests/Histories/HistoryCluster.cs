@@ -16,7 +16,7 @@ internal sealed class HistoryCluster : IDisposable
     private const long Cpu = 1_000_000_000;
     private static readonly TimeSpan MaxCommitDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly RepeatedCalls _calls;
+    private readonly RetryingCalls _calls;
     private readonly ClusterHistoryChecker _checker;
     private int _names;
 
@@ -40,7 +40,7 @@ internal sealed class HistoryCluster : IDisposable
             }
         );
         Random = Cluster.Loop.ForkRandom();
-        _calls = new RepeatedCalls(Cluster, Count);
+        _calls = new RetryingCalls(Cluster, Count);
         Cluster.Start();
         _checker = new ClusterHistoryChecker(Cluster.Manager.Node!.Manager!.Writer);
         Rules = new PlannedWorkRules(this, Cluster.Manager.Node.Manager.Writer);

@@ -106,7 +106,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     public void Data_IsGivenUp_BothVolumesAreListed()
     {
         Drain();
-        ServiceStory story = Call(() => Client.Services.ExplainAsync("db"));
+        ServiceExplanation story = Call(() => Client.Services.ExplainAsync("db"));
         Assert.Equal(["the volume rows is on node-1. Tasks run only on the node that holds their data"], story.Data);
         Assert.Equal("is waiting because its data is on node-1 (volume rows), which is drained", story.Slots[0].Summary);
         Assert.Contains("swarmctl service forget-data db", story.Slots[0].Advice, StringComparison.Ordinal);
@@ -132,7 +132,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Call(() => Client.Services.WaitAsync("db"));
         ServiceSpec stored = _history.State.GetByName<Service>("db")!.Spec;
 
-        Assert.StartsWith(Warning, Assert.Single(Call(() => Client.Services.FindUnnamedVolumesAsync("db"))), StringComparison.Ordinal);
+        Assert.StartsWith(Warning, Assert.Single(Call(() => Client.Services.FindAnonymousVolumesAsync("db"))), StringComparison.Ordinal);
         Assert.StartsWith(Warning, Call(() => Client.Services.ExplainAsync("db")).Data[^1], StringComparison.Ordinal);
         Assert.Single(Call(() => Client.Services.FindDataRisksAsync(ServiceBuilder.From(stored).Replicas(0), stored)));
         Assert.Single(Call(() => Client.Services.FindDataRisksAsync(ServiceBuilder.From(stored).Image("next"), stored)));

@@ -52,7 +52,7 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+    protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         new Container(task, disk, time, onStart);
 
     internal sealed class Container(ClusterTask task, EngineDisk disk, TimeProvider time, Action<ClusterTask, EngineDisk> onStart)

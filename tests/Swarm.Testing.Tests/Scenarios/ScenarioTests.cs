@@ -26,7 +26,7 @@ public sealed class ScenarioTests
                 results.Add(result);
             });
 
-        if (!TestSeeds.AreChosen)
+        if (!TestSeeds.AreExplicit)
         {
             AssertFaultsThatMatter(new ClusterScenarioStatistics(results));
         }

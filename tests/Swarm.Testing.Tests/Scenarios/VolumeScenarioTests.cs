@@ -28,7 +28,7 @@ public sealed class VolumeScenarioTests
     public void Faults_ServiceAlwaysGetsItsVolumeBack(ulong seed)
     {
         SimulatedCluster cluster = Start(seed);
-        var calls = new RepeatedCalls(cluster, static _ => { });
+        var calls = new RetryingCalls(cluster, static _ => { });
         SeededRandom random = cluster.Loop.ForkRandom();
         _storage.Fail = _ => random.Next(5) == 0 ? StatusCode.Unavailable : null;
         string volume = Create(cluster, calls);
@@ -73,7 +73,7 @@ public sealed class VolumeScenarioTests
     public void LostNode_VolumeMovesAfterTheNodeWasRemoved()
     {
         SimulatedCluster cluster = Start(seed: 1);
-        Create(cluster, new RepeatedCalls(cluster, static _ => { }));
+        Create(cluster, new RetryingCalls(cluster, static _ => { }));
         SimulatedClusterNode lost = FindUser(cluster);
         cluster.Crash(lost);
         cluster.Loop.RunFor(TimeSpan.FromMinutes(5));
@@ -88,7 +88,7 @@ public sealed class VolumeScenarioTests
         Assert.Empty(_storage.Violations);
     }
 
-    private static void Run(RepeatedCalls calls, Func<Task> call) =>
+    private static void Run(RetryingCalls calls, Func<Task> call) =>
         calls.Run(async () =>
         {
             await call();
@@ -117,7 +117,7 @@ public sealed class VolumeScenarioTests
     }
 
     // Creates a volume and a service with one task that uses it. Returns the id of the volume.
-    private string Create(SimulatedCluster cluster, RepeatedCalls calls)
+    private string Create(SimulatedCluster cluster, RetryingCalls calls)
     {
         string id = calls
             .Run(() => cluster.Client.Volumes.CreateAsync(Swarm.Core.VolumeBuilder.Create(Data, SimulatedStorage.PluginName)))

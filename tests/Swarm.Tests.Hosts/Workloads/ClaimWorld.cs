@@ -279,9 +279,9 @@ internal sealed record TenantRun(KeyContext Context, SimulatedMachine Host, Date
 {
     private readonly SimulatedHost _process = Host.Host;
 
-    public DateTimeOffset? Ended { get; set; }
+    public DateTimeOffset? StoppedAt { get; set; }
 
-    public bool IsRunning => Ended is null && !_process.Crashed;
+    public bool IsRunning => StoppedAt is null && !_process.Crashed;
 }
 
 internal sealed class MailHandler(ClaimWorld world, SimulatedMachine host) : IJobHandler<Mail>
@@ -305,7 +305,7 @@ internal sealed class Tenant(ClaimWorld world, SimulatedMachine host, KeyContext
         }
         finally
         {
-            run.Ended = world.Loop.Now;
+            run.StoppedAt = world.Loop.Now;
         }
     }
 }

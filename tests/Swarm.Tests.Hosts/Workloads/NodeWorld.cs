@@ -111,7 +111,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
 
     /// <summary>Connects to a manager from outside the cluster, using the specified credentials.</summary>
     public IRpcConnection Connect(SimulatedMachine manager, NodeCredentials credentials) =>
-        AddComputer("caller", _test.Create("caller"))
+        AddExternalHost("caller", _test.Create("caller"))
             .CreateConnector(RpcTrust.Mutual(new NodeCredentialsSource(credentials)))
             .Connect(manager.Endpoint, SwarmRoleNames.Manager);
 
@@ -139,7 +139,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
     // Don't let root CA rotation wait for stopped nodes.
     protected override SwarmManagerOptions CreateManagerOptions()
     {
-        var options = new SwarmManagerOptions { Ca = new CaOptions { RootRotationPatience = TimeSpan.Zero } };
+        var options = new SwarmManagerOptions { Ca = new CaOptions { RootRotationGracePeriod = TimeSpan.Zero } };
         options.AddFeature(new JobsFeature());
         return options;
     }

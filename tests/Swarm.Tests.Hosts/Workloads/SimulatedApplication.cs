@@ -136,7 +136,7 @@ internal sealed class SimulatedApplication
 
         private async Task FollowAsync(int attempt, CancellationToken stoppingToken)
         {
-            await using IRpcConnection connection = node.Life.Router.Connect(attempt, isVital: false);
+            await using IRpcConnection connection = node.Lifecycle.Router.Connect(attempt, isCritical: false);
             using AsyncServerStreamingCall<HostChanges> call = new Gateways.GatewaysClient(connection.Invoker).Follow(
                 new FollowHostsRequest(),
                 cancellationToken: stoppingToken

@@ -20,7 +20,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
     private readonly List<Member> _members = [];
 
     /// <summary>
-    /// Gets a description of the first message that was duplicated, reordered or found missing by <see cref="RequireHeard"/>.
+    /// Gets a description of the first message that was duplicated, reordered or found missing by <see cref="RequireDelivered"/>.
     /// </summary>
     public string? Violation { get; private set; }
 
@@ -52,7 +52,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
     /// </summary>
     /// <param name="hosts">Running hosts that are connected by working paths.</param>
     /// <param name="since">When those paths began to work. Earlier messages are not required.</param>
-    public void RequireHeard(IEnumerable<SimulatedMachine> hosts, DateTimeOffset since)
+    public void RequireDelivered(IEnumerable<SimulatedMachine> hosts, DateTimeOffset since)
     {
         HashSet<SimulatedHost> processes = [.. hosts.Select(static machine => machine.Host)];
         List<Member> members = _members.FindAll(member => member.Runs && processes.Contains(member.Host));
@@ -100,7 +100,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         private static readonly TimeSpan SlowStart = TimeSpan.FromSeconds(10);
 
         // A receiver detects missed messages one sender at a time and waits 4 seconds for each sender's messages to arrive.
-        private static readonly TimeSpan NoticeTime = TimeSpan.FromSeconds(10);
+        private static readonly TimeSpan GapDetectionTime = TimeSpan.FromSeconds(10);
 
         private readonly DateTimeOffset _created = all.Now;
         private DateTimeOffset _mayGetGapUntil;
@@ -137,7 +137,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         public Task StartedAsync(CancellationToken cancellationToken)
         {
             Started = all.Now;
-            _mayGetGapUntil = all.Now - _created > SlowStart ? all.Now + NoticeTime : default;
+            _mayGetGapUntil = all.Now - _created > SlowStart ? all.Now + GapDetectionTime : default;
             return Task.CompletedTask;
         }
 

@@ -16,25 +16,25 @@ internal sealed partial class SimulatedShop
     // Calls and faxes share this queue, so every invariant on calls counts both kinds.
     private const string PhoneQueue = "phone";
     private const int MaxCalls = 3;
-    private const int MaxCallsOfHost = 2;
-    private const int MaxCallsOfPartition = 2;
+    private const int MaxCallsPerHost = 2;
+    private const int MaxCallsPerPartition = 2;
     private const int CallRate = 5;
-    private const int CallRateOfPartition = 3;
+    private const int CallRatePerPartition = 3;
     private const string BigTenant = "big";
 
     // Allows for each new leader restarting the round-robin across partitions.
-    private const int MaxTurnsOfOthers = 4;
+    private const int MaxOtherPartitionTurns = 4;
 
     private static readonly TimeSpan CallPeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Never = TimeSpan.FromDays(3_000);
 
     private readonly List<(JobAttempt Attempt, Branch Branch)> _runningCalls = [];
     private readonly List<(DateTimeOffset Time, string? Partition)> _callStarts = [];
-    private readonly List<long> _tokensOfBigTenant = [];
-    private readonly HashSet<string> _promised = [];
-    private readonly HashSet<string> _promisedByTheClock = [];
+    private readonly List<long> _bigTenantTokens = [];
+    private readonly HashSet<string> _expected = [];
+    private readonly HashSet<string> _expectedIfClockUnchanged = [];
     private readonly HashSet<string> _done = [];
-    private readonly Dictionary<string, HashSet<string>> _membersOfBatch = [];
+    private readonly Dictionary<string, HashSet<string>> _batchMembers = [];
     private readonly HashSet<string> _batchesWithCanceledJob = [];
     private readonly Dictionary<string, long> _positions = [];
 
@@ -70,11 +70,11 @@ internal sealed partial class SimulatedShop
     {
         node.AddJobQueue(PhoneQueue, static queue =>
             {
-                queue.Concurrency = MaxCallsOfHost;
+                queue.Concurrency = MaxCallsPerHost;
                 queue.Limits.MaxConcurrency = MaxCalls;
-                queue.Limits.MaxConcurrencyPerPartition = MaxCallsOfPartition;
+                queue.Limits.MaxConcurrencyPerPartition = MaxCallsPerPartition;
                 queue.Limits.Rate = new JobRate(CallRate, CallPeriod);
-                queue.Limits.RatePerPartition = new JobRate(CallRateOfPartition, CallPeriod);
+                queue.Limits.RatePerPartition = new JobRate(CallRatePerPartition, CallPeriod);
             })
             .AddJob<Call, CallHandler>(static job => job.Queue = PhoneQueue)
             .AddJob<Fax, FaxHandler>(static job => job.Queue = PhoneQueue)
@@ -103,7 +103,7 @@ internal sealed partial class SimulatedShop
             return null;
         }
 
-        if (_promised.Concat(WasClockSet ? [] : _promisedByTheClock).Except(_done).FirstOrDefault() is { } missing)
+        if (_expected.Concat(WasClockSet ? [] : _expectedIfClockUnchanged).Except(_done).FirstOrDefault() is { } missing)
         {
             return $"the job {missing} has not run: {ListClaims("job/").FirstOrDefault(job => GetJobId(job) == missing)}";
         }
@@ -115,7 +115,7 @@ internal sealed partial class SimulatedShop
     }
 
     // Until the leader notices that a host has stopped or lost its lease, a job can be assigned to that host and miss its turn.
-    private bool IsCalmSince(DateTimeOffset time)
+    private bool IsStableSince(DateTimeOffset time)
     {
         int count =
             _allRunners.Sum(static runner => runner.LostLeases)
@@ -130,11 +130,11 @@ internal sealed partial class SimulatedShop
         _runningCalls.Add((attempt, branch));
 
         // Unlike the cluster limits, this includes handlers that are still winding down after losing their claims.
-        Require(_runningCalls.Count(other => other.Branch.Host == branch.Host) <= MaxCallsOfHost, "a host exceeds its concurrency");
+        Require(_runningCalls.Count(other => other.Branch.Host == branch.Host) <= MaxCallsPerHost, "a host exceeds its concurrency");
         List<JobAttempt> holders = [.. _runningCalls.Select(static other => other.Attempt).Where(static other => other.IsHeld)];
         Require(holders.Count <= MaxCalls, $"{holders.Count} calls run");
         Require(
-            holders.Count(other => other.Partition == attempt.Partition) <= MaxCallsOfPartition,
+            holders.Count(other => other.Partition == attempt.Partition) <= MaxCallsPerPartition,
             $"too many calls of {attempt.Partition} run"
         );
 
@@ -142,20 +142,20 @@ internal sealed partial class SimulatedShop
         _callStarts.Add((loop.Now, attempt.Partition));
         Require(_callStarts.Count <= CallRate, $"{_callStarts.Count} calls have started in one period");
         Require(
-            _callStarts.Count(start => start.Partition == attempt.Partition) <= CallRateOfPartition,
+            _callStarts.Count(start => start.Partition == attempt.Partition) <= CallRatePerPartition,
             $"{attempt.Partition} has exceeded its rate: {string.Join(", ", _callStarts.Select(static start => $"{start.Partition} {start.Time:ss.fff}"))}"
         );
 
         // Positions and fencing tokens are comparable because the leader draws both from one counter.
         if (attempt.Partition == BigTenant)
         {
-            _tokensOfBigTenant.Add(attempt.FencingToken);
+            _bigTenantTokens.Add(attempt.FencingToken);
         }
-        else if (IsCalmSince(call.Enqueued) && attempt is HostedAttempt { Number: 1, Run.Claim.Crashes: null or { LostLeaseIds: [] } })
+        else if (IsStableSince(call.Enqueued) && attempt is HostedAttempt { Number: 1, Run.Claim.Crashes: null or { LostLeaseIds: [] } })
         {
             long enqueuedAt = ((HostedAttempt)attempt).Run!.Claim.Position;
-            int turns = _tokensOfBigTenant.Count(token => enqueuedAt < token && token < attempt.FencingToken);
-            Require(turns <= MaxTurnsOfOthers, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
+            int turns = _bigTenantTokens.Count(token => enqueuedAt < token && token < attempt.FencingToken);
+            Require(turns <= MaxOtherPartitionTurns, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
         }
     }
 
@@ -188,7 +188,7 @@ internal sealed partial class SimulatedShop
                 break;
             case StepKind.EndOfBatch:
                 RequireOneJob(attempt.JobId, attempt);
-                HashSet<string> members = _membersOfBatch[attempt.JobId];
+                HashSet<string> members = _batchMembers[attempt.JobId];
                 JobBatchResult result = attempt.BatchResult!;
                 Require(result.Failed > 0 || members.IsSubsetOf(_done), $"{attempt.JobId} has ended before its jobs");
                 Require(
@@ -219,7 +219,7 @@ internal sealed partial class SimulatedShop
         }
 
         _races.Remove(step.Other);
-        bool isFirstGrant = IsCalmSince(race.Enqueued) && attempt.Number == 1 && claim.Crashes is null or { LostLeaseIds: [] };
+        bool isFirstGrant = IsStableSince(race.Enqueued) && attempt.Number == 1 && claim.Crashes is null or { LostLeaseIds: [] };
         Require(
             WasClockSet || !isFirstGrant || !(race.LowToken < attempt.FencingToken),
             $"{attempt.JobId} has started after a lower priority"
@@ -310,7 +310,7 @@ internal sealed partial class SimulatedShop
             {
                 var options = new EnqueueOptions { UniqueKey = $"{attempt.UniqueKey}-child", Batch = attempt.Batch };
                 EnqueueResult child = await jobs.EnqueueAsync(new Step(StepKind.Member), options, cancellationToken);
-                shop._membersOfBatch[attempt.Batch!.Id].Add(child.Id);
+                shop._batchMembers[attempt.Batch!.Id].Add(child.Id);
                 await attempt.SaveCheckpointAsync("added", cancellationToken);
                 throw new JobDeferredException(branch.UpTo(2));
             }
@@ -338,7 +338,7 @@ internal sealed partial class SimulatedShop
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            Func<string, Task>[] actions = [CallAsync, RunBatchAsync, FollowAsync, SyncAsync, ScheduleAsync, RaceAsync, CancelAsync];
+            Func<string, Task>[] actions = [CallAsync, RunBatchAsync, EnqueueContinuationAsync, SyncAsync, ScheduleAsync, RaceAsync, CancelAsync];
             while (true)
             {
                 await branch.WorkAsync(9, lifetime.ApplicationStopping);
@@ -350,7 +350,7 @@ internal sealed partial class SimulatedShop
                 }
                 catch (Exception e)
                 {
-                    _shop.Require(IsUsual(e) || _shop.IsForgottenEarly(e), $"the clerk got {e}");
+                    _shop.Require(IsExpectedError(e) || _shop.IsForgottenEarly(e), $"the clerk got {e}");
                 }
             }
         }
@@ -377,7 +377,7 @@ internal sealed partial class SimulatedShop
             foreach (EnqueueResult result in faxed.Concat(called))
             {
                 _shop.Require(result.Outcome == EnqueueOutcome.Added, $"a repeated call has changed the outcome of {key}");
-                _shop._promised.Add(result.Id);
+                _shop._expected.Add(result.Id);
             }
 
             EnqueueOptions CreateOptions()
@@ -389,7 +389,7 @@ internal sealed partial class SimulatedShop
 
         private async Task RunBatchAsync(string key)
         {
-            HashSet<string> members = _shop._membersOfBatch[GetStepId(key)] = [];
+            HashSet<string> members = _shop._batchMembers[GetStepId(key)] = [];
             JobBatch batch = await batches.StartAsync(new Step(StepKind.EndOfBatch), new() { UniqueKey = key });
             for (int number = _shop._random.Next(3); number > 0; number--)
             {
@@ -403,7 +403,7 @@ internal sealed partial class SimulatedShop
             }
 
             await batch.CloseAsync();
-            _shop._promised.Add(GetStepId(key));
+            _shop._expected.Add(GetStepId(key));
         }
 
         private async Task CancelMemberAsync(JobBatch batch, string key)
@@ -422,7 +422,7 @@ internal sealed partial class SimulatedShop
             await manager.CancelAsync(GetStepId(key));
             if (isRetried)
             {
-                _shop._membersOfBatch[batch.Id].Add(GetStepId(key));
+                _shop._batchMembers[batch.Id].Add(GetStepId(key));
                 await RetryAsync(GetStepId(key));
             }
             else
@@ -442,11 +442,11 @@ internal sealed partial class SimulatedShop
             if (isRetried)
             {
                 await RetryAsync(first.Id);
-                _shop._promised.Add(first.Id);
+                _shop._expected.Add(first.Id);
                 if (await manager.FindAsync(GetStepId(key)) is { State: JobState.Canceled, IsArchived: false })
                 {
                     await RetryAsync(GetStepId(key));
-                    _shop._promised.Add(GetStepId(key));
+                    _shop._expected.Add(GetStepId(key));
                 }
             }
         }
@@ -462,7 +462,7 @@ internal sealed partial class SimulatedShop
                     RunAt = time,
                     Priority = step.Kind == StepKind.Low ? -1 : 1,
                 });
-            _shop._promisedByTheClock.UnionWith(results.Select(static result => result.Id));
+            _shop._expectedIfClockUnchanged.UnionWith(results.Select(static result => result.Id));
 
             // Check priority order only if both jobs were stored before they became due by the leader's clock.
             if (await manager.FindAsync(results[0].Id) is { WaitReason: JobWaitReason.Delay })
@@ -471,13 +471,13 @@ internal sealed partial class SimulatedShop
             }
         }
 
-        private async Task FollowAsync(string key)
+        private async Task EnqueueContinuationAsync(string key)
         {
             var options = new EnqueueOptions { UniqueKey = branch.OneIn(2) ? $"{key}-first" : null };
             EnqueueResult first = await jobs.EnqueueAsync(new Step(StepKind.First), options);
             await Task.Delay(branch.UpTo(2), branch.Host.Time);
             await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { UniqueKey = key, After = first.Id });
-            _shop._promised.Add(GetStepId(key));
+            _shop._expected.Add(GetStepId(key));
         }
 
         private async Task SyncAsync(string key)

@@ -84,7 +84,7 @@ internal sealed partial class SimulatedShop
             {
                 await transaction.CommitAsync();
                 _shop._commitTimes[job.Id] = branch.Host.Loop.Now;
-                _shop._promised.Add(job.Id);
+                _shop._expected.Add(job.Id);
             }
         }
     }

@@ -28,7 +28,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private readonly DateTimeOffset _created = loop.Now;
     private readonly List<Holder> _holders = [];
     private readonly Dictionary<string, SortedSet<long>> _tokens = [];
-    private readonly Dictionary<string, int> _lastOfGroup = [];
+    private readonly Dictionary<string, int> _lastByGroup = [];
     private readonly Dictionary<string, int> _checkpoints = [];
     private readonly Dictionary<string, bool> _tenants = [];
     private readonly Dictionary<string, DateTimeOffset> _shardEnds = [];
@@ -37,9 +37,9 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
     private readonly List<ClaimRunner> _allRunners = [];
     private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
-    private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsOfJob = [];
+    private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsByJob = [];
     private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
-    private readonly HashSet<string> _explainedDeaths = [];
+    private readonly HashSet<string> _explainedCrashes = [];
     private readonly Dictionary<string, SimulatedHost> _processes = [];
     private readonly List<(SimulatedHost Host, string JobId)> _waits = [];
     private StoreView? _noted;
@@ -65,7 +65,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     public Func<SimulatedHost, bool> IsInService { get; set; } = static _ => true;
 
     /// <summary>Gets or sets whether the scenario never removes a live node. Such a removal would count as a crash.</summary>
-    public bool NodesStay { get; set; }
+    public bool NeverRemovesLiveNodes { get; set; }
 
     /// <summary>Gets or sets the callback that a poison job uses to crash its host.</summary>
     public Action<SimulatedHost> Crash { get; set; } = static _ => { };
@@ -79,8 +79,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     public void Open() => _openUntil = loop.Now + TimeSpan.FromSeconds(40);
 
     /// <summary>Gets whether the process that held a lease was really killed.</summary>
-    public bool HasDied(string leaseId) =>
-        _processes.TryGetValue(leaseId[..leaseId.LastIndexOf('x')], out SimulatedHost? host) && HasDied(host);
+    public bool WasKilled(string leaseId) =>
+        _processes.TryGetValue(leaseId[..leaseId.LastIndexOf('x')], out SimulatedHost? host) && WasKilled(host);
 
     public void Close() => _openUntil = default;
 
@@ -139,7 +139,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         }
         catch (Exception e)
         {
-            Require(IsUsual(e), $"a customer got {e}");
+            Require(IsExpectedError(e), $"a customer got {e}");
         }
     }
 
@@ -150,7 +150,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     /// Records which processes have been assigned each order. The leader may assign one to a process that just crashed and cannot tell that
     /// it never ran.
     /// </summary>
-    public void NoteHolders(StoreView state)
+    public void RecordHolders(StoreView state)
     {
         if (state == _noted)
         {
@@ -161,9 +161,9 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         string[] endless = ["key/shard/", "leader/"];
         foreach (Api.Objects.Resource resource in endless.SelectMany(prefix => state.ResourcesByKind(ClaimRecords.ClaimKind, prefix)))
         {
-            if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxDeaths)
+            if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxCrashes)
             {
-                _explainedDeaths.UnionWith([.. claim.Crashes.DeadLeaseIds, .. claim.Crashes.LostLeaseIds]);
+                _explainedCrashes.UnionWith([.. claim.Crashes.DeadLeaseIds, .. claim.Crashes.LostLeaseIds]);
             }
         }
 
@@ -174,8 +174,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             {
                 if (ClaimRecords.FindLease(state, leaseId) is { } lease && _processes.TryGetValue(lease.ProcessId, out SimulatedHost? host))
                 {
-                    _hostsOfJob.TryAdd(order.Key, []);
-                    _hostsOfJob[order.Key].Add(host);
+                    _hostsByJob.TryAdd(order.Key, []);
+                    _hostsByJob[order.Key].Add(host);
                 }
             }
         }
@@ -186,7 +186,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     {
         Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
         Claim[] failed = Array.FindAll(claims, static c => c is { Work: "job/order", State: Claim.Types.State.Failed });
-        if (Array.Find(failed, c => _hostsOfJob.GetValueOrDefault(c.Key, []).Count(HasDied) < ClaimLimits.MaxDeaths) is { } innocent)
+        if (Array.Find(failed, c => _hostsByJob.GetValueOrDefault(c.Key, []).Count(WasKilled) < ClaimLimits.MaxCrashes) is { } innocent)
         {
             return $"this healthy job has failed, although fewer than three processes died while they had it: {innocent}";
         }
@@ -236,7 +236,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private static string GetJobId(Claim claim) => $"{ClaimIds.GetName(claim.Work)}:{claim.Key}";
 
     // ResourceExhausted is expected because a fault can use up the cluster's memory.
-    private static bool IsUsual(Exception error) =>
+    private static bool IsExpectedError(Exception error) =>
         error is SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.ResourceExhausted } or OperationCanceledException;
 
     private string? FindHistoryProblem(StoreView state, Claim[] claims)
@@ -273,19 +273,19 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             && _runners.Count(r => r.Runner.LocalKeys.Find(id) is not null) == 1;
     }
 
-    private bool HasDied(SimulatedHost host) => host.Crashed && !_stops.GetValueOrDefault(host).IsCancellationRequested;
+    private bool WasKilled(SimulatedHost host) => host.Crashed && !_stops.GetValueOrDefault(host).IsCancellationRequested;
 
     private void OnAttempt(SimulatedHost host, JobAttempt attempt)
     {
         ClaimRun run = ((HostedAttempt)attempt).Run!;
-        _hostsOfJob.TryAdd(attempt.UniqueKey, []);
-        _hostsOfJob[attempt.UniqueKey].Add(host);
+        _hostsByJob.TryAdd(attempt.UniqueKey, []);
+        _hostsByJob[attempt.UniqueKey].Add(host);
         CrashRecord crashes = run.Claim.Crashes ?? new();
-        Require(!NodesStay || crashes.Deaths <= _stops.Keys.Count(HasDied), $"{run.Id} is blamed for more deaths than there were");
+        Require(!NeverRemovesLiveNodes || crashes.Deaths <= _stops.Keys.Count(WasKilled), $"{run.Id} is blamed for more deaths than there were");
         if (crashes.DeadLeaseIds.Count > 0)
         {
             _suspects.RemoveAll(other =>
-                other.Host.Crashed || !other.Run.IsHeld || _explainedDeaths.Overlaps(other.Run.Claim.Crashes.DeadLeaseIds)
+                other.Host.Crashed || !other.Run.IsHeld || _explainedCrashes.Overlaps(other.Run.Claim.Crashes.DeadLeaseIds)
             );
             bool isAlone = !_suspects.Exists(other =>
                 other.Host == host && Math.Max(other.Run.Claim.Crashes.DeadLeaseIds.Count, crashes.DeadLeaseIds.Count) > 1
@@ -395,8 +395,8 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             shop.RequireOneJob($"the call for order {job.Number}", attempt);
             if (holder.IsNewest)
             {
-                shop.Require(job.Number >= shop._lastOfGroup.GetValueOrDefault(job.Group), $"{job} runs after a later job");
-                shop._lastOfGroup[job.Group] = job.Number;
+                shop.Require(job.Number >= shop._lastByGroup.GetValueOrDefault(job.Group), $"{job} runs after a later job");
+                shop._lastByGroup[job.Group] = job.Number;
             }
 
             // Every third order completes immediately, so it may be gone before the caller gets a response.
@@ -426,7 +426,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             {
                 CrashRecord crashes = ((HostedAttempt)attempt).Run!.Claim.Crashes ?? new();
                 string[] lost = [.. crashes.DeadLeaseIds, .. crashes.LostLeaseIds];
-                branch.Shop._explainedDeaths.UnionWith(lost.Length + 1 == ClaimLimits.MaxDeaths ? lost : []);
+                branch.Shop._explainedCrashes.UnionWith(lost.Length + 1 == ClaimLimits.MaxCrashes ? lost : []);
                 branch.Shop.Crash(branch.Host);
                 await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);
             }
@@ -512,7 +512,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
                 }
                 catch (Exception e)
                 {
-                    _shop.Require(IsUsual(e), $"a customer got {e}");
+                    _shop.Require(IsExpectedError(e), $"a customer got {e}");
 
                     // The call's outcome is unknown, so later jobs in this group would have no defined order. Switch to a new group.
                     _failures++;

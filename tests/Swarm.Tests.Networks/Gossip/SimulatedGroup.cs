@@ -25,7 +25,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
     public int Loss { get; set; }
 
     /// <summary>The percentage of messages that are corrupted. Real members would detect this using their encryption keys.</summary>
-    public int Damage { get; set; }
+    public int Corruption { get; set; }
 
     /// <summary>The percentage of packets that are followed by a replay of an earlier packet.</summary>
     public int Replay { get; set; }
@@ -77,7 +77,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         var options = new GossipOptions { Name = member.Name, Address = member.Address };
         configure?.Invoke(options);
         GossipMachine machine = member.Machine = new GossipMachine(options, (ulong)_random.NextInt64());
-        machine.SetEntryPoints([Manager]);
+        machine.SetSeeds([Manager]);
         machine.SetContent(member.Networks, member.Entries, Now);
         machine.Start(Now);
         member.TimerAt = null;
@@ -100,11 +100,11 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         {
             if (isStream)
             {
-                machine.OnStream(MayDamage(message), Now);
+                machine.OnStream(MaybeCorrupt(message), Now);
             }
             else
             {
-                machine.OnPacket(MayDamage(message), Manager, Now);
+                machine.OnPacket(MaybeCorrupt(message), Manager, Now);
             }
 
             Execute(member);
@@ -250,7 +250,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         {
             if (Find(to) is { } receiver)
             {
-                receiver.Machine!.OnPacket(MayDamage(message), from, Now);
+                receiver.Machine!.OnPacket(MaybeCorrupt(message), from, Now);
                 Execute(receiver);
             }
         });
@@ -275,7 +275,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
             ReadOnlyMemory<byte>? response = null;
             if (to?.Machine is not null && IsConnected(from, to) && _random.Next(100) >= Loss)
             {
-                response = to.Machine.OnStream(MayDamage(connect.Message.ToArray()), Now) ?? ReadOnlyMemory<byte>.Empty;
+                response = to.Machine.OnStream(MaybeCorrupt(connect.Message.ToArray()), Now) ?? ReadOnlyMemory<byte>.Empty;
                 Execute(to);
             }
 
@@ -283,15 +283,15 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
             {
                 if (from.Machine == machine)
                 {
-                    machine.OnConnectionEnded(connect.Id, response, Now);
+                    machine.OnConnectionCompleted(connect.Id, response, Now);
                     Execute(from);
                 }
             });
         });
 
-    private byte[] MayDamage(byte[] message)
+    private byte[] MaybeCorrupt(byte[] message)
     {
-        if (_random.Next(100) >= Damage || message.Length == 0)
+        if (_random.Next(100) >= Corruption || message.Length == 0)
         {
             return message;
         }

@@ -24,9 +24,9 @@ internal sealed class OverlayHosts : IAsyncDisposable
     /// <summary>A short timeout for requests that are expected to fail or will be retried.</summary>
     public static readonly TimeSpan Lost = TimeSpan.FromSeconds(2);
 
-    private static int s_made;
+    private static int s_instanceCount;
     private readonly NetworkNamespace _switch = NetworkNamespace.Create();
-    private readonly int _number = Interlocked.Increment(ref s_made) % 26;
+    private readonly int _number = Interlocked.Increment(ref s_instanceCount) % 26;
     private readonly string _mark;
     private readonly List<HostTask> _tasks = [];
 
@@ -112,7 +112,7 @@ internal sealed class OverlayHosts : IAsyncDisposable
     }
 
     /// <summary>Brings a host's link to the switch up or down.</summary>
-    public void SetCable(int host, bool isUp)
+    public void SetLinkState(int host, bool isUp)
     {
         using LinkClient cables = _switch.Run(static () => new LinkClient());
         cables.Apply(b => b.SetLink(cables.FindLink($"host{host}")!.Index, new LinkSettings { IsUp = isUp }));

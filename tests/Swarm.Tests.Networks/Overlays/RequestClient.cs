@@ -9,40 +9,40 @@ namespace Swarm.Tests.Overlays;
 /// <summary>A client that runs on a dedicated thread and expects a response to every request.</summary>
 internal sealed class RequestClient
 {
-    private readonly byte[] _answer = new byte[200];
-    private long _answered;
-    private bool _isAsking;
-    private long _seenAnswers = -1;
+    private readonly byte[] _response = new byte[200];
+    private long _responseCount;
+    private bool _isRequestPending;
+    private long _seenResponses = -1;
     private long _seenAt;
 
     public RequestClient(Action<RequestClient> work)
     {
-        End = Task.Factory.StartNew(() => work(this), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Completion = Task.Factory.StartNew(() => work(this), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     /// <summary>Completes when the client stops, or faults if a request fails.</summary>
-    public Task End { get; }
+    public Task Completion { get; }
 
-    public long Answered => Volatile.Read(ref _answered);
+    public long ResponseCount => Volatile.Read(ref _responseCount);
 
     /// <summary>Sends one request, connecting first if <paramref name="connectTo"/> is specified.</summary>
-    public void Ask(Socket socket, IPEndPoint? connectTo = null)
+    public void SendRequest(Socket socket, IPEndPoint? connectTo = null)
     {
-        Volatile.Write(ref _isAsking, true);
+        Volatile.Write(ref _isRequestPending, true);
         if (connectTo is not null)
         {
             socket.Connect(connectTo);
         }
 
         socket.Send("who\n"u8);
-        int length = socket.Receive(_answer);
-        if (length == 0 || Encoding.ASCII.GetString(_answer, 0, length).Split(' ').Length != 2)
+        int length = socket.Receive(_response);
+        if (length == 0 || Encoding.ASCII.GetString(_response, 0, length).Split(' ').Length != 2)
         {
             throw new IOException("the connection was closed without a response");
         }
 
-        _answered++;
-        Volatile.Write(ref _isAsking, false);
+        _responseCount++;
+        Volatile.Write(ref _isRequestPending, false);
     }
 
     /// <summary>Throws if the client has failed or a request has timed out. Poll this from a single thread.</summary>
@@ -51,10 +51,10 @@ internal sealed class RequestClient
     /// </remarks>
     public Task CheckAsync()
     {
-        long answers = Answered;
-        if (answers != _seenAnswers || !Volatile.Read(ref _isAsking))
+        long answers = ResponseCount;
+        if (answers != _seenResponses || !Volatile.Read(ref _isRequestPending))
         {
-            _seenAnswers = answers;
+            _seenResponses = answers;
             _seenAt = Stopwatch.GetTimestamp();
         }
         else if (Stopwatch.GetElapsedTime(_seenAt) > TestLimits.Hang)
@@ -62,6 +62,6 @@ internal sealed class RequestClient
             throw new TimeoutException($"a request got no response within {TestLimits.Hang.TotalSeconds} s");
         }
 
-        return End.IsCompleted ? End : Task.CompletedTask;
+        return Completion.IsCompleted ? Completion : Task.CompletedTask;
     }
 }

@@ -16,7 +16,7 @@ internal sealed class TaskServer : IDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Socket _tcp;
     private readonly Socket _udp;
-    private int _answered;
+    private int _responseCount;
     private int _connections;
     private int _waiting;
 
@@ -33,13 +33,13 @@ internal sealed class TaskServer : IDisposable
             return (tcp, udp);
         });
         StartServing();
-        _ = AnswerDatagramsAsync();
+        _ = RespondToDatagramsAsync();
     }
 
     public string Name { get; }
 
     /// <summary>The number of responses sent.</summary>
-    public int Answered => Volatile.Read(ref _answered);
+    public int ResponseCount => Volatile.Read(ref _responseCount);
 
     /// <summary>Whether there are no open or pending connections.</summary>
     public bool IsIdle => !_tcp.Poll(0, SelectMode.SelectRead) && Volatile.Read(ref _connections) == 0;
@@ -77,7 +77,7 @@ internal sealed class TaskServer : IDisposable
                     StartServing();
                 }
 
-                Answer(client);
+                Respond(client);
                 Interlocked.Decrement(ref _connections);
                 Interlocked.Increment(ref _waiting);
             }
@@ -88,7 +88,7 @@ internal sealed class TaskServer : IDisposable
         }
     }
 
-    private void Answer(Socket client)
+    private void Respond(Socket client)
     {
         try
         {
@@ -96,7 +96,7 @@ internal sealed class TaskServer : IDisposable
             byte[] line = new byte[100];
             while (client.Receive(line) > 0)
             {
-                Interlocked.Increment(ref _answered);
+                Interlocked.Increment(ref _responseCount);
                 client.Send(answer);
             }
         }
@@ -106,7 +106,7 @@ internal sealed class TaskServer : IDisposable
         }
     }
 
-    private async Task AnswerDatagramsAsync()
+    private async Task RespondToDatagramsAsync()
     {
         try
         {
@@ -119,7 +119,7 @@ internal sealed class TaskServer : IDisposable
                     new IPEndPoint(IPAddress.IPv6Any, 0),
                     _stop.Token
                 );
-                Interlocked.Increment(ref _answered);
+                Interlocked.Increment(ref _responseCount);
                 await _udp.SendToAsync(Encoding.ASCII.GetBytes($"{Name} {Plain(got.RemoteEndPoint)}\n"), got.RemoteEndPoint);
             }
         }

@@ -50,7 +50,7 @@ internal sealed class TunnelHosts : IDisposable
             links[host]
                 .Apply(b =>
                     b.AddAddress(new LinkAddress(vx0, Inner(host), 24))
-                        .SetNeighbour(new Neighbour(vx0, Inner(1 - host), hardware[1 - host]))
+                        .SetNeighbor(new Neighbor(vx0, Inner(1 - host), hardware[1 - host]))
                         .SetFdbEntry(new FdbEntry(vx0, hardware[1 - host], Host(1 - host)))
                 );
         }

@@ -82,7 +82,7 @@ internal sealed class FakeExec(ExecStart start) : ITaskExec
         Change();
     }
 
-    internal void End(int exitCode)
+    internal void Exit(int exitCode)
     {
         _exitCode = exitCode;
         Change();

@@ -62,11 +62,11 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
     internal Action Starting { get; set; } = static () => { };
 
     /// <summary>Whether shutdown blocks until it is canceled.</summary>
-    internal bool IsStubborn { get; set; }
+    internal bool HangsOnShutdown { get; set; }
 
     public async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
-        Note("describe", name);
+        RecordCall("describe", name);
         Describing();
         await DescriptionReady.WaitAsync(cancellationToken);
         return Description.Clone();
@@ -74,7 +74,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
 
     public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
-        Note("configure", node.Id);
+        RecordCall("configure", node.Id);
         Hostname = node.Description?.Hostname ?? Hostname;
         return ConfigurationReady;
     }
@@ -83,31 +83,31 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
 
     public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies)
     {
-        Note("create", task.Id);
+        RecordCall("create", task.Id);
         States[task.Id] = task.Status?.State ?? TaskState.New;
         return new Controller(this, task, dependencies);
     }
 
     public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default)
     {
-        Note("keys", $"{keys.Count}");
+        RecordCall("keys", $"{keys.Count}");
         return Task.CompletedTask;
     }
 
     public Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
-        Note("reconcile", string.Join(',', knownTaskIds));
+        RecordCall("reconcile", string.Join(',', knownTaskIds));
         Reconciling();
         foreach ((string id, FakeWork work) in World.Where(pair => !knownTaskIds.Contains(pair.Key)))
         {
             work.IsRemoved = true;
-            work.End(137);
+            work.Exit(137);
         }
 
         return ReconciliationReady;
     }
 
-    private void Note(string call, string detail)
+    private void RecordCall(string call, string detail)
     {
         Calls.Add($"{call} {detail}");
         if (Failures.TryGetValue($"{call} {detail}", out Queue<Exception>? failures) && failures.TryDequeue(out Exception? failure))
@@ -185,7 +185,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         public async Task ShutdownAsync(CancellationToken cancellationToken = default)
         {
             await Call("shutdown", static () => { });
-            if (_owner.IsStubborn)
+            if (_owner.HangsOnShutdown)
             {
                 await WaitUntilAsync(static () => false, cancellationToken);
             }
@@ -197,7 +197,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
             {
                 if (_work.IsRunning)
                 {
-                    _work.End(143);
+                    _work.Exit(143);
                 }
             });
 
@@ -212,7 +212,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
             [EnumeratorCancellation] CancellationToken cancellationToken = default
         )
         {
-            _owner.Note("logs", $"{_id} tail={options.Tail}");
+            _owner.RecordCall("logs", $"{_id} tail={options.Tail}");
             for (int i = 0; ; i++)
             {
                 if (i >= _work.Lines.Count)
@@ -260,7 +260,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
 
         public ValueTask DisposeAsync()
         {
-            _owner.Note("close", _id);
+            _owner.RecordCall("close", _id);
             return ValueTask.CompletedTask;
         }
 
@@ -268,7 +268,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         {
             try
             {
-                _owner.Note(call, _id);
+                _owner.RecordCall(call, _id);
                 action();
                 return Task.CompletedTask;
             }

@@ -16,10 +16,10 @@ internal sealed class FakeManager(string address) : CallInvoker
     internal bool IsUp { get; set; } = true;
 
     /// <summary>True if new sessions receive their first message.</summary>
-    internal bool Answers { get; set; } = true;
+    internal bool RespondsToSessions { get; set; } = true;
 
     /// <summary>True if the manager acknowledges heartbeats.</summary>
-    internal bool AnswersHeartbeats { get; set; } = true;
+    internal bool AcknowledgesHeartbeats { get; set; } = true;
 
     internal bool HasLogBroker { get; set; } = true;
 
@@ -86,7 +86,7 @@ internal sealed class FakeManager(string address) : CallInvoker
     internal Task<Api.Ext.ReportLoadResponse> LoadResponse { get; set; } = Task.FromResult(new Api.Ext.ReportLoadResponse());
 
     /// <summary>The message that opened the latest request stream.</summary>
-    internal Api.Ext.FollowNodeRequestsRequest? Followed { get; private set; }
+    internal Api.Ext.FollowNodeRequestsRequest? LastFollowRequest { get; private set; }
 
     /// <summary>If set, log messages are held until this completes.</summary>
     internal TaskCompletionSource? LogGate { get; set; }
@@ -100,7 +100,7 @@ internal sealed class FakeManager(string address) : CallInvoker
     internal void Crash()
     {
         IsUp = false;
-        Sessions.ForEach(static session => session.EndAll(StatusCode.Unavailable, "connection lost"));
+        Sessions.ForEach(static session => session.CloseStreams(StatusCode.Unavailable, "connection lost"));
     }
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
@@ -146,7 +146,7 @@ internal sealed class FakeManager(string address) : CallInvoker
         Calls.Add(method.Name);
         Assert.NotNull(options.Deadline);
         Task<TResponse> response = IsUp
-            ? Answer<TResponse>(request)
+            ? Respond<TResponse>(request)
             : Fail<TResponse>(new Status(StatusCode.Unavailable, "connection refused"));
         return new AsyncUnaryCall<TResponse>(response, NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
     }
@@ -177,7 +177,7 @@ internal sealed class FakeManager(string address) : CallInvoker
     {
         if (typeof(TRequest) == typeof(Api.Ext.NodeStreamRequest))
         {
-            var part = new Rpc.Internal.StreamPart<TResponse, TRequest>(static _ => Task.CompletedTask);
+            var part = new Rpc.Internal.Substream<TResponse, TRequest>(static _ => Task.CompletedTask);
             part.End(new RpcException(new Status(StatusCode.Unimplemented, "unknown service")));
             return new(part, part, NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
         }
@@ -185,7 +185,7 @@ internal sealed class FakeManager(string address) : CallInvoker
         Calls.Add(method.Name);
         if ((object)ImageRequests is IAsyncStreamReader<TResponse> images)
         {
-            var ignored = new Rpc.Internal.StreamPart<TResponse, TRequest>(static _ => Task.CompletedTask);
+            var ignored = new Rpc.Internal.Substream<TResponse, TRequest>(static _ => Task.CompletedTask);
             return new(ignored, images, NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
         }
 
@@ -216,7 +216,7 @@ internal sealed class FakeManager(string address) : CallInvoker
             case SessionRequest session:
                 string id = session.SessionId.Length > 0 ? session.SessionId : $"{address}-s{++_ids}";
                 Sessions.Add(new FakeSession(session, id));
-                if (Answers)
+                if (RespondsToSessions)
                 {
                     SessionMessage greeting = Greeting.Clone();
                     greeting.SessionId = id;
@@ -247,7 +247,7 @@ internal sealed class FakeManager(string address) : CallInvoker
 
                 return Dials;
             case Api.Ext.FollowNodeRequestsRequest follow:
-                Followed = follow;
+                LastFollowRequest = follow;
                 var requests = new FakeStream<Api.Ext.NodeRequest>();
                 if (HasRequests)
                 {
@@ -270,14 +270,14 @@ internal sealed class FakeManager(string address) : CallInvoker
         }
     }
 
-    private Task<TResponse> Answer<TResponse>(object? request)
+    private Task<TResponse> Respond<TResponse>(object? request)
     {
         if (request is HeartbeatRequest heartbeat)
         {
             Assert.Equal(Session.Id, heartbeat.SessionId);
             Session.Heartbeats++;
             var period = Google.Protobuf.WellKnownTypes.Duration.FromTimeSpan(TimeSpan.FromSeconds(5));
-            return AnswersHeartbeats
+            return AcknowledgesHeartbeats
                 ? Task.FromResult((TResponse)(object)new HeartbeatResponse { Period = period })
                 : new TaskCompletionSource<TResponse>().Task;
         }
@@ -286,7 +286,7 @@ internal sealed class FakeManager(string address) : CallInvoker
         {
             case Api.Ext.CapabilitiesRequest:
                 return Features is { } features
-                    ? NameFeaturesAsync<TResponse>(features)
+                    ? ReportFeaturesAsync<TResponse>(features)
                     : Fail<TResponse>(new Status(StatusCode.Unimplemented, "unknown service"));
             case Api.Ext.AnnounceRequest announcement:
                 Assert.Equal(Session.Id, announcement.SessionId);
@@ -317,7 +317,7 @@ internal sealed class FakeManager(string address) : CallInvoker
         return Task.FromResult((TResponse)(object)new UpdateTaskStatusResponse());
     }
 
-    private async Task<TResponse> NameFeaturesAsync<TResponse>(string[] features)
+    private async Task<TResponse> ReportFeaturesAsync<TResponse>(string[] features)
     {
         await (FeaturesGate?.Task ?? Task.CompletedTask);
         return (TResponse)(object)new Api.Ext.CapabilitiesResponse { Features = { features } };

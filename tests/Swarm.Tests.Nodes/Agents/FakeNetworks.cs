@@ -27,7 +27,7 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
     internal Action DescriptionChanged { get; private set; } = static () => { };
 
     /// <summary>Waits until the token is canceled.</summary>
-    internal static async Task UntilCancelledAsync(CancellationToken cancellationToken)
+    internal static async Task UntilCanceledAsync(CancellationToken cancellationToken)
     {
         var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration registration = cancellationToken.Register(() => end.TrySetCanceled(cancellationToken));
@@ -58,19 +58,19 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
 
     public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
-        Note("drain", task.Id);
+        RecordCall("drain", task.Id);
         return Draining(task.Id, cancellationToken);
     }
 
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default)
     {
-        Note("release", taskId);
+        RecordCall("release", taskId);
         return Releasing(cancellationToken);
     }
 
     public async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
-        Note("describe", "networks");
+        RecordCall("describe", "networks");
         await Ready;
         var engine = new EngineDescription { Labels = { ["link"] = "10.9.0.1" } };
         engine.Plugins.Add(new PluginDescription { Type = "Network", Name = "overlay" });
@@ -79,30 +79,30 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
 
     public void WatchDescription(Action onChanged) => DescriptionChanged = onChanged;
 
-    public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => NoteAsync("settings", node.Id);
+    public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => RecordCallAsync("settings", node.Id);
 
     public Task SetKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
-        NoteAsync("network-keys", $"{keys.Count}");
+        RecordCallAsync("network-keys", $"{keys.Count}");
 
     public Task SetManagersAsync(IReadOnlyList<string> addresses, CancellationToken cancellationToken = default) =>
-        NoteAsync("managers", string.Join(',', addresses));
+        RecordCallAsync("managers", string.Join(',', addresses));
 
     public Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken cancellationToken = default) =>
-        NoteAsync("connections", knownTaskIds is null ? "of all tasks" : string.Join(',', knownTaskIds));
+        RecordCallAsync("connections", knownTaskIds is null ? "of all tasks" : string.Join(',', knownTaskIds));
 
     public Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed)
     {
-        Note("follow", sessionId);
-        return UntilCancelledAsync(closed);
+        RecordCall("follow", sessionId);
+        return UntilCanceledAsync(closed);
     }
 
-    private Task NoteAsync(string call, string detail)
+    private Task RecordCallAsync(string call, string detail)
     {
-        Note(call, detail);
+        RecordCall(call, detail);
         return Ready;
     }
 
-    private void Note(string call, string detail)
+    private void RecordCall(string call, string detail)
     {
         calls.Add($"{call} {detail}");
         if (Failures.TryGetValue($"{call} {detail}", out Queue<Exception>? failures) && failures.TryDequeue(out Exception? failure))

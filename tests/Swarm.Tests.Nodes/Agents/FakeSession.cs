@@ -34,7 +34,7 @@ internal sealed class FakeSession(SessionRequest request, string id)
     internal ClusterTaskStatus? Last(string taskId) =>
         Reports.SelectMany(static report => report.Updates).LastOrDefault(update => update.TaskId == taskId)?.Status;
 
-    internal void EndAll(StatusCode status, string detail)
+    internal void CloseStreams(StatusCode status, string detail)
     {
         Messages.End(status, detail);
         Subscriptions?.End(status, detail);

@@ -36,7 +36,7 @@ internal sealed class FakeWork
 
     internal event EventHandler? Changed;
 
-    internal void End(int exitCode)
+    internal void Exit(int exitCode)
     {
         IsRunning = false;
         ExitCode = exitCode;

@@ -201,7 +201,7 @@ internal sealed class ReplicatedStores
             Node = new RaftNode(
                 options,
                 disk.Recover(),
-                new RaftNodeParts
+                new RaftNodeDependencies
                 {
                     Storage = disk,
                     StateMachine = Proposer,

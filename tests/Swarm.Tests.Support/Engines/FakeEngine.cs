@@ -17,8 +17,8 @@ internal sealed class FakeEngine : IAsyncDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-").FullName;
     private readonly CancellationTokenSource _stop = new();
-    private readonly ConcurrentBag<Task> _answers = [];
-    private readonly Func<FakeCall, Task> _answer;
+    private readonly ConcurrentBag<Task> _connectionTasks = [];
+    private readonly Func<FakeCall, Task> _handler;
     private readonly SslServerAuthenticationOptions? _tls;
     private readonly bool _isTcp;
     private readonly string _host;
@@ -28,7 +28,7 @@ internal sealed class FakeEngine : IAsyncDisposable
 
     public FakeEngine(Func<FakeCall, Task> answer, bool isTcp = false, SslServerAuthenticationOptions? tls = null)
     {
-        _answer = answer;
+        _handler = answer;
         _tls = tls;
 
         // Docker Engine doesn't use a Unix socket on Windows.
@@ -76,7 +76,7 @@ internal sealed class FakeEngine : IAsyncDisposable
     {
         await _stop.CancelAsync();
         await CloseAsync();
-        await Task.WhenAll(_answers);
+        await Task.WhenAll(_connectionTasks);
         _stop.Dispose();
         Directory.Delete(_directory, recursive: true);
     }
@@ -87,7 +87,7 @@ internal sealed class FakeEngine : IAsyncDisposable
         {
             while (true)
             {
-                _answers.Add(AnswerAsync(await listener.AcceptAsync(_stop.Token)));
+                _connectionTasks.Add(HandleConnectionAsync(await listener.AcceptAsync(_stop.Token)));
             }
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)
@@ -96,7 +96,7 @@ internal sealed class FakeEngine : IAsyncDisposable
         }
     }
 
-    private async Task AnswerAsync(Socket socket)
+    private async Task HandleConnectionAsync(Socket socket)
     {
         await using var plain = new NetworkStream(socket, ownsSocket: true);
         await using Stream stream = _tls is null ? plain : new SslStream(plain);
@@ -120,7 +120,7 @@ internal sealed class FakeEngine : IAsyncDisposable
                 return;
             }
 
-            await _answer(call);
+            await _handler(call);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or AuthenticationException)
         {

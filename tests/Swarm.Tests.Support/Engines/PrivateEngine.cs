@@ -60,7 +60,7 @@ public sealed class PrivateEngine : IAsyncDisposable
             var engine = new PrivateEngine(script, errors, line["root ".Length..], options.DataSize is not null);
             try
             {
-                await engine.StartAgainAsync(cancellationToken);
+                await engine.RestartAsync(cancellationToken);
                 return engine;
             }
             catch
@@ -76,7 +76,7 @@ public sealed class PrivateEngine : IAsyncDisposable
     }
 
     /// <summary>Restarts the engine after it has been stopped or killed.</summary>
-    public Task StartAgainAsync(CancellationToken cancellationToken = default) => CommandAsync("start", cancellationToken);
+    public Task RestartAsync(CancellationToken cancellationToken = default) => CommandAsync("start", cancellationToken);
 
     /// <summary>
     /// Shuts down the engine gracefully. Its containers also stop unless <see cref="PrivateEngineOptions.LiveRestore"/> is set.
@@ -173,7 +173,7 @@ public sealed class PrivateEngine : IAsyncDisposable
         string log = Path.Combine(Root, "dockerd.log");
         if (TestContext.Current.PipelineStage != TestPipelineStage.Unknown && File.Exists(log))
         {
-            File.Copy(log, KeptLogs.PathOf($"dockerd-{_script.Id}"), overwrite: true);
+            File.Copy(log, TestLogFiles.PathOf($"dockerd-{_script.Id}"), overwrite: true);
         }
     }
 

@@ -20,7 +20,7 @@ public sealed class PrivateEngineOptions
     public string? Label { get; set; }
 
     /// <summary>Whether the engine gets a private <c>/run</c>, which hides the plugins of nodes on this machine.</summary>
-    public bool HasOwnRunDirectory { get; set; }
+    public bool HasPrivateRunDirectory { get; set; }
 
     /// <summary>True to register gVisor as the runtime <c>runsc</c>.</summary>
     public bool HasRuntimes { get; set; }
@@ -35,7 +35,7 @@ public sealed class PrivateEngineOptions
             yield return "--live-restore";
         }
 
-        if (HasOwnRunDirectory)
+        if (HasPrivateRunDirectory)
         {
             yield return "--machine";
         }

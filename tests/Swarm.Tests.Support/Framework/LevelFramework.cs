@@ -54,8 +54,8 @@ public sealed class LevelFramework : XunitTestFramework
                 needs = [TestMachine.Linux, .. needs];
             }
 
-            string? lack = TestMachine.FindLack(needs);
-            lack ??= LeftOutTests.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
+            string? lack = TestMachine.FindMissingPrerequisite(needs);
+            lack ??= TestSkipList.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
             SlowAttribute? slow = TestSeeds.IsQuickRun ? AttributesOf<SlowAttribute>(testMethod).FirstOrDefault() : null;
             int rows = 0;
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
@@ -74,7 +74,7 @@ public sealed class LevelFramework : XunitTestFramework
                 }
 
                 // Set a timeout so that a hung test is reported by name. Explicitly selected suites and seeds can take arbitrarily long.
-                if (!IsLevelNamed && !TestSeeds.AreChosen)
+                if (!IsLevelNamed && !TestSeeds.AreExplicit)
                 {
                     // With random seeds, a simulation often does 20 times as much work.
                     TimeSpan limit = 2 * (TestSeeds.AreRandom ? TestLimits.LongRun : TestLimits.Hang);

@@ -83,7 +83,7 @@ internal sealed partial class Template : GoTemplate
         });
 
     protected override object? Read(string word) =>
-        IsLeftOut
+        IsSkipped
             ? null
             : word[0] switch
             {
@@ -102,7 +102,7 @@ internal sealed partial class Template : GoTemplate
         (int min, Func<IReadOnlyList<object?>, object?> run) = _functions.TryGetValue(name, out var function)
             ? function
             : throw Invalid($"unknown function '{name}'. Fields start with a dot, as in {{{{.Name}}}}");
-        if (IsLeftOut)
+        if (IsSkipped)
         {
             return null;
         }

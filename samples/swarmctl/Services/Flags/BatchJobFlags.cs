@@ -92,7 +92,7 @@ internal sealed class BatchJobFlags
             return;
         }
 
-        CronRule? before = BatchJobSchedule.Find(spec);
+        CronSchedule? before = BatchJobSchedule.Find(spec);
         expression ??= before?.Expression;
         Cli.Require(expression is not null, "the batch job has no schedule: add --cron");
         new ServiceBuilder(spec).Schedule(

@@ -11,7 +11,7 @@ namespace Swarm.Samples.Swarmctl;
 internal sealed class EnvironmentFlags
 {
     private readonly EditFlags _variables = new(
-        static (name, description) => Flag.Many<string>(name, description, "NAME=VALUE", static text => [Complete(text)]),
+        static (name, description) => Flag.Many<string>(name, description, "NAME=VALUE", static text => [ResolveFromEnvironment(text)]),
         "--env",
         "environment variables",
         EditFlags.KeyOf
@@ -45,7 +45,7 @@ internal sealed class EnvironmentFlags
         variables.AddRange(added);
     }
 
-    private static string Complete(string text) =>
+    private static string ResolveFromEnvironment(string text) =>
         !text.Contains('=', StringComparison.Ordinal) && Environment.GetEnvironmentVariable(text) is { } value ? $"{text}={value}" : text;
 
     private static string[] ReadFile(string path)
@@ -58,7 +58,7 @@ internal sealed class EnvironmentFlags
                     .IO.File.ReadLines(path)
                     .Select(static line => line.TrimStart())
                     .Where(static line => line.Length > 0 && line[0] != '#')
-                    .Select(Complete)
+                    .Select(ResolveFromEnvironment)
                     .Where(static line => line.Contains('=', StringComparison.Ordinal)),
             ];
         }

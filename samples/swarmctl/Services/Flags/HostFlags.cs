@@ -41,28 +41,28 @@ internal sealed class HostFlags
         Hosts.Apply(result, hosts);
 
         // Replacing only gateway names preserves the hosts file entries, and vice versa.
-        if (result.GetValue(Hosts.Replace) is [var first, ..] given && given.All(h => IsLine(h) == IsLine(first)))
+        if (result.GetValue(Hosts.Replace) is [var first, ..] given && given.All(h => IsHostsFileEntry(h) == IsHostsFileEntry(first)))
         {
             string[] removed = result.GetValue(Hosts.Remove) ?? [];
-            hosts.AddRange([.. before.Where(h => IsLine(h) != IsLine(first) && !hosts.Contains(h) && !removed.Contains(KeyOf(h)))]);
+            hosts.AddRange([.. before.Where(h => IsHostsFileEntry(h) != IsHostsFileEntry(first) && !hosts.Contains(h) && !removed.Contains(KeyOf(h)))]);
         }
 
         Cli.Require(
-            spec.Task.Container is not null || !hosts.Any(IsLine),
+            spec.Task.Container is not null || !hosts.Any(IsHostsFileEntry),
             "--host NAME:ADDRESS works only for containers, but this service does not run containers"
         );
         if (spec.Task.Container is { } container)
         {
-            SpecFlags.Replace(container.Hosts, hosts.Where(IsLine));
+            SpecFlags.Replace(container.Hosts, hosts.Where(IsHostsFileEntry));
         }
 
-        if (hosts.All(IsLine))
+        if (hosts.All(IsHostsFileEntry))
         {
             labels.Remove(GatewayLabels.Host);
         }
         else
         {
-            labels[GatewayLabels.Host] = string.Join(',', hosts.Where(static h => !IsLine(h)));
+            labels[GatewayLabels.Host] = string.Join(',', hosts.Where(static h => !IsHostsFileEntry(h)));
         }
     }
 
@@ -78,7 +78,7 @@ internal sealed class HostFlags
             return SpecText.ParseHost(text);
         }
 
-        if (text.Contains('.', StringComparison.Ordinal) && !IsLine(text))
+        if (text.Contains('.', StringComparison.Ordinal) && !IsHostsFileEntry(text))
         {
             return text;
         }
@@ -90,7 +90,7 @@ internal sealed class HostFlags
     }
 
     // The spec uses hosts file syntax (ADDRESS NAME), while the flags use Docker's (NAME:ADDRESS).
-    private static bool IsLine(string host) => host.Any(char.IsWhiteSpace);
+    private static bool IsHostsFileEntry(string host) => host.Any(char.IsWhiteSpace);
 
     private static string KeyOf(string host) => host.Split(' ', 2) is [var address, var name] ? $"{name}:{address}" : host;
 }

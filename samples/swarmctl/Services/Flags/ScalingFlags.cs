@@ -22,7 +22,7 @@ internal sealed class ScalingFlags
         ParseReplicas
     );
 
-    private readonly Option<string[]> _on = Flag.Texts(
+    private readonly Option<string[]> _scaleOn = Flag.Texts(
         "--scale-on",
         "Target load per task: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)",
         "target"
@@ -33,14 +33,14 @@ internal sealed class ScalingFlags
         "How long the load must stay low before scaling down (default 5m)"
     );
 
-    private readonly Option<string?> _page = Flag.Text(
+    private readonly Option<string?> _metricsEndpoint = Flag.Text(
         "--scale-metrics-page",
         "Prometheus endpoint: :PORT/PATH on each task, or a URL that reports totals for the service",
         "address"
     );
 
     /// <summary>Gets the flags that <c>create</c> and <c>update</c> share.</summary>
-    public IEnumerable<Symbol> All => [_replicas, _on, _window, _page];
+    public IEnumerable<Symbol> All => [_replicas, _scaleOn, _window, _metricsEndpoint];
 
     /// <summary>Gets a service's replica range, such as "2..20", or null if autoscaling is off.</summary>
     public static string? FindRange(ServiceSpec? spec) => spec?.Annotations?.Labels.GetValueOrDefault(RangeLabel);
@@ -54,7 +54,7 @@ internal sealed class ScalingFlags
             : "";
 
     /// <summary>Gets a new service's initial replica count. With a range, the managers raise it to the minimum.</summary>
-    public ulong GetFirstNumber(ParseResult result) => result.GetValue(_replicas) is (var number, null) ? number : 1;
+    public ulong GetInitialReplicas(ParseResult result) => result.GetValue(_replicas) is (var number, null) ? number : 1;
 
     /// <summary>Applies the flags to a service spec. The managers validate the values.</summary>
     /// <exception cref="Swarm.Core.SwarmException">A flag doesn't apply to this service.</exception>
@@ -75,9 +75,9 @@ internal sealed class ScalingFlags
             }
         }
 
-        Set(_on, "on", string.Join(',', result.GetValue(_on) ?? []));
+        Set(_scaleOn, "on", string.Join(',', result.GetValue(_scaleOn) ?? []));
         Set(_window, "window", GoDuration.Format(result.GetValue(_window) ?? TimeSpan.Zero));
-        Set(_page, "metrics-page", result.GetValue(_page) ?? "");
+        Set(_metricsEndpoint, "metrics-page", result.GetValue(_metricsEndpoint) ?? "");
 
         void Set(Option flag, string label, string value)
         {

@@ -34,7 +34,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         );
         Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process requires --command");
         var spec = new ServiceSpec { Annotations = new Annotations(), Task = new TaskSpec() };
-        new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), flags.Scaling.GetFirstNumber(result));
+        new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), flags.Scaling.GetInitialReplicas(result));
         if (process)
         {
             new ServiceBuilder(spec).Process(static _ => { }); // Apply fills in the settings.

@@ -8,7 +8,7 @@ namespace Swarm.Agent.Networking;
 /// <content>Handles incoming messages.</content>
 internal sealed partial class GossipMachine
 {
-    private const int MaxExpandedPacket = 256 * 1024;
+    private const int MaxDecompressedPacketBytes = 256 * 1024;
     private const int MaxDataDepth = 4;
 
     // Pending table sync requests from members we don't know yet.
@@ -20,7 +20,7 @@ internal sealed partial class GossipMachine
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
         Step(now, () =>
-            Guard(() => GossipReader.Read(message, MaxExpandedPacket, (kind, content) => Guard(() => OnPacketPart(kind, content, from))))
+            Guard(() => GossipReader.Read(message, MaxDecompressedPacketBytes, (kind, content) => Guard(() => OnPacketPart(kind, content, from))))
         );
     }
 
@@ -67,7 +67,7 @@ internal sealed partial class GossipMachine
     /// <param name="response">
     /// The decrypted response, empty if the message was sent and no response was expected, or null if the connection failed.
     /// </param>
-    public void OnConnectionEnded(long id, ReadOnlyMemory<byte>? response, DateTimeOffset now) => Step(now, () =>
+    public void OnConnectionCompleted(long id, ReadOnlyMemory<byte>? response, DateTimeOffset now) => Step(now, () =>
         {
             if (!_connections.Remove(id, out Connection? connection) || response is not { IsEmpty: false } message)
             {
@@ -136,11 +136,11 @@ internal sealed partial class GossipMachine
                 _members.OnAlive(member);
                 break;
             case MessageKind.Suspect:
-                _members.OnAccused(Accusation.Read(body), MemberState.Suspect);
+                _members.OnFailureReport(FailureReport.Read(body), MemberState.Suspect);
                 break;
             case MessageKind.Dead:
-                var accusation = Accusation.Read(body);
-                _members.OnAccused(accusation, accusation.From == accusation.Member ? MemberState.Left : MemberState.Dead);
+                var accusation = FailureReport.Read(body);
+                _members.OnFailureReport(accusation, accusation.From == accusation.Member ? MemberState.Left : MemberState.Dead);
                 break;
             default:
                 _ignored++;

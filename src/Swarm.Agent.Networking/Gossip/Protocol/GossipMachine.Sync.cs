@@ -10,18 +10,18 @@ namespace Swarm.Agent.Networking;
 internal sealed partial class GossipMachine
 {
     /// <summary>The gossip fan-out: how many random members receive each packet of updates.</summary>
-    private const int NewsReceivers = 3;
+    private const int GossipFanOut = 3;
 
     /// <summary>The maximum number of members to sync with concurrently.</summary>
     private const int MaxSynchronizations = 8;
 
     private const int MaxConnections = 32;
-    private const int MaxEntryPointsAtOnce = 5;
+    private const int MaxConcurrentSeeds = 5;
 
     private static readonly TimeSpan StreamTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How long unresponsive members keep receiving gossip, so that they can refute a false suspicion.</summary>
-    private static readonly TimeSpan NewsToLostTime = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan GossipToLostMembersTime = TimeSpan.FromSeconds(30);
 
     private readonly Dictionary<long, Connection> _connections = [];
     private long _lastConnection;
@@ -81,12 +81,12 @@ internal sealed partial class GossipMachine
     private void Join()
     {
         bool isAlone = !_members.Reachable.Any();
-        TimeSpan interval = _context.Options.JoinInterval * (isAlone ? 1 : RareJoinFactor);
-        _nextJoin = _context.Now + _context.Random.Vary(interval);
-        IPEndPoint[] others = [.. _entryPoints.Where(e => !e.Equals(_members.Self.Address))];
+        TimeSpan interval = _context.Options.JoinInterval * (isAlone ? 1 : RejoinIntervalFactor);
+        _nextJoin = _context.Now + _context.Random.AddJitter(interval);
+        IPEndPoint[] others = [.. _seeds.Where(e => !e.Equals(_members.Self.Address))];
         if (isAlone || !_members.Reachable.Any(m => others.Contains(m.Record.Address)))
         {
-            foreach (IPEndPoint address in _context.Random.Choose(others, isAlone ? MaxEntryPointsAtOnce : 1))
+            foreach (IPEndPoint address in _context.Random.Choose(others, isAlone ? MaxConcurrentSeeds : 1))
             {
                 Connect(address, new Connection(ConnectionKind.Join, ""), CreateExchange(isJoin: true), hasResponse: true, StreamTimeout);
             }
@@ -140,26 +140,26 @@ internal sealed partial class GossipMachine
 
     private void SynchronizeWith(Member member) => Connect(member, ConnectionKind.Exchange, CreateExchange(isJoin: false));
 
-    private bool HasNews() =>
-        _members.News.Count > 0 || _database.Networks.Values.Any(static n => n.OwnNews.Count > 0 || n.OtherNews.Count > 0);
+    private bool HasBroadcasts() =>
+        _members.Broadcasts.Count > 0 || _database.Networks.Values.Any(static n => n.LocalBroadcasts.Count > 0 || n.RelayedBroadcasts.Count > 0);
 
-    private void SendNews()
+    private void SendBroadcasts()
     {
         var messages = new List<ReadOnlyMemory<byte>>();
         List<Member> receivers = _context.Random.Choose(
             _members.All.Where(m =>
-                m.IsReachable || (m.State != MemberState.Left && m.LostAt is { } lost && _context.Now - lost < NewsToLostTime)
+                m.IsReachable || (m.State != MemberState.Left && m.LostAt is { } lost && _context.Now - lost < GossipToLostMembersTime)
             ),
-            NewsReceivers
+            GossipFanOut
         );
         if (receivers.Count == 0)
         {
             // Nobody to notify. New members receive the full state anyway.
-            _members.News.Clear();
+            _members.Broadcasts.Clear();
         }
 
         int space = _context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead;
-        _members.News.Take(messages, ref space, GossipWriter.PartOverhead, _members.All.Count + 1);
+        _members.Broadcasts.Take(messages, ref space, GossipWriter.PartOverhead, _members.All.Count + 1);
         if (messages.Count > 0)
         {
             ReadOnlyMemory<byte> packet = GossipWriter.Join(messages);
@@ -168,25 +168,25 @@ internal sealed partial class GossipMachine
 
         foreach ((string network, NetworkTables tables) in _database.Networks)
         {
-            SendNews(network, tables, messages);
+            SendBroadcasts(network, tables, messages);
         }
     }
 
-    private void SendNews(string network, NetworkTables tables, List<ReadOnlyMemory<byte>> messages)
+    private void SendBroadcasts(string network, NetworkTables tables, List<ReadOnlyMemory<byte>> messages)
     {
         List<Member> all = [.. _members.Reachable.Where(m => _database.Attachments.Contains(m.Name, network))];
         if (all.Count == 0)
         {
             // Nobody to notify. New members request all entries anyway.
-            tables.OwnNews.Clear();
-            tables.OtherNews.Clear();
+            tables.LocalBroadcasts.Clear();
+            tables.RelayedBroadcasts.Clear();
             return;
         }
 
         messages.Clear();
         int space = _context.Options.MaxPacketBytes - NetworkTables.PacketOverhead;
-        tables.OwnNews.Take(messages, ref space, NetworkTables.EntryOverhead, all.Count + 1);
-        tables.OtherNews.Take(messages, ref space, NetworkTables.EntryOverhead, all.Count + 1);
+        tables.LocalBroadcasts.Take(messages, ref space, NetworkTables.EntryOverhead, all.Count + 1);
+        tables.RelayedBroadcasts.Take(messages, ref space, NetworkTables.EntryOverhead, all.Count + 1);
         if (messages.Count == 0)
         {
             return;
@@ -197,7 +197,7 @@ internal sealed partial class GossipMachine
             Items = { messages.Select(static m => new Batch.Types.Item { Data = UnsafeByteOperations.UnsafeWrap(m) }) },
         };
         byte[] packet = GossipWriter.CreateData(new Data { Kind = DataKind.Batch, Content = batch.ToByteString() }.ToByteArray());
-        foreach (Member receiver in _context.Random.Choose(all, NewsReceivers))
+        foreach (Member receiver in _context.Random.Choose(all, GossipFanOut))
         {
             _context.Send(receiver.Record.Address, packet);
         }

@@ -16,7 +16,7 @@ namespace Swarm.Agent.Networking;
 internal sealed partial class GossipMachine
 {
     /// <summary>Multiplies the join interval once at least one peer is reachable.</summary>
-    private const int RareJoinFactor = 10;
+    private const int RejoinIntervalFactor = 10;
 
     private static readonly TimeSpan ForgetInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan FirstSyncDelay = TimeSpan.FromSeconds(1);
@@ -25,8 +25,8 @@ internal sealed partial class GossipMachine
     private readonly MemberList _members;
     private readonly FailureDetector _prober;
     private readonly NetworkDatabase _database;
-    private IReadOnlyList<IPEndPoint> _entryPoints = [];
-    private DateTimeOffset? _nextNews;
+    private IReadOnlyList<IPEndPoint> _seeds = [];
+    private DateTimeOffset? _nextGossip;
     private DateTimeOffset? _nextSync;
     private DateTimeOffset? _nextJoin;
     private DateTimeOffset? _nextForget;
@@ -52,7 +52,7 @@ internal sealed partial class GossipMachine
 
     /// <summary>Gets the time at which <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
-        _context.HasStopped ? null : Earliest(_nextNews, _nextSync, _nextJoin, _nextForget, _prober.NextTimer);
+        _context.HasStopped ? null : Earliest(_nextGossip, _nextSync, _nextJoin, _nextForget, _prober.NextTimer);
 
     /// <summary>Gets the other members, including unresponsive ones, ordered by name.</summary>
     public IReadOnlyList<GossipMember> Members =>
@@ -62,14 +62,14 @@ internal sealed partial class GossipMachine
     public GossipStatistics Statistics => new(_ignored, _context.Suspicions, _context.Refutations);
 
     /// <summary>Gets whether the <see cref="Leave"/> announcement has been broadcast or has nobody left to reach.</summary>
-    public bool HasLeft => _members.Self.State == MemberState.Left && (_members.News.Count == 0 || !_members.Reachable.Any());
+    public bool HasLeft => _members.Self.State == MemberState.Left && (_members.Broadcasts.Count == 0 || !_members.Reachable.Any());
 
     /// <summary>Joins the group.</summary>
     public void Start(DateTimeOffset now) => Step(now, () =>
         {
             _prober.Start();
             _nextJoin = now;
-            _nextSync = now + _context.Random.Vary(_context.Options.SyncInterval);
+            _nextSync = now + _context.Random.AddJitter(_context.Options.SyncInterval);
             _nextForget = now + ForgetInterval;
         });
 
@@ -77,9 +77,9 @@ internal sealed partial class GossipMachine
     /// Sets the addresses used to join the group. Pass all manager addresses, since a manager that is not a member forwards the connection
     /// to one that is.
     /// </summary>
-    public void SetEntryPoints(IReadOnlyList<IPEndPoint> addresses)
+    public void SetSeeds(IReadOnlyList<IPEndPoint> addresses)
     {
-        _entryPoints = addresses;
+        _seeds = addresses;
     }
 
     /// <summary>
@@ -112,10 +112,10 @@ internal sealed partial class GossipMachine
     public void OnTimer(DateTimeOffset now) => Step(now, () =>
         {
             _prober.OnTimer();
-            if (now >= _nextNews)
+            if (now >= _nextGossip)
             {
-                _nextNews = null;
-                SendNews();
+                _nextGossip = null;
+                SendBroadcasts();
             }
 
             if (_members.Self.State == MemberState.Left)
@@ -127,7 +127,7 @@ internal sealed partial class GossipMachine
 
             if (now >= _nextSync)
             {
-                _nextSync = now + _context.Random.Vary(_context.Options.SyncInterval);
+                _nextSync = now + _context.Random.AddJitter(_context.Options.SyncInterval);
                 SynchronizeAll();
             }
 
@@ -166,9 +166,9 @@ internal sealed partial class GossipMachine
 
         _context.Now = now;
         work();
-        if (_nextNews is null && HasNews())
+        if (_nextGossip is null && HasBroadcasts())
         {
-            _nextNews = now + _context.Options.NewsInterval;
+            _nextGossip = now + _context.Options.GossipInterval;
         }
     }
 
@@ -197,7 +197,7 @@ internal sealed partial class GossipMachine
     private void OnDeclaredDead()
     {
         AnnounceAll();
-        _nextSync = Earliest(_nextSync, _context.Now + _context.Random.Vary(FirstSyncDelay));
+        _nextSync = Earliest(_nextSync, _context.Now + _context.Random.AddJitter(FirstSyncDelay));
     }
 
     // Send both announcements together, because Docker ignores the networks of unknown members.
@@ -215,7 +215,7 @@ internal sealed partial class GossipMachine
     {
         if (!tables.IsSynchronized)
         {
-            _nextSync = Earliest(_nextSync, _context.Now + _context.Random.Vary(FirstSyncDelay));
+            _nextSync = Earliest(_nextSync, _context.Now + _context.Random.AddJitter(FirstSyncDelay));
         }
     }
 

@@ -34,7 +34,7 @@ internal sealed class GossipOptions
     public int MinFailedProbes { get; } = 3;
 
     /// <summary>The interval between gossip packets.</summary>
-    public TimeSpan NewsInterval { get; } = TimeSpan.FromMilliseconds(200);
+    public TimeSpan GossipInterval { get; } = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The average interval between full state syncs, which make up for lost messages.</summary>
     public TimeSpan SyncInterval { get; set; } = TimeSpan.FromSeconds(30);
@@ -46,10 +46,10 @@ internal sealed class GossipOptions
     public TimeSpan JoinInterval { get; } = TimeSpan.FromSeconds(6);
 
     /// <summary>How long tombstones are kept, so that stale messages cannot resurrect deleted entries. Docker uses 30 minutes.</summary>
-    public TimeSpan TombstoneTime { get; } = TimeSpan.FromMinutes(30);
+    public TimeSpan TombstoneRetention { get; } = TimeSpan.FromMinutes(30);
 
     /// <summary>How long departed or unresponsive members are remembered. Unresponsive members are still probed during this time.</summary>
-    public TimeSpan LostMemberTime { get; } = TimeSpan.FromHours(1);
+    public TimeSpan LostMemberRetention { get; } = TimeSpan.FromHours(1);
 
     /// <summary>The maximum size of a packet in bytes, before encryption.</summary>
     public int MaxPacketBytes { get; } = 1400 - GossipCipher.Overhead - 1;

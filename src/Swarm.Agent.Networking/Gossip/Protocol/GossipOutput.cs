@@ -12,7 +12,7 @@ internal abstract record GossipOutput
     public sealed record SendPacket(IPEndPoint To, ReadOnlyMemory<byte> Message) : GossipOutput;
 
     /// <summary>
-    /// Open a TCP connection, send an encrypted message and read any response. Always call <see cref="GossipMachine.OnConnectionEnded"/>
+    /// Open a TCP connection, send an encrypted message and read any response. Always call <see cref="GossipMachine.OnConnectionCompleted"/>
     /// afterward, even on failure.
     /// </summary>
     /// <param name="Id">The connection ID.</param>

@@ -108,7 +108,7 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
             await CopyRequestsAsync(connection, responses);
 
             // Closing a socket with unread data resets it, which could discard the client's last bytes.
-            await LimitedWait.ForAllAsync([responses], CloseGracePeriod, mailbox.Time);
+            await BoundedWait.ForAllAsync([responses], CloseGracePeriod, mailbox.Time);
         }
         finally
         {

@@ -83,7 +83,7 @@ internal sealed partial class TaskStreamListener
         });
     }
 
-    private string OwnManager => _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
+    private string LocalManagerAddress => _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
 
     private bool ShouldListen => _hasSession is not null && !_stopping.IsCancellationRequested && _tasks.Assigned.Any();
 
@@ -131,7 +131,7 @@ internal sealed partial class TaskStreamListener
             // A node that is a manager relays its own streams, so that they do not depend on another machine.
             string[] candidates =
             [
-                .. _managers.Peers.Select(static p => p.Peer.Address).Prepend(_preferred).Prepend(OwnManager).Except(excluded),
+                .. _managers.Peers.Select(static p => p.Peer.Address).Prepend(_preferred).Prepend(LocalManagerAddress).Except(excluded),
             ];
             if (candidates.Length == 0)
             {
@@ -154,7 +154,7 @@ internal sealed partial class TaskStreamListener
                 LogInterrupted(_logger, ErrorText.Of(e));
             }
 
-            await LimitedWait.DelayAsync(backoff.Next(), _mailbox.Time, stop);
+            await BoundedWait.DelayAsync(backoff.Next(), _mailbox.Time, stop);
         }
     }
 
@@ -175,7 +175,7 @@ internal sealed partial class TaskStreamListener
 
             // Heartbeats monitor only the session's manager. A stream to any other remote manager could fail silently, so renew it
             // periodically.
-            bool isMonitored = manager == OwnManager || (_hasSession == true && manager == _preferred);
+            bool isMonitored = manager == LocalManagerAddress || (_hasSession == true && manager == _preferred);
             expiry.CancelAfter(isMonitored ? Timeout.InfiniteTimeSpan : RenewalInterval);
             for (uint i = 0; i < Math.Min(call.ResponseStream.Current.Count, MaxDials); i++)
             {

@@ -77,7 +77,7 @@ internal sealed class LoadMeter(
                     owners = [];
                 }
 
-                reads.AddRange(owners.Select(task => (Func<Task>)(() => ReadPageAsync(service, task, load, before))));
+                reads.AddRange(owners.Select(task => (Func<Task>)(() => ScrapeMetricsAsync(service, task, load, before))));
             }
         }
 
@@ -152,7 +152,7 @@ internal sealed class LoadMeter(
     private async Task<double> CallAsync(string name, CancellationToken token) =>
         await metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
 
-    private async Task ReadPageAsync(
+    private async Task ScrapeMetricsAsync(
         ScaledService service,
         TaskRunner? task,
         ServiceLoad load,

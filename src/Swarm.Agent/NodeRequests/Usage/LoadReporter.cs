@@ -85,8 +85,8 @@ internal sealed partial class LoadReporter(
                 break;
             }
 
-            await LimitedWait.DelayAsync(MinInterval, mailbox.Time, stopping);
-            await LimitedWait.DelayAsync(Interval - MinInterval, mailbox.Time, pause.Token);
+            await BoundedWait.DelayAsync(MinInterval, mailbox.Time, stopping);
+            await BoundedWait.DelayAsync(Interval - MinInterval, mailbox.Time, pause.Token);
         }
 
         _pause = null;
@@ -102,7 +102,7 @@ internal sealed partial class LoadReporter(
                 await TryReportAsync(limit => meter.MeasureAsync(_services, limit));
             }
 
-            await LimitedWait.DelayAsync(Interval, mailbox.Time, stopping);
+            await BoundedWait.DelayAsync(Interval, mailbox.Time, stopping);
         }
 
         _isMeasuring = false;

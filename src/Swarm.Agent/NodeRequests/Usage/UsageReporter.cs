@@ -72,7 +72,7 @@ internal sealed partial class UsageReporter(
     }
 
     private TaskUsage? MeasureMachine(UsageRates rates) =>
-        options.MeasuresMachine && MachineUsage.Measure() is { } value
+        options.ReportMachineUsage && MachineUsage.Measure() is { } value
             ? rates.Update(new() { [""] = (value, _clock.Now) }).FirstOrDefault()
             : null;
 

@@ -15,7 +15,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
 
     private List<TaskStateWrite> _pending = [];
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
-    private TaskCompletionSource<bool> _done = NewDone();
+    private TaskCompletionSource<bool> _done = CreateCompletionSource();
     private readonly MonotonicClock _clock = new(mailbox.Time);
     private bool _isRunning;
     private DateTimeOffset _logged;
@@ -25,7 +25,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
     internal event Action? Failed;
 
     /// <summary>Raised once for each task that is blocked by a failing write.</summary>
-    internal event Action<string>? TaskWaits;
+    internal event Action<string>? TaskBlocked;
 
     /// <summary>Gets the last write's error, or an empty string if it succeeded. Can be read from any thread.</summary>
     internal string Problem { get; private set; } = "";
@@ -59,7 +59,7 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
             List<TaskStateWrite> batch = _pending;
             TaskCompletionSource<bool> done = _done;
             _pending = [];
-            _done = NewDone();
+            _done = CreateCompletionSource();
             done.SetResult(await WriteWithRetriesAsync(batch));
         }
 
@@ -114,12 +114,12 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
         {
             if (_waiting.Add(write.TaskId))
             {
-                TaskWaits?.Invoke(write.TaskId);
+                TaskBlocked?.Invoke(write.TaskId);
             }
         }
     }
 
-    private static TaskCompletionSource<bool> NewDone() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<bool> CreateCompletionSource() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [LoggerMessage(
         EventId = 108,

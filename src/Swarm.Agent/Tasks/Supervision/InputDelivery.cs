@@ -75,7 +75,7 @@ internal sealed class InputDelivery(
             {
                 reported = progress;
                 await channel.SendAsync(
-                    new TaskFrame { Progress = ForeignText.Clean(ForeignText.Cut(progress, MaxProgressLength)) },
+                    new TaskFrame { Progress = UntrustedText.Sanitize(UntrustedText.Truncate(progress, MaxProgressLength)) },
                     closed
                 );
             }
@@ -90,7 +90,7 @@ internal sealed class InputDelivery(
             async token => input = await ReadAsync(channel, token),
             () => isDisplaced || !machine.NeedsInput || closed.IsCancellationRequested
         );
-        scope.Own(upload);
+        scope.Track(upload);
         while (!upload.IsCompleted && !isDisplaced && !scope.IsStopped)
         {
             (TaskFile?, long) before = GetPosition();

@@ -184,7 +184,7 @@ internal sealed class MainProgram(
         bool isOverdue = false;
         StartTime launched = StartTime.Now(scope.Time);
         Task<Exception?> starting = scope.CallAsync(controller!.StartAsync, () => isOverdue || cancellationToken.IsCancellationRequested);
-        scope.Own(starting);
+        scope.Track(starting);
         isOverdue = !await scope.UntilAsync(() => starting.IsCompleted, record.Timeout + StartAllowance) && !scope.IsStopped;
         scope.Notify();
         Exception? error = await starting;
@@ -236,7 +236,7 @@ internal sealed class MainProgram(
         _isAttached = false;
         _attachError = null;
         _capturing = Output is null ? Task.CompletedTask : CaptureAsync(Output, input);
-        scope.Own(_capturing);
+        scope.Track(_capturing);
     }
 
     private async Task CaptureAsync(ProgramOutput output, ReadOnlyMemory<byte> input)
@@ -283,7 +283,7 @@ internal sealed class MainProgram(
             IsGraceful = !TaskSettings.IsStandalone(task) || RuntimePlugins.NameOf(task) == RuntimePlugins.InProcess,
         };
         _watching = WatchAsync(_watchdog);
-        scope.Own(_watching);
+        scope.Track(_watching);
         scope.Notify();
     }
 

@@ -51,7 +51,7 @@ internal sealed class OutputSpool(TaskScope scope, TaskBlobs blobs, string name,
         if (_writing.IsCompleted)
         {
             _writing = WriteBehindAsync();
-            scope.Own(_writing);
+            scope.Track(_writing);
         }
 
         return scope.UntilAsync(() => _buffer.Count < BatchBytes || _hasFailed || _isSealed);

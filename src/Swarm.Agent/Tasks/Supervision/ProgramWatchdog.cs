@@ -45,7 +45,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     public Exception? Error { get; private set; }
 
     public static bool IsTransient(Exception? error) =>
-        TaskOutcome.From(TaskOperation.Wait, error).Kind is TaskOutcomeKind.Temporary or TaskOutcomeKind.Cancelled;
+        TaskOutcome.From(TaskOperation.Wait, error).Kind is TaskOutcomeKind.Temporary or TaskOutcomeKind.Canceled;
 
     public static string DescribeTimeout(ProgramRecord timedOut) =>
         $"timed out after {GoDuration.Format(timedOut.Timeout.GetValueOrDefault())}";
@@ -70,13 +70,13 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     public async Task<TaskExit?> RunAsync(Func<bool> stopWhen)
     {
         Task waiting = WaitAsync(IsOver);
-        scope.Own(waiting);
+        scope.Track(waiting);
         TimeSpan? left = record.Timeout - record.Started!.GetElapsed(scope.Time);
         await scope.UntilAsync(() => IsOver() || record.KillReason is not null, left <= TimeSpan.Zero ? RecoveryTime : left);
         if (!IsOver())
         {
             record.KillReason ??= Outcome.TimedOut;
-            scope.Own(Save());
+            scope.Track(Save());
             Exception? failure = await RetryAsync(Kill, IsStopped);
             if (!await scope.UntilAsync(IsOver, ExitTimeout))
             {

@@ -67,7 +67,7 @@ internal sealed class SandboxCommands
         }
 
         Evict();
-        Running.ToList().ForEach(command => _scope.Own(ResumeAsync(command)));
+        Running.ToList().ForEach(command => _scope.Track(ResumeAsync(command)));
     }
 
     public async Task StartAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
@@ -92,7 +92,7 @@ internal sealed class SandboxCommands
         var command = new ProgramOutput(_scope, _blobs, record);
         _commands.Add(record.Key, command);
         Task<bool> saved = _journal.SaveAsync(record, flush: true);
-        _scope.Own(LaunchAsync(command, start.Program, input, saved));
+        _scope.Track(LaunchAsync(command, start.Program, input, saved));
         await saved;
     }
 
@@ -220,8 +220,8 @@ internal sealed class SandboxCommands
         {
             record.ExecutorId = executorId;
             record.Started = StartTime.Now(_scope.Time);
-            _scope.Own(_journal.SaveAsync(record));
-            _scope.Own(WatchAsync(command, handle));
+            _scope.Track(_journal.SaveAsync(record));
+            _scope.Track(WatchAsync(command, handle));
         }
         else if (!_scope.IsStopped)
         {
@@ -330,7 +330,7 @@ internal sealed class SandboxCommands
                 bytes -= oldest.Length;
                 _commands.Remove(oldest.Record.Key);
                 _evicted.Enqueue(oldest.Record.Key);
-                _scope.Own(oldest.DeleteAsync());
+                _scope.Track(oldest.DeleteAsync());
             }
         }
 

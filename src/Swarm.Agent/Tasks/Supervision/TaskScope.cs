@@ -82,7 +82,7 @@ internal sealed class TaskScope(Mailbox mailbox, Mailbox executorMailbox, Action
     }
 
     /// <summary>Makes <see cref="StopAsync"/> wait for background work, and notifies when it completes. The work must not throw.</summary>
-    public void Own(Task work) => mailbox.Observe(TrackAsync(work));
+    public void Track(Task work) => mailbox.Observe(TrackAsync(work));
 
     /// <summary>Releases all waiters, cancels all calls and waits for background work to finish.</summary>
     public Task StopAsync(bool isRemoved)

@@ -62,13 +62,13 @@ internal sealed class TaskSupervisor(
             Program.Recover(machine.Status.State);
             await _commands.RecoverAsync(areBlobsListed);
         }
-        else if (FindMissingAbility(controller) is { } ability)
+        else if (FindMissingCapability(controller) is { } ability)
         {
             machine.Reject($"the executor '{RuntimePlugins.NameOf(machine.Task)}' cannot {ability}", scope.Time.GetUtcNow());
         }
 
         // A terminal status has no result if it came from a manager after the store was lost.
-        if (machine.HasEnded && Program.Output is { Result: null })
+        if (machine.IsTerminalStateSaved && Program.Output is { Result: null })
         {
             await SaveAsync(_latest);
         }
@@ -135,7 +135,7 @@ internal sealed class TaskSupervisor(
         if (!_isCheckpointDue)
         {
             _isCheckpointDue = true;
-            scope.Own(CheckpointAsync());
+            scope.Track(CheckpointAsync());
         }
 
         return true;
@@ -166,7 +166,7 @@ internal sealed class TaskSupervisor(
         else if (!_isReportDue)
         {
             _isReportDue = true;
-            scope.Own(ReportLaterAsync(report));
+            scope.Track(ReportLaterAsync(report));
         }
     }
 
@@ -179,7 +179,7 @@ internal sealed class TaskSupervisor(
                     "only runs capture their output. Read the task's logs instead"
                 );
 
-    private string? FindMissingAbility(ITaskController? controller) =>
+    private string? FindMissingCapability(ITaskController? controller) =>
         controller switch
         {
             not ITaskAttachSource when Program.Output is not null => "capture output, which runs require",

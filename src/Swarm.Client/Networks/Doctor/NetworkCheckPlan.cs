@@ -28,7 +28,7 @@ internal static class NetworkCheckPlan
     {
         if (options.Networks.Count == 0)
         {
-            HashSet<string> ofEngines = [.. state.NetworksOfEngines.Select(static n => n.Id)];
+            HashSet<string> ofEngines = [.. state.DockerEngineNetworks.Select(static n => n.Id)];
             return [.. state.UsedNetworks.Where(n => !ofEngines.Contains(n.Id)).Take(options.MaxNetworks)];
         }
 
@@ -138,7 +138,7 @@ internal static class NetworkCheckPlan
     }
 
     /// <summary>Determines whether a probe task has finished, or is stuck waiting for an address or other allocation.</summary>
-    public static bool HasEnded(ClusterTask task) =>
+    public static bool HasFinished(ClusterTask task) =>
         task.ObservedState().IsTerminal() || (task.ObservedState() == TaskState.New && TaskReasons.Of(task).Length > 0);
 
     /// <summary>Gets a service's network-qualified DNS name, such as <c>web.front</c>.</summary>
@@ -180,7 +180,7 @@ internal static class NetworkCheckPlan
             let own = tasks
                 .Where(t =>
                     t.NodeId == node.Id
-                    || (isEverywhere && nodes.TryGetValue(t.NodeId, out Node? other) && NetworkSnapshot.DoShareNetworks(node, other))
+                    || (isEverywhere && nodes.TryGetValue(t.NodeId, out Node? other) && NetworkSnapshot.ShareNetworks(node, other))
                 )
                 .ToArray()
             where own.Length > 0

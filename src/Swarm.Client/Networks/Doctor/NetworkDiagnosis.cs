@@ -233,7 +233,7 @@ internal static class NetworkDiagnosis
         IEnumerable<string> ofPorts =
             from service in state.Services
             from port in service.Endpoint?.Ports ?? []
-            group $"{port.PublishedPort}/{port.Protocol.ToString().ToLowerInvariant()} of {NetworkCheckPlan.NameOf(service)}" by ClientAddressReports.WhyTranslated(
+            group $"{port.PublishedPort}/{port.Protocol.ToString().ToLowerInvariant()} of {NetworkCheckPlan.NameOf(service)}" by ClientAddressReports.GetSourceNatReason(
                 service,
                 port,
                 state.Nodes,
@@ -278,7 +278,7 @@ internal static class NetworkDiagnosis
             notes.Add($"{NameText.List(engines)} cannot check networks (Docker Engines). Only published ports were checked there");
         }
 
-        string[] ofEngines = [.. state.NetworksOfEngines.Select(static n => n.Spec?.Annotations?.Name ?? n.Id)];
+        string[] ofEngines = [.. state.DockerEngineNetworks.Select(static n => n.Spec?.Annotations?.Name ?? n.Id)];
         if (ofEngines.Length > 0)
         {
             notes.Add($"these networks were not checked because their tasks run on Docker Engines: {NameText.List(ofEngines)}");

@@ -172,7 +172,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
                 .All<ClusterTask>()
                 .GroupBy(static t => t.NodeId)
                 .ToDictionary(static t => t.Key, static t => t.First());
-            int pending = nodes.Count(n => !tasks.TryGetValue(n.Id, out ClusterTask? task) || !NetworkCheckPlan.HasEnded(task));
+            int pending = nodes.Count(n => !tasks.TryGetValue(n.Id, out ClusterTask? task) || !NetworkCheckPlan.HasFinished(task));
             TimeSpan remaining = timeout - _time.GetElapsedTime(start);
             if (pending == 0 || remaining <= TimeSpan.Zero)
             {

@@ -48,7 +48,7 @@ internal sealed record NetworkSnapshot(
     public IReadOnlyList<Network> UsedNetworks => FindNetworks(_ => true);
 
     /// <summary>Gets the networks that probe tasks cannot join because they are in use on Docker Engines in swarm mode.</summary>
-    public IReadOnlyList<Network> NetworksOfEngines =>
+    public IReadOnlyList<Network> DockerEngineNetworks =>
         CheckingNodes.All(DockerWorkers.HasGossip) ? [] : FindNetworks(DockerWorkers.IsDockerEngine);
 
     /// <summary>Determines whether a node has the overlay driver and the network check executor.</summary>
@@ -60,7 +60,7 @@ internal sealed record NetworkSnapshot(
     /// Gets whether two nodes share networks. Docker Engines in swarm mode share them only with each other and with nodes that take part in
     /// their gossip protocol.
     /// </summary>
-    public static bool DoShareNetworks(Node one, Node other) =>
+    public static bool ShareNetworks(Node one, Node other) =>
         DockerWorkers.IsDockerEngine(one) == DockerWorkers.IsDockerEngine(other)
         || DockerWorkers.HasGossip(one)
         || DockerWorkers.HasGossip(other);

@@ -28,22 +28,22 @@ internal static class PathDiagnosis
 
         // A node that cannot encrypt already reports why, so do not report the resulting packet loss separately.
         HashSet<string> withoutEncryption = [.. nodes.Where(static n => n.CannotEncrypt).Select(static n => n.Node.Id)];
-        Sent[] all = (
+        PathProbe[] all = (
             from node in nodes
             from result in node.Of(NetworkCheckKind.Address)
             where owners.ContainsKey(result.Check.Target)
             let owner = owners[result.Check.Target]
-            where NetworkSnapshot.DoShareNetworks(node.Node, owner.Node)
+            where NetworkSnapshot.ShareNetworks(node.Node, owner.Node)
             let isEncrypted = owner.IsEncrypted && node.Node.Id != owner.Node.Id
             where !isEncrypted || !(withoutEncryption.Contains(node.Node.Id) || withoutEncryption.Contains(owner.Node.Id))
-            select new Sent(node.Node, owner.Node, owner.Task, result, isEncrypted)
+            select new PathProbe(node.Node, owner.Node, owner.Task, result, isEncrypted)
         ).ToArray();
         HashSet<(string From, string To)> lost = FindLost(all);
 
         // If only encrypted packets are lost between two nodes, the tasks are not the cause.
         HashSet<(string From, string To)> notEncrypted = FindLost(all.Where(static s => s.IsEncrypted));
         notEncrypted.ExceptWith(lost);
-        Sent[] comparable = [.. all.Where(s => !s.IsEncrypted || !notEncrypted.Contains((s.From.Id, s.To.Id)))];
+        PathProbe[] comparable = [.. all.Where(s => !s.IsEncrypted || !notEncrypted.Contains((s.From.Id, s.To.Id)))];
         const string Esp = "IP protocol 50 (ESP)";
         string tunnel = $"UDP port {state.TunnelPort.ToString(CultureInfo.InvariantCulture)}";
         return
@@ -52,18 +52,18 @@ internal static class PathDiagnosis
             .. FindBrokenPaths(all, lost, "", all.Any(static s => s.IsEncrypted) ? $"{tunnel} and {Esp}" : tunnel),
             .. FindBrokenPaths(all, notEncrypted, " in encrypted networks", Esp),
             .. FindBrokenTasks(comparable, lost).Distinct(),
-            .. FindSmallPaths(all),
+            .. FindMtuProblems(all),
         ];
     }
 
     // Finds the pairs of nodes between which no packet arrived.
-    private static HashSet<(string From, string To)> FindLost(IEnumerable<Sent> sent) =>
+    private static HashSet<(string From, string To)> FindLost(IEnumerable<PathProbe> sent) =>
         sent.GroupBy(static s => (s.From.Id, s.To.Id))
             .Where(static pair => pair.All(static s => s.IsLost))
             .Select(static pair => pair.Key)
             .ToHashSet();
 
-    private static IEnumerable<NetworkProblem> FindBrokenNodes(Sent[] all, HashSet<(string From, string To)> lost) =>
+    private static IEnumerable<NetworkProblem> FindBrokenNodes(PathProbe[] all, HashSet<(string From, string To)> lost) =>
         from node in all.Select(static s => s.From).DistinctBy(static n => n.Id)
         where lost.Contains((node.Id, node.Id))
         let name = NameText.Of(node)
@@ -74,7 +74,7 @@ internal static class PathDiagnosis
         );
 
     private static IEnumerable<NetworkProblem> FindBrokenPaths(
-        Sent[] all,
+        PathProbe[] all,
         HashSet<(string From, string To)> lost,
         string suffix,
         string traffic
@@ -101,14 +101,14 @@ internal static class PathDiagnosis
         }
     }
 
-    private static IEnumerable<NetworkProblem> FindBrokenTasks(Sent[] all, HashSet<(string From, string To)> lost)
+    private static IEnumerable<NetworkProblem> FindBrokenTasks(PathProbe[] all, HashSet<(string From, string To)> lost)
     {
         // If the sender cannot reach anything on the task's node, the loss says nothing about the task itself.
-        IEnumerable<IGrouping<string, Sent>> sentByTarget = all.Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
+        IEnumerable<IGrouping<string, PathProbe>> sentByTarget = all.Where(s => s.Task is not null && !lost.Contains((s.From.Id, s.To.Id)))
             .GroupBy(static s => s.Result.Check.Target);
-        foreach (IGrouping<string, Sent> sent in sentByTarget)
+        foreach (IGrouping<string, PathProbe> sent in sentByTarget)
         {
-            Sent[] missing = [.. sent.Where(static s => s.IsLost)];
+            PathProbe[] missing = [.. sent.Where(static s => s.IsLost)];
             if (missing.Length == 0)
             {
                 continue;
@@ -154,7 +154,7 @@ internal static class PathDiagnosis
             };
     }
 
-    private static IEnumerable<NetworkProblem> FindSmallPaths(Sent[] all) =>
+    private static IEnumerable<NetworkProblem> FindMtuProblems(PathProbe[] all) =>
         from pair in Pairs(all)
         let sizes = all.Where(s => s.IsLimited && s.IsBetween(pair.One, pair.Other)).Select(static s => s.LargestPacket).ToArray()
         where sizes.Length > 0
@@ -169,7 +169,7 @@ internal static class PathDiagnosis
         );
 
     // Returns each unordered pair of distinct nodes, sorted by name.
-    private static IEnumerable<(Node One, Node Other)> Pairs(Sent[] all) =>
+    private static IEnumerable<(Node One, Node Other)> Pairs(PathProbe[] all) =>
         all.Where(static s => s.From.Id != s.To.Id)
             .Select(static s =>
                 string.CompareOrdinal(NameText.Of(s.From), NameText.Of(s.To)) <= 0 ? (One: s.From, Other: s.To) : (One: s.To, Other: s.From)
@@ -179,7 +179,7 @@ internal static class PathDiagnosis
             .ThenBy(static p => NameText.Of(p.Other), StringComparer.Ordinal);
 
     /// <summary>The result of probing one address from one node.</summary>
-    private sealed record Sent(Node From, Node To, ClusterTask? Task, NetworkCheckResult Result, bool IsEncrypted)
+    private sealed record PathProbe(Node From, Node To, ClusterTask? Task, NetworkCheckResult Result, bool IsEncrypted)
     {
         public bool IsLost => Result.Value.Length == 0;
 

@@ -7,7 +7,7 @@ namespace Swarm.Core.Internal;
 /// <summary>
 /// A parsed image reference, [REGISTRY[:PORT]/]REPOSITORY[:TAG][@ALGORITHM:HEX], following the grammar of the distribution project's
 /// "reference" package. Clients only split a reference (<see cref="Parse"/>), managers validate its grammar (<see cref="IsValid"/>), and
-/// nodes also check that an engine can pull it (<see cref="FindProblem"/>).
+/// nodes also check that an engine can pull it (<see cref="FindError"/>).
 /// </summary>
 /// <param name="Registry">The registry, such as localhost:5000. The default is docker.io.</param>
 /// <param name="Repository">The repository, such as library/busybox. On docker.io, single-segment names get the library/ prefix.</param>
@@ -27,8 +27,8 @@ public sealed partial record ImageReference(string Registry, string Repository, 
 
     private const string LibraryPrefix = "library/";
     private const string DefaultTag = "latest";
-    private const int MaxName = 255;
-    private const int MaxText = 1024;
+    private const int MaxNameLength = 255;
+    private const int MaxLength = 1024;
 
     /// <summary>Gets the tag, or <c>latest</c> if there is none.</summary>
     public string TagOrDefault => Tag ?? DefaultTag;
@@ -73,23 +73,23 @@ public sealed partial record ImageReference(string Registry, string Repository, 
     /// </summary>
     internal static bool IsValid(string text)
     {
-        if (text.Length > MaxText)
+        if (text.Length > MaxLength)
         {
             return false;
         }
 
         ImageReference image = Split(text, out string name);
-        return name.Length <= MaxName
+        return name.Length <= MaxNameLength
             && (image.Digest is null || AnyDigestPattern().IsMatch(image.Digest))
-            && image.FindNameProblem(text) is null;
+            && image.FindNameError(text) is null;
     }
 
     /// <summary>Explains why an engine cannot use a reference, or returns null if it can.</summary>
-    public static string? FindProblem(string text)
+    public static string? FindError(string text)
     {
-        if (text.Length > MaxText)
+        if (text.Length > MaxLength)
         {
-            return Describe(text[..40] + "…", $"it is longer than {MaxText} characters");
+            return Describe(text[..40] + "…", $"it is longer than {MaxLength} characters");
         }
 
         ImageReference image = Split(text, out _);
@@ -98,14 +98,14 @@ public sealed partial record ImageReference(string Registry, string Repository, 
             return Describe(text, $"'{digest}' is not a valid digest. Use sha256: and 64 hexadecimal digits");
         }
 
-        if (image.FindNameProblem(text) is { } problem)
+        if (image.FindNameError(text) is { } problem)
         {
             return Describe(text, problem);
         }
 
-        if (image.Registry.Length + 1 + image.Repository.Length > MaxName)
+        if (image.Registry.Length + 1 + image.Repository.Length > MaxNameLength)
         {
-            return Describe(text[..40] + "…", $"the repository name is longer than {MaxName} characters");
+            return Describe(text[..40] + "…", $"the repository name is longer than {MaxNameLength} characters");
         }
 
         return null;
@@ -157,7 +157,7 @@ public sealed partial record ImageReference(string Registry, string Repository, 
 
     private static string Describe(string text, string problem) => $"invalid image reference '{text}': {problem}";
 
-    private string? FindNameProblem(string text)
+    private string? FindNameError(string text)
     {
         if (!TagPattern().IsMatch(TagOrDefault))
         {

@@ -20,7 +20,7 @@ internal static class MountText
         }
 
         TextRules.MountTarget.Require(mount.Target.Length > 0);
-        RequireOptionsOfItsType(mount);
+        RequireOptionsMatchType(mount);
         return mount;
     }
 
@@ -94,7 +94,7 @@ internal static class MountText
         }
     }
 
-    private static void RequireOptionsOfItsType(Mount mount)
+    private static void RequireOptionsMatchType(Mount mount)
     {
         Require(mount.BindOptions is null, Mount.Types.Type.Bind, "the bind fields", mount);
         Require(mount.VolumeOptions is null, Mount.Types.Type.Volume, "the volume fields", mount);

@@ -57,7 +57,7 @@ internal static class PortText
         foreach (string field in text.Split([';', ','], StringSplitOptions.RemoveEmptyEntries))
         {
             (string key, string value) = SpecText.ParsePair(field);
-            TextRules.PortRepeated.Require(keys.Add(key.Trim()), key);
+            TextRules.DuplicatePortField.Require(keys.Add(key.Trim()), key);
             switch (key.Trim().ToLowerInvariant())
             {
                 case "name":

@@ -74,7 +74,7 @@ internal static class PublishText
 
     private static void Read(string key, string value, Fields fields)
     {
-        TextRules.PortRepeated.Require(fields.Keys.Add(key), key);
+        TextRules.DuplicatePortField.Require(fields.Keys.Add(key), key);
         switch (key)
         {
             case "name":

@@ -11,7 +11,7 @@ namespace Swarm.Core;
 public static partial class SpecText
 {
     /// <summary>Gets the rule that rejects a port with a repeated field, which usually means that two ports were written as one.</summary>
-    public static SpecRule RepeatedPortField => TextRules.PortRepeated;
+    public static SpecRule RepeatedPortField => TextRules.DuplicatePortField;
 
     /// <summary>
     /// Parses a port or port range in Docker's <c>--publish</c> syntax. The defaults are TCP, ingress mode and any free published port.

@@ -42,7 +42,7 @@ internal static class TextRules
     );
 
     /// <summary>A port field must not be repeated. Argument: the field.</summary>
-    public static readonly SpecRule PortRepeated = new("text-port-repeated", InvalidArgument, "{0} is specified twice");
+    public static readonly SpecRule DuplicatePortField = new("text-port-repeated", InvalidArgument, "{0} is specified twice");
 
     /// <summary>A port number must be in range. Argument: the input.</summary>
     public static readonly SpecRule PortNumber = new("text-port-number", InvalidArgument, "{0} is not a port number from 0 to 65535");

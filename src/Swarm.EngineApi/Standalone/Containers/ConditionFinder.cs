@@ -49,7 +49,7 @@ internal static class ConditionFinder
             names[(kind, name)] = await AddReferenceAsync(cluster, request, kind, name, conditions);
         }
 
-        body.ChangeReferences((kind, name) => names[(kind, name)]);
+        body.RewriteReferences((kind, name) => names[(kind, name)]);
         return conditions;
     }
 

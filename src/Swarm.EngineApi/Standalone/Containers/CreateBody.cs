@@ -56,7 +56,7 @@ internal sealed class CreateBody
     public IReadOnlySet<(ReferenceKind Kind, string Name)> GetReferences()
     {
         var references = new HashSet<(ReferenceKind, string)>();
-        ChangeReferences(
+        RewriteReferences(
             (kind, name) =>
             {
                 references.Add((kind, name));
@@ -68,7 +68,7 @@ internal sealed class CreateBody
 
     /// <summary>Rewrites the references to other objects.</summary>
     /// <param name="change">A function that maps an object's kind and name to its new name.</param>
-    public void ChangeReferences(Func<ReferenceKind, string, string> change)
+    public void RewriteReferences(Func<ReferenceKind, string, string> change)
     {
         if (Json["HostConfig"] is JsonObject host)
         {

@@ -23,7 +23,7 @@ internal sealed class EngineMember : IAsyncDisposable
     private readonly TimeProvider _time;
     private readonly MonotonicClock _clock;
     private readonly ILogger _logger;
-    private readonly EngineMachine _machine;
+    private readonly EngineStateMachine _machine;
     private readonly EngineLink _link;
     private readonly DockerEngine _engine;
     private TaskCompletionSource _changed = NewSignal();
@@ -49,7 +49,7 @@ internal sealed class EngineMember : IAsyncDisposable
         var connector = new DockerEngineConnector(
             new DockerExecutorOptions { Endpoint = endpoint, CertificateDirectory = options.CertificateDirectory }
         );
-        _machine = new EngineMachine(options.CheckInterval, options.RetryDelay);
+        _machine = new EngineStateMachine(options.CheckInterval, options.RetryDelay);
         _link = new EngineLink(connector, time);
         _engine = new DockerEngine(connector, forwarder, time);
         Client = new EngineClient(_link, time);
@@ -308,7 +308,7 @@ internal sealed class EngineMember : IAsyncDisposable
     }
 
     // Update the table under the same lock, so anyone who sees the engine as down also sees its containers as unavailable.
-    private void Fail(Action<EngineMachine> fail) =>
+    private void Fail(Action<EngineStateMachine> fail) =>
         Change(machine =>
         {
             bool wasGone = machine.State == EngineState.Gone;
@@ -321,7 +321,7 @@ internal sealed class EngineMember : IAsyncDisposable
         });
 
     // Also wakes the waiting loops, because a different action may now be due.
-    private void Change(Action<EngineMachine> change)
+    private void Change(Action<EngineStateMachine> change)
     {
         lock (_lock)
         {

@@ -16,7 +16,7 @@ internal static class ImagePull
     /// <summary>Handles <c>POST /images/create</c> requests that name an image.</summary>
     public static async Task PullAsync(StandaloneCluster cluster, EngineRequest request)
     {
-        LongRequest.RemoveLimits(request.Http);
+        LongRunningRequest.RemoveLimits(request.Http);
         using var output = new Output(request);
         var call = new EngineCall(HttpMethod.Post, "/images/create" + request.Http.Request.QueryString)
         {
@@ -87,11 +87,11 @@ internal static class ImagePull
     // Serializes concurrent writes from multiple engines.
     private sealed class Output(EngineRequest request) : IDisposable
     {
-        private readonly SemaphoreSlim _one = new(1);
+        private readonly SemaphoreSlim _writeLock = new(1);
 
         public async Task WriteAsync(JsonObject line)
         {
-            await _one.WaitAsync(request.Aborted);
+            await _writeLock.WaitAsync(request.Aborted);
             try
             {
                 if (!request.Http.Response.HasStarted)
@@ -104,11 +104,11 @@ internal static class ImagePull
             }
             finally
             {
-                _one.Release();
+                _writeLock.Release();
             }
         }
 
-        public void Dispose() => _one.Dispose();
+        public void Dispose() => _writeLock.Dispose();
     }
 }
 

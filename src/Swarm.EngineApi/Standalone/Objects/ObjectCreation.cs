@@ -20,7 +20,7 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
     // The engine sets this label on anonymous volumes.
     private const string AnonymousLabel = "com.docker.volume.anonymous";
 
-    private readonly SemaphoreSlim _one = new(1);
+    private readonly SemaphoreSlim _creationLock = new(1);
 
     /// <summary>Creates an object on a suitable engine.</summary>
     /// <param name="path">The collection path: <c>/networks/</c> or <c>/volumes/</c>.</param>
@@ -37,7 +37,7 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
         }
 
         // Create one object at a time, or a new project's objects could land on different engines.
-        await _one.WaitAsync(request.Aborted);
+        await _creationLock.WaitAsync(request.Aborted);
         try
         {
             List<EngineCondition> conditions = await cluster.FindConditionsAsync(request, body, engine);
@@ -48,11 +48,11 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
         }
         finally
         {
-            _one.Release();
+            _creationLock.Release();
         }
     }
 
-    public void Dispose() => _one.Dispose();
+    public void Dispose() => _creationLock.Dispose();
 
     // Reuses container placement, but releases the reservation because networks and volumes need no resources.
     private EngineMember Select(JsonObject json, string driverType, List<EngineCondition> conditions)

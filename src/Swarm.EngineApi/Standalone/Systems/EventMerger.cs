@@ -22,7 +22,7 @@ internal static class EventMerger
         (IReadOnlyList<string> names, _, string filters) = NodeFilter.Split(request.Http.Request.Query);
         long? since = UnixTime.Parse(request.Query("since"));
         long? until = UnixTime.Parse(request.Query("until"));
-        using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
+        using CancellationTokenSource stop = LongRunningRequest.CreateCancellationSource(request.Http);
 
         // Open the streams before starting the response, so that the client misses no subsequent events.
         IEnumerable<EngineMember> members = names.Count > 0 ? cluster.GetReady(names) : cluster.Members;
@@ -39,7 +39,7 @@ internal static class EventMerger
         Task reading = ReadAllAsync(streams, start, until, all.Writer, stop.Token);
         try
         {
-            await LongRequest.StartResponseAsync(request.Http, EngineJson.ContentType);
+            await LongRunningRequest.StartResponseAsync(request.Http, EngineJson.ContentType);
             await foreach (ReadOnlyMemory<byte> line in all.Reader.ReadAllAsync(stop.Token))
             {
                 await request.Http.Response.Body.WriteAsync(line, stop.Token);

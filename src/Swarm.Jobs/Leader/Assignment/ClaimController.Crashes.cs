@@ -16,7 +16,7 @@ internal sealed partial class ClaimController : ISuspectSource
 
     // Leases whose crashes were attributed to failed or quarantined work. Losing this set on failover only leaves the other suspects
     // isolated.
-    private readonly HashSet<string> _explainedDeaths = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _attributedCrashes = new(StringComparer.Ordinal);
 
     public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
     {
@@ -37,7 +37,7 @@ internal sealed partial class ClaimController : ISuspectSource
 
     // Nothing may be placed until it is known which claims are suspects.
     private bool TryCatchUp(IControllerContext context) =>
-        _index.TryLoadClaims(context.Head, context.Time) && _index.GivenUpLeases.TryProcessAll(context, TryEndLease) && TryAcquit(context);
+        _index.TryLoadClaims(context.Head, context.Time) && _index.AbandonedLeases.TryProcessAll(context, TryEndLease) && TryClearCrashCounts(context);
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {
@@ -56,7 +56,7 @@ internal sealed partial class ClaimController : ISuspectSource
             return true;
         }
 
-        LogEnd(context, host);
+        LogLeaseExpiry(context, host);
         HostLoss loss = host.Loss ??= HostLoss.Of(host);
         if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
         {
@@ -96,15 +96,15 @@ internal sealed partial class ClaimController : ISuspectSource
 
         void Settle(ClaimTransaction claims, Claim claim)
         {
-            if (fate == Fate.Died && claim.Crashes.DeadLeaseIds.Count + 1 == ClaimLimits.MaxDeaths)
+            if (fate == Fate.Died && claim.Crashes.DeadLeaseIds.Count + 1 == ClaimLimits.MaxCrashes)
             {
                 // A new poison job may have caused the crash that quarantines a key, so that crash does not clear other suspects.
-                _explainedDeaths.UnionWith(
+                _attributedCrashes.UnionWith(
                     ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.DeadLeaseIds, leaseId] : claim.Crashes.DeadLeaseIds
                 );
             }
 
-            claims.Settle(claim, leaseId, hasDied: fate == Fate.Died);
+            claims.ResolveLostLease(claim, leaseId, hasCrashed: fate == Fate.Died);
         }
     }
 
@@ -118,27 +118,27 @@ internal sealed partial class ClaimController : ISuspectSource
             ? Fate.Survived
             : host.Fate;
 
-    private bool TryAcquit(IControllerContext context)
+    private bool TryClearCrashCounts(IControllerContext context)
     {
-        if (_replicas.HasNewCulprit)
+        if (_replicas.HasNewQuarantine)
         {
             // Replicas do not track their hosts' leases. Clearing too many jobs is safe, because each can be cleared only once.
-            _explainedDeaths.UnionWith(_index.WithDeaths.SelectMany(static claim => claim.DeadLeaseIds));
-            _replicas.HasNewCulprit = false;
+            _attributedCrashes.UnionWith(_index.JobsWithCrashes.SelectMany(static claim => claim.DeadLeaseIds));
+            _replicas.HasNewQuarantine = false;
         }
 
-        if (_explainedDeaths.Count == 0)
+        if (_attributedCrashes.Count == 0)
         {
             return true;
         }
 
-        IEnumerable<ClaimEntry> innocent = _index.WithDeaths.Where(claim => _explainedDeaths.Overlaps(claim.DeadLeaseIds));
-        if (!context.TryChangeAll(innocent, (claims, claim) => claims.Acquit(claim, _explainedDeaths)))
+        IEnumerable<ClaimEntry> innocent = _index.JobsWithCrashes.Where(claim => _attributedCrashes.Overlaps(claim.DeadLeaseIds));
+        if (!context.TryChangeAll(innocent, (claims, claim) => claims.ClearAttributedCrashes(claim, _attributedCrashes)))
         {
             return false;
         }
 
-        _explainedDeaths.Clear();
+        _attributedCrashes.Clear();
         return true;
     }
 
@@ -161,11 +161,11 @@ internal sealed partial class ClaimController : ISuspectSource
             );
     }
 
-    private static void LogEnd(IControllerContext context, HostIndex host)
+    private static void LogLeaseExpiry(IControllerContext context, HostIndex host)
     {
         if (!host.IsEndKnown && !host.Lease.IsReleased && host.Lost.Count == 0 && !(host.Lease.IsStopping && host.Claims.Count == 0))
         {
-            string node = ForeignText.Clean(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
+            string node = UntrustedText.Sanitize(context.Head.Get<Node>(host.Lease.NodeId)?.Description?.Hostname ?? host.Lease.NodeId);
             context.Log($"a lease held by host {node} expired. Its keys, jobs and locks will be reassigned");
         }
 
@@ -203,7 +203,7 @@ internal sealed partial class ClaimController : ISuspectSource
             : new SuspectPlacement(_index.Hosts.Values, _replicas.OnProbation, context.Head, _managers.Members)
             {
                 HasOtherNodes = _index
-                    .Hosts.Values.Where(host => host.HasCode(work))
+                    .Hosts.Values.Where(host => host.HasOffer(work))
                     .DistinctBy(static host => host.Lease.NodeId)
                     .Skip(1)
                     .Any(),

@@ -14,7 +14,7 @@ namespace Swarm.Jobs;
 /// <remarks>Methods prefixed with Try return false when the turn's write budget is exhausted.</remarks>
 internal sealed partial class ClaimController : IController
 {
-    private const string SpreadingTimer = "spreading";
+    private const string RebalanceTimer = "spreading";
     private const int MaxNamedKeys = 3;
 
     // Long enough to outlast a deployment or outage, while still cleaning up work that was removed from the code.
@@ -32,7 +32,7 @@ internal sealed partial class ClaimController : IController
     // Long enough for the only host of a job kind to restart.
     private static readonly TimeSpan UnhandledTime = TimeSpan.FromSeconds(30);
 
-    private readonly KeySpreading _spreading = new();
+    private readonly KeyRebalancer _rebalancer = new();
     private readonly Queue<(Api.IStoreObject Subject, Exception Error)> _unreadable = new();
     private readonly ClaimIndex _index;
     private readonly ReplicaIndex _replicas;
@@ -43,7 +43,7 @@ internal sealed partial class ClaimController : IController
 
     public ClaimController(ManagerStatusList managers)
     {
-        _index = new ClaimIndex(_spreading);
+        _index = new ClaimIndex(_rebalancer);
         _managers = managers;
         _replicas = new ReplicaIndex(_index.Hosts.Values);
     }
@@ -102,13 +102,13 @@ internal sealed partial class ClaimController : IController
 
         bool isDone =
             TryCatchUp(context)
-            && TrySpread(context)
+            && TryRebalance(context)
             && _index.CanceledBatches.TryProcessAll(context, TryCancelBatch)
-            && _index.EndedPredecessors.TryProcessAll(context, TryTellFollowers)
-            && TryShortenHistory(context)
+            && _index.FinishedPredecessors.TryProcessAll(context, TryReleaseContinuations)
+            && TryPruneHistory(context)
             && TryCheckAllWork(context)
-            && TryShortenHistory(context);
-        return !isDone || _index.EndedPredecessors.Count > 0;
+            && TryPruneHistory(context);
+        return !isDone || _index.FinishedPredecessors.Count > 0;
     }
 
     private static void SetTimer(IControllerContext context, string key, params DateTimeOffset?[] times)
@@ -154,7 +154,7 @@ internal sealed partial class ClaimController : IController
         }
     }
 
-    private bool TryDeleteOld(IControllerContext context, WorkIndex work, SortedSet<ClaimEntry> ended, TimeSpan? delay)
+    private bool TryDeleteExpired(IControllerContext context, WorkIndex work, SortedSet<ClaimEntry> ended, TimeSpan? delay)
     {
         if (!(ended.Min?.Due + delay <= context.Now - DeletionDelay))
         {
@@ -178,7 +178,7 @@ internal sealed partial class ClaimController : IController
         bool CanDelete(ClaimEntry entry) =>
             entry.Due + delay <= context.Now
             && !(entry.ScheduleId is { } id && work.Schedules.Changed.Contains(id))
-            && !_index.EndedPredecessors.Contains(entry.Id);
+            && !_index.FinishedPredecessors.Contains(entry.Id);
     }
 
     private bool TryExpire(IControllerContext context, WorkIndex work)
@@ -192,7 +192,7 @@ internal sealed partial class ClaimController : IController
             }
         }
 
-        return work.MustEnd.Count == 0 || context.TryChangeAll(work.MustEnd, static (claims, job) => claims.End(job, State.Cancelled));
+        return work.PendingCancellations.Count == 0 || context.TryChangeAll(work.PendingCancellations, static (claims, job) => claims.End(job, State.Cancelled));
 
         void ExpireSome(ClaimTransaction claims)
         {
@@ -200,7 +200,7 @@ internal sealed partial class ClaimController : IController
             {
                 if (record is RecordEntry.Batch)
                 {
-                    JobLinks.EndBatch(claims, record.Id);
+                    JobLinks.CompleteBatch(claims, record.Id);
                 }
                 else
                 {
@@ -210,7 +210,7 @@ internal sealed partial class ClaimController : IController
         }
     }
 
-    private bool TryShortenHistory(IControllerContext context)
+    private bool TryPruneHistory(IControllerContext context)
     {
         if (!_index.HasWrites)
         {
@@ -218,7 +218,7 @@ internal sealed partial class ClaimController : IController
         }
 
         long limit = ClaimRecords.GetSpace(context.Head, _managers.Members).GetHistoryLimit(_index.JobBytes + _index.OtherBytes);
-        while (_index.History.FindSurplus(context.Now, limit) is { Count: > 0 } surplus)
+        while (_index.History.FindRecordsToEvict(context.Now, limit) is { Count: > 0 } surplus)
         {
             if (!context.TryUpdateClaims(claims => surplus.ForEach(claims.RemoveRecord)))
             {
@@ -230,13 +230,13 @@ internal sealed partial class ClaimController : IController
         return true;
     }
 
-    private bool TryTellFollowers(IControllerContext context, string id) => JobLinks.TryTellFollowers(context, _index, id);
+    private bool TryReleaseContinuations(IControllerContext context, string id) => JobLinks.TryReleaseContinuations(context, _index, id);
 
     private bool TryCancelBatch(IControllerContext context, string id) => JobLinks.TryCancelBatch(context, _index, id);
 
-    private bool TrySpread(IControllerContext context)
+    private bool TryRebalance(IControllerContext context)
     {
-        while (_spreading.GetMoves(_index.Work.Values, _index.Hosts.Values, context.Now) is { Count: > 0 } moves)
+        while (_rebalancer.GetMoves(_index.Work.Values, _index.Hosts.Values, context.Now) is { Count: > 0 } moves)
         {
             if (!moves.TrueForAll(move => TryRequestMove(context, move)))
             {
@@ -244,7 +244,7 @@ internal sealed partial class ClaimController : IController
             }
         }
 
-        SetTimer(context, SpreadingTimer, _spreading.NextTimer);
+        SetTimer(context, RebalanceTimer, _rebalancer.NextTimer);
         return true;
     }
 
@@ -257,7 +257,7 @@ internal sealed partial class ClaimController : IController
             return false;
         }
 
-        _spreading.OnRequested(canMove, context.Now);
+        _rebalancer.OnRequested(canMove, context.Now);
         return true;
     }
 
@@ -322,7 +322,7 @@ internal sealed partial class ClaimController : IController
         }
 
         TimeSpan? keepFailed = FindFailedRetention(work);
-        if (!TryDeleteOld(context, work, work.Ended, TimeSpan.Zero) || !TryDeleteOld(context, work, work.Failed, keepFailed))
+        if (!TryDeleteExpired(context, work, work.Ended, TimeSpan.Zero) || !TryDeleteExpired(context, work, work.Failed, keepFailed))
         {
             return false;
         }
@@ -334,10 +334,10 @@ internal sealed partial class ClaimController : IController
             return TryRemove(context, work);
         }
 
-        work.EndDelays(context.Now);
+        work.ExpireDelays(context.Now);
         if (
             !TryEndQuarantines(context, work)
-            || (work is { Rules.IsEndless: true, Suspects.Count: > 0 } && !TryStartSuspectJobs(context))
+            || (work is { Rules.RunsIndefinitely: true, Suspects.Count: > 0 } && !TryStartSuspectJobs(context))
             || !TryCreateFixedKeys(context, work, status)
             || !TryGrant(context, work)
         )
@@ -357,7 +357,7 @@ internal sealed partial class ClaimController : IController
             work.Id,
             work.Schedules.NextDue,
             work.Expiring.Min?.Due,
-            work.GroupHeldUpSince + StuckTime,
+            work.GroupBlockedSince + StuckTime,
             work.NextDelayEnd,
             work.Ended.Min?.Due + DeletionDelay,
             work.Failed.Min?.Due + keepFailed + DeletionDelay,
@@ -430,7 +430,7 @@ internal sealed partial class ClaimController : IController
         {
             status.StuckReason = WaitReason.NoHost;
         }
-        else if (status.StuckReason == WaitReason.None && work.GroupHeldUpSince + StuckTime <= context.Now)
+        else if (status.StuckReason == WaitReason.None && work.GroupBlockedSince + StuckTime <= context.Now)
         {
             status.StuckReason = WaitReason.Group;
         }
@@ -485,7 +485,7 @@ internal sealed partial class ClaimController : IController
     // Free capacity goes to the jobs at the head of the shared queue, regardless of which kind is being checked.
     private List<(ClaimEntry Claim, HostIndex Host)> PlanQueue(IControllerContext context, WorkIndex work)
     {
-        work.Queue.Kinds.ForEach(kind => kind.EndDelays(context.Now));
+        work.Queue.Kinds.ForEach(kind => kind.ExpireDelays(context.Now));
         List<WorkIndex> kinds = work.Queue.Kinds.FindAll(kind => kind == work || CanStart(context, kind));
         return ClaimPlacement.Plan(kinds, _index.Hosts.Values, kind => CreateSuspectPlacement(context, kind), context);
     }
@@ -552,7 +552,7 @@ internal sealed partial class ClaimController : IController
         IEnumerable<ClaimEntry> all = _index.Claims.Values.Where(entry => entry.Work == work);
         IEnumerable<RecordEntry> records = _index.Records.Values.Where(record => record.Work == work);
         if (
-            !_index.GetPredecessors(work).TrueForAll(id => JobLinks.TryCancelFollowers(context, _index, id))
+            !_index.GetPredecessors(work).TrueForAll(id => JobLinks.TryCancelContinuations(context, _index, id))
             || !context.TryChangeAll(all, static (claims, claim) => claims.Remove(claim))
             || !context.TryProcessAll(records, static (claims, record) => claims.RemoveRecord(record.Id))
             || (

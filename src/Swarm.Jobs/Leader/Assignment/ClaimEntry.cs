@@ -40,7 +40,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     private const long NotDue = -1;
     private readonly long _position = claim.Position;
     private readonly long _dueTicks = GetDue(claim, since)?.UtcTicks ?? NotDue;
-    private readonly RareFacts? _rare = RareFacts.Of(claim);
+    private readonly RareFields? _rare = RareFields.Of(claim);
 
     public string Id => id;
 
@@ -66,12 +66,12 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     /// <summary>Gets whether the job is kept out of its queue and group because it is waiting for other jobs.</summary>
     public bool IsHeldBack { get; } =
-        claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCancelledButWaits(claim);
+        claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCanceledButWaiting(claim);
 
     /// <summary>
     /// Gets whether the job was backed up while being canceled. It has no host, so the controller must complete the cancellation.
     /// </summary>
-    public bool MustEnd { get; } = IsCancelledButWaits(claim);
+    public bool IsCancellationPending { get; } = IsCanceledButWaiting(claim);
 
     /// <summary>Gets whether the attempt holds a rate limit permit and has not yet reported starting.</summary>
     public bool HasPermit { get; } = claim.Job?.Permit is not null;
@@ -128,10 +128,10 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     public bool IsOpen => State is State.Waiting or State.Running;
 
     // Keys are cleared only by passing an isolation trial. Otherwise a second faulty key could be cleared, and crash healthy work's trial.
-    private static bool CanBeAcquitted(Claim claim) =>
+    private static bool CanClearCrashes(Claim claim) =>
         claim is { Job: not null, Crashes: { DeadLeaseIds.Count: > 0, WasAcquitted: false } };
 
-    private static bool IsCancelledButWaits(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
+    private static bool IsCanceledButWaiting(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
 
     private static DateTimeOffset? GetDue(Claim claim, DateTimeOffset since) =>
         claim.State switch
@@ -144,7 +144,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         };
 
     // Most jobs need none of these fields, so allocating them separately saves memory in a large backlog.
-    private sealed record RareFacts(
+    private sealed record RareFields(
         string After,
         string Batch,
         string? ScheduleId,
@@ -160,13 +160,13 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         string[]? UnreadableBy
     )
     {
-        private static readonly RareFacts None = new("", "", null, 0, 0, "", "", 0, 0, 0, null, null, null);
+        private static readonly RareFields None = new("", "", null, 0, 0, "", "", 0, 0, 0, null, null, null);
 
-        public static RareFacts? Of(Claim claim)
+        public static RareFields? Of(Claim claim)
         {
             JobRecord? job = claim.Job;
             CrashRecord? crashes = claim.Crashes;
-            var facts = new RareFacts(
+            var facts = new RareFields(
                 job is not null && claim.State == State.Waiting ? job.After : "",
                 job is not null && claim is { State: State.Waiting or State.Running, Stop: not Claim.Types.Stop.Cancel } ? job.Batch : "",
                 job?.Planned?.ScheduleId,
@@ -178,7 +178,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
                 (int)(crashes?.TrialSize ?? 0),
                 crashes?.SharedCrashes ?? 0,
                 crashes is { LostLeaseIds.Count: > 0 } ? [.. crashes.LostLeaseIds] : null,
-                CanBeAcquitted(claim) ? [.. claim.Crashes.DeadLeaseIds] : null,
+                CanClearCrashes(claim) ? [.. claim.Crashes.DeadLeaseIds] : null,
                 job is { UnreadableBy.Count: > 0 } ? [.. job.UnreadableBy] : null
             );
             return facts == None ? null : facts;

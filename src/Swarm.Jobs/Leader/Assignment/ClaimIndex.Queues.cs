@@ -133,7 +133,7 @@ internal sealed partial class ClaimIndex
 
     private void WakeAliases(ClaimEntry job)
     {
-        if (job.Group.Length > 0 || job.Work.GetRoom() is not null)
+        if (job.Group.Length > 0 || job.Work.GetAvailableCapacity() is not null)
         {
             foreach (WorkIndex alias in job.Work.Aliases)
             {

@@ -9,7 +9,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 namespace Swarm.Jobs;
 
 /// <summary>Indexes the stored claims, work and leases for <see cref="ClaimController"/>. Not thread-safe.</summary>
-internal sealed partial class ClaimIndex(KeySpreading spreading)
+internal sealed partial class ClaimIndex(KeyRebalancer spreading)
 {
     // Load in batches so that the writer can keep confirming lease renewals while a new leader reads a long queue.
     private const int MaxLoadsPerTurn = 2_000;
@@ -19,7 +19,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
     private static readonly TimeSpan MinOpenBatchTime = TimeSpan.FromMinutes(10);
 
     private readonly HashSet<string> _nodesOfHosts = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, SortedSet<ClaimEntry>> _followers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedSet<ClaimEntry>> _continuations = new(StringComparer.Ordinal);
     private readonly Dictionary<string, SortedSet<ClaimEntry>> _batchMembers = new(StringComparer.Ordinal);
     private readonly Queue<string> _newRateUses = new();
     private IEnumerator<Resource>? _unloaded;
@@ -30,7 +30,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
     public Dictionary<string, RecordEntry> Records { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Gets the ids of successful or canceled jobs whose continuations have not been processed yet.</summary>
-    public WorkQueue<string> EndedPredecessors { get; } = new();
+    public WorkQueue<string> FinishedPredecessors { get; } = new();
 
     /// <summary>Gets the ids of canceled batches that may still have jobs to cancel.</summary>
     public WorkQueue<string> CanceledBatches { get; } = new();
@@ -43,10 +43,10 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
     public WorkQueue<string> ChangedWork { get; } = new();
 
     /// <summary>Gets the abandoned leases that the controller must check.</summary>
-    public WorkQueue<string> GivenUpLeases { get; } = new();
+    public WorkQueue<string> AbandonedLeases { get; } = new();
 
     /// <summary>Gets the jobs that were involved in a process crash.</summary>
-    public SortedSet<ClaimEntry> WithDeaths { get; } = new(ClaimEntry.InQueueOrder);
+    public SortedSet<ClaimEntry> JobsWithCrashes { get; } = new(ClaimEntry.InQueueOrder);
 
     public HistoryIndex History { get; } = new();
 
@@ -87,10 +87,10 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
     }
 
     /// <summary>Gets the ids of a queue's jobs that have continuations.</summary>
-    public List<string> GetPredecessors(WorkIndex work) => [.. _followers.Keys.Where(id => Claims.GetValueOrDefault(id)?.Work == work)];
+    public List<string> GetPredecessors(WorkIndex work) => [.. _continuations.Keys.Where(id => Claims.GetValueOrDefault(id)?.Work == work)];
 
     /// <summary>Gets a job's continuations.</summary>
-    public IEnumerable<ClaimEntry> GetFollowers(string id) => _followers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
+    public IEnumerable<ClaimEntry> GetContinuations(string id) => _continuations.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
 
     /// <summary>Gets the jobs that canceling a batch would affect.</summary>
     public IEnumerable<ClaimEntry> GetBatchMembers(string id) => _batchMembers.GetValueOrDefault(id) ?? Enumerable.Empty<ClaimEntry>();
@@ -295,8 +295,8 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
 
         if (entry.After.Length > 0)
         {
-            _followers.TryAdd(entry.After, new(ClaimEntry.InQueueOrder));
-            _followers[entry.After].Add(entry);
+            _continuations.TryAdd(entry.After, new(ClaimEntry.InQueueOrder));
+            _continuations[entry.After].Add(entry);
             CheckPredecessor(Claims.GetValueOrDefault(entry.After));
         }
 
@@ -310,17 +310,17 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
             _batchMembers.Remove(entry.Batch);
         }
 
-        if (entry.After.Length > 0 && _followers[entry.After].Remove(entry) && _followers[entry.After].Count == 0)
+        if (entry.After.Length > 0 && _continuations[entry.After].Remove(entry) && _continuations[entry.After].Count == 0)
         {
-            _followers.Remove(entry.After);
+            _continuations.Remove(entry.After);
         }
     }
 
     private void CheckPredecessor(ClaimEntry? job)
     {
-        if (job is { State: State.Succeeded or State.Cancelled } && _followers.ContainsKey(job.Id))
+        if (job is { State: State.Succeeded or State.Cancelled } && _continuations.ContainsKey(job.Id))
         {
-            EndedPredecessors.Add(job.Id);
+            FinishedPredecessors.Add(job.Id);
         }
     }
 
@@ -339,7 +339,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
 
             if (old.DeadLeaseIds.Length > 0)
             {
-                WithDeaths.Remove(old);
+                JobsWithCrashes.Remove(old);
             }
 
             AddBytes(old, -1);
@@ -369,13 +369,13 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
 
             if (entry.DeadLeaseIds.Length > 0)
             {
-                WithDeaths.Add(entry);
+                JobsWithCrashes.Add(entry);
             }
 
             AddBytes(entry, 1);
         }
 
-        if (old is { Work.Rules.Spreads: true })
+        if (old is { Work.Rules.IsRebalanced: true })
         {
             spreading.OnKeyChanged(old, entry);
         }
@@ -409,9 +409,9 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
 
     private void Check(HostIndex host)
     {
-        if (host.IsGivenUp)
+        if (host.IsAbandoned)
         {
-            GivenUpLeases.Add(host.Lease.Id);
+            AbandonedLeases.Add(host.Lease.Id);
         }
     }
 
@@ -461,7 +461,7 @@ internal sealed partial class ClaimIndex(KeySpreading spreading)
         Check(host);
         foreach (WorkOffer offer in host.Lease.Offers)
         {
-            if (GetChangedWork(offer.Work).Rules.Spreads)
+            if (GetChangedWork(offer.Work).Rules.IsRebalanced)
             {
                 spreading.OnHostsChanged();
             }

@@ -32,8 +32,8 @@ internal static class ClaimPlacement
     /// </summary>
     public static bool HasRoom(WorkIndex work, IEnumerable<HostIndex> hosts) =>
         work.Ready.Permitted.Count + work.Suspects.Count > 0
-        && work.Queue.Room > 0
-        && work.GetRoom() is null or > 0
+        && work.Queue.AvailableCapacity > 0
+        && work.GetAvailableCapacity() is null or > 0
         && GetCandidates(work, hosts).Exists(host => host.GetLoad(host.GetPool(work)) < host.GetCapacity(work));
 
     /// <summary>Assigns the claims at the head of a queue to the least loaded hosts.</summary>
@@ -49,7 +49,7 @@ internal static class ClaimPlacement
     )
     {
         QueueIndex queue = kinds[0].Queue;
-        int room = Math.Min(queue.Room, ClaimLimits.MaxBatch);
+        int room = Math.Min(queue.AvailableCapacity, ClaimLimits.MaxBatch);
         var plan = new List<(ClaimEntry Claim, HostIndex Host)>();
         var loads = new Dictionary<(HostIndex Host, string Pool), PlannedLoad>();
         Dictionary<WorkIndex, List<Target>> targets = kinds.ToDictionary(static kind => kind, GetTargets);
@@ -64,7 +64,7 @@ internal static class ClaimPlacement
             int maxChecks = work.Rules.IsJob ? ClaimLimits.MaxBatch : int.MaxValue;
             foreach (ClaimEntry suspect in work.Suspects.Take(maxChecks).TakeWhile(Fits))
             {
-                if (!work.Rules.IsJob || plan.Count(other => other.Claim.Partition == suspect.Partition) < queue.GetRoom(suspect.Partition))
+                if (!work.Rules.IsJob || plan.Count(other => other.Claim.Partition == suspect.Partition) < queue.GetAvailableCapacity(suspect.Partition))
                 {
                     Place(suspect, rules);
                 }
@@ -124,7 +124,7 @@ internal static class ClaimPlacement
         bool Fits(ClaimEntry claim) =>
             plan.Count < room && targets[claim.Work].Exists(static target => target.IsFree) && IsBelowLimit(claim.Work);
 
-        bool IsBelowLimit(WorkIndex kind) => kind.GetRoom() is not { } kindRoom || plan.Count < kindRoom || CountPlanned(kind) < kindRoom;
+        bool IsBelowLimit(WorkIndex kind) => kind.GetAvailableCapacity() is not { } kindRoom || plan.Count < kindRoom || CountPlanned(kind) < kindRoom;
 
         int CountPlanned(WorkIndex kind) => plan.Count(other => other.Claim.Work == kind || kind.Aliases.Contains(other.Claim.Work));
 
@@ -151,12 +151,12 @@ internal static class ClaimPlacement
             return hosts.Any(host => host.Offers(work)) ? WaitReason.NoReadyHost : WaitReason.NoHost;
         }
 
-        if (claim is null || work.GetRoom() == 0 || work.Queue.Room == 0 || work.Queue.GetRoom(claim.Partition) == 0)
+        if (claim is null || work.GetAvailableCapacity() == 0 || work.Queue.AvailableCapacity == 0 || work.Queue.GetAvailableCapacity(claim.Partition) == 0)
         {
             return WaitReason.Limit;
         }
 
-        WaitReason[] obstacles = claim.Suspicions > 0 ? [.. candidates.Select(host => suspects!.FindObstacle(claim, host))] : [];
+        WaitReason[] obstacles = claim.Suspicions > 0 ? [.. candidates.Select(host => suspects!.FindWaitReason(claim, host))] : [];
         return obstacles.Length == 0 || obstacles.Contains(WaitReason.None) ? WaitReason.NoCapacity : obstacles.Max();
     }
 
@@ -182,7 +182,7 @@ internal static class ClaimPlacement
             claim.UnreadableBy.Length > 0 && hosts.Any(host => host.Offers(claim.Work) && host.Node.IsActive && CanRead(host, claim));
 
         // Avoid the crashed host, or one faulty machine could get healthy work quarantined.
-        int minDistance = claim is { NeedsIsolation: true, Work.Rules.IsEndless: true }
+        int minDistance = claim is { NeedsIsolation: true, Work.Rules.RunsIndefinitely: true }
             ? targets.Max(other => suspects!.IsWorthWaitingFor(other.Host) ? GetDistanceFromCrash(claim, other.Host) : 0)
             : 0;
         Target? best = null;
@@ -196,7 +196,7 @@ internal static class ClaimPlacement
                 && cost < bestCost
                 && (minDistance == 0 || GetDistanceFromCrash(claim, target.Host) >= minDistance)
                 && (!needsReader || CanRead(target.Host, claim))
-                && (claim.Suspicions == 0 || suspects!.FindObstacle(claim, target.Host) == WaitReason.None)
+                && (claim.Suspicions == 0 || suspects!.FindWaitReason(claim, target.Host) == WaitReason.None)
             )
             {
                 best = target;

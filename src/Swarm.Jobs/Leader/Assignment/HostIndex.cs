@@ -78,11 +78,11 @@ internal sealed class HostIndex(HostLease lease)
         };
 
     /// <summary>Gets whether the lease is no longer in use and may need cleanup.</summary>
-    public bool IsGivenUp => Lease.HasEnded || Lease.Fate == Fate.Survived;
+    public bool IsAbandoned => Lease.HasEnded || Lease.Fate == Fate.Survived;
 
-    public bool Offers(WorkIndex work) => !Lease.HasEnded && HasCode(work);
+    public bool Offers(WorkIndex work) => !Lease.HasEnded && HasOffer(work);
 
-    public bool HasCode(WorkIndex work) => _offers.ContainsKey(work.Id);
+    public bool HasOffer(WorkIndex work) => _offers.ContainsKey(work.Id);
 
     public WorkOffer GetOffer(WorkIndex work) => _offers[work.Id];
 
@@ -144,8 +144,8 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostna
 
     public static HostLoss Of(HostIndex host)
     {
-        int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.IsEndless: true });
-        int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.IsEndless: true });
+        int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.RunsIndefinitely: true });
+        int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.RunsIndefinitely: true });
         return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups), host.Node.Hostname ?? "")
         {
             HadSeveralSuspectJobs =

@@ -12,19 +12,19 @@ internal static class JobLinks
 {
     /// <summary>Releases a job's continuations if it succeeded, or cancels them if it was canceled.</summary>
     /// <returns>False if the turn's write budget is exhausted.</returns>
-    public static bool TryTellFollowers(IControllerContext context, ClaimIndex index, string id) =>
+    public static bool TryReleaseContinuations(IControllerContext context, ClaimIndex index, string id) =>
         index.Claims.GetValueOrDefault(id)?.State switch
         {
-            State.Succeeded => context.TryChangeAll(index.GetFollowers(id), static (claims, claim) =>
+            State.Succeeded => context.TryChangeAll(index.GetContinuations(id), static (claims, claim) =>
                 claims.Enqueue(claim.WithJob(claim.Job.WithAfter("")))
             ),
-            State.Cancelled => TryCancelFollowers(context, index, id),
+            State.Cancelled => TryCancelContinuations(context, index, id),
             _ => true,
         };
 
     /// <returns>False if the turn's write budget is exhausted.</returns>
-    public static bool TryCancelFollowers(IControllerContext context, ClaimIndex index, string id) =>
-        context.TryChangeAll(index.GetFollowers(id), static (claims, job) => claims.Cancel(job));
+    public static bool TryCancelContinuations(IControllerContext context, ClaimIndex index, string id) =>
+        context.TryChangeAll(index.GetContinuations(id), static (claims, job) => claims.Cancel(job));
 
     /// <summary>Cancels the jobs of a canceled batch, unless a new batch has since taken its id.</summary>
     /// <returns>False if the turn's write budget is exhausted.</returns>
@@ -33,7 +33,7 @@ internal static class JobLinks
         || context.TryChangeAll(index.GetBatchMembers(id), static (claims, job) => claims.CancelWithBatch(job));
 
     /// <summary>Removes a batch and releases its final job in one transaction, so that the job is released only once.</summary>
-    public static void EndBatch(ClaimTransaction claims, string resourceId)
+    public static void CompleteBatch(ClaimTransaction claims, string resourceId)
     {
         BatchRecord batch = ClaimRecords.ReadBatch(claims.Store.Get<Resource>(resourceId))!;
         claims.RemoveRecord(resourceId);

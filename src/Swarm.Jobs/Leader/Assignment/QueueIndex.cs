@@ -29,7 +29,7 @@ internal sealed class QueueIndex(string name)
     public bool HasUsageChanged { get; set; }
 
     /// <summary>Gets how many more claims can start under the queue-wide limits.</summary>
-    public int Room => GetRoom(_limits.Total, _running, _limits.Rate, _starts);
+    public int AvailableCapacity => GetAvailableCapacity(_limits.Total, _running, _limits.Rate, _starts);
 
     /// <summary>Gets the permit for a new attempt, or null if there is no rate limit.</summary>
     public Claim.Types.Permit? Permit =>
@@ -52,7 +52,7 @@ internal sealed class QueueIndex(string name)
     }
 
     /// <summary>Gets how many more claims can start under a partition's limits.</summary>
-    public int GetRoom(string partition) => GetRoom(_partitions.GetValueOrDefault(partition));
+    public int GetAvailableCapacity(string partition) => GetAvailableCapacity(_partitions.GetValueOrDefault(partition));
 
     public void Add(ClaimEntry entry)
     {
@@ -174,7 +174,7 @@ internal sealed class QueueIndex(string name)
             {
                 Partition partition = lanes.Current.Partition;
                 IEnumerable<ClaimEntry> all = kinds.Count == 1 ? lanes.Current.Claims : MergeLanes(partition, kinds);
-                claims = all.Take(GetRoom(partition)).GetEnumerator();
+                claims = all.Take(GetAvailableCapacity(partition)).GetEnumerator();
                 claims.MoveNext();
                 hasLane = lanes.MoveNext();
             }
@@ -218,14 +218,14 @@ internal sealed class QueueIndex(string name)
         }
     }
 
-    private static int GetRoom(uint limit, long running, QueueLimits.Types.Rate? rate, long starts)
+    private static int GetAvailableCapacity(uint limit, long running, QueueLimits.Types.Rate? rate, long starts)
     {
         long room = Math.Min(limit == 0 ? int.MaxValue : limit - running, rate is null ? int.MaxValue : rate.Count - starts);
         return (int)Math.Clamp(room, 0, int.MaxValue);
     }
 
-    private int GetRoom(Partition? partition) =>
-        GetRoom(_limits.PerPartition, partition?.Running ?? 0, _limits.RatePerPartition, partition?.Starts ?? 0);
+    private int GetAvailableCapacity(Partition? partition) =>
+        GetAvailableCapacity(_limits.PerPartition, partition?.Running ?? 0, _limits.RatePerPartition, partition?.Starts ?? 0);
 
     private Partition Get(string partitionName)
     {
@@ -240,10 +240,10 @@ internal sealed class QueueIndex(string name)
 
     private void Count(Partition partition, int running, long starts)
     {
-        bool hadRoom = GetRoom(partition) > 0;
+        bool hadRoom = GetAvailableCapacity(partition) > 0;
         partition.Running += running;
         partition.Starts += starts;
-        if (hadRoom != (GetRoom(partition) > 0))
+        if (hadRoom != (GetAvailableCapacity(partition) > 0))
         {
             SortLanes(partition);
         }
@@ -275,7 +275,7 @@ internal sealed class QueueIndex(string name)
 
     private void Sort(Lane lane)
     {
-        (int, long)? rank = lane.Claims.Min is { } first && GetRoom(lane.Partition) > 0 ? (-first.Priority, lane.Turn) : null;
+        (int, long)? rank = lane.Claims.Min is { } first && GetAvailableCapacity(lane.Partition) > 0 ? (-first.Priority, lane.Turn) : null;
         if (rank == lane.Rank)
         {
             return;

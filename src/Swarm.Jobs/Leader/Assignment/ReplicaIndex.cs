@@ -11,7 +11,7 @@ internal sealed class ReplicaIndex(IReadOnlyCollection<HostIndex> hosts)
     private readonly SortedDictionary<string, ClusterTask> _onProbation = new(StringComparer.Ordinal);
 
     /// <summary>Gets or sets whether a replica has just been quarantined, which may clear suspect jobs.</summary>
-    public bool HasNewCulprit { get; set; }
+    public bool HasNewQuarantine { get; set; }
 
     public IEnumerable<ClusterTask> OnProbation => _onProbation.Values;
 
@@ -27,7 +27,7 @@ internal sealed class ReplicaIndex(IReadOnlyCollection<HostIndex> hosts)
     {
         if (change.Subject is ClusterTask task)
         {
-            HasNewCulprit |= SuspectNodes.StartsQuarantine(change);
+            HasNewQuarantine |= SuspectNodes.StartsQuarantine(change);
             Set(task.Id, change.New as ClusterTask);
         }
     }

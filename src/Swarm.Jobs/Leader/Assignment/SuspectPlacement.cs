@@ -77,7 +77,7 @@ internal sealed class SuspectPlacement
     }
 
     /// <summary>Gets why a suspect cannot run on a host.</summary>
-    public WaitReason FindObstacle(ClaimEntry suspect, HostIndex host)
+    public WaitReason FindWaitReason(ClaimEntry suspect, HostIndex host)
     {
         bool isJob = suspect.Work.Rules.IsJob;
         bool isTrialFull =

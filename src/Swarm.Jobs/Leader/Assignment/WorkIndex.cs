@@ -60,7 +60,7 @@ internal sealed class WorkIndex(string id)
     public SortedSet<RecordEntry> Expiring { get; } = new(RecordEntry.ByDue);
 
     /// <summary>Gets the canceled jobs that have no host to complete the cancellation.</summary>
-    public SortedSet<ClaimEntry> MustEnd { get; } = new(ClaimEntry.InQueueOrder);
+    public SortedSet<ClaimEntry> PendingCancellations { get; } = new(ClaimEntry.InQueueOrder);
 
     /// <summary>Gets the ready claims that were running on a lost host and may have crashed it.</summary>
     public SortedSet<ClaimEntry> Suspects { get; } = new(ClaimEntry.InQueueOrder);
@@ -92,7 +92,7 @@ internal sealed class WorkIndex(string id)
     public DateTimeOffset? NextDelayEnd => _delayed.Min?.Due;
 
     /// <summary>Gets the earliest first-failure time among retrying jobs that are blocking their groups.</summary>
-    public DateTimeOffset? GroupHeldUpSince =>
+    public DateTimeOffset? GroupBlockedSince =>
         _failingHeads.Min is { } head ? DateTimeOffset.FromUnixTimeMilliseconds(head.FailingSinceMs) : null;
 
     public uint Count(State state) => (uint)_counts[(int)state];
@@ -100,7 +100,7 @@ internal sealed class WorkIndex(string id)
     /// <summary>
     /// Gets how many more jobs can start under the kind's concurrency limit, including aliases, or null if it has no limit.
     /// </summary>
-    public long? GetRoom()
+    public long? GetAvailableCapacity()
     {
         uint? limit = MaxConcurrency;
         long running = Count(State.Running);
@@ -142,7 +142,7 @@ internal sealed class WorkIndex(string id)
             Unblock(entry);
         }
 
-        NoteHead(group, first);
+        TrackFailingHead(group, first);
         UpdateAliases(entry.Group);
     }
 
@@ -164,7 +164,7 @@ internal sealed class WorkIndex(string id)
         SortedSet<ClaimEntry> group = _groups[entry.Group];
         ClaimEntry? first = group.Min;
         group.Remove(entry);
-        NoteHead(group, first);
+        TrackFailingHead(group, first);
         if (group.Min is not { } next)
         {
             _groups.Remove(entry.Group);
@@ -201,7 +201,7 @@ internal sealed class WorkIndex(string id)
         }
     }
 
-    public void EndDelays(DateTimeOffset now)
+    public void ExpireDelays(DateTimeOffset now)
     {
         while (_delayed.Min is { } entry && entry.Due <= now)
         {
@@ -213,16 +213,16 @@ internal sealed class WorkIndex(string id)
     private SortedSet<ClaimEntry>? FindList(ClaimEntry entry) =>
         entry.State switch
         {
-            State.Waiting when entry.MustEnd => MustEnd,
+            State.Waiting when entry.IsCancellationPending => PendingCancellations,
             State.Waiting when entry.OnlyIfFree => OnlyIfFree,
             State.Succeeded or State.Cancelled => Ended,
             State.Failed when Rules.IsJob => Failed,
-            State.Failed when Rules.IsEndless => Quarantined,
+            State.Failed when Rules.RunsIndefinitely => Quarantined,
             _ => null,
         };
 
     private SortedSet<ClaimEntry> GetSuspects(ClaimEntry entry) =>
-        entry.Suspicions < ClaimLimits.MaxDeaths || Rules.IsEndless ? Suspects : Undecided;
+        entry.Suspicions < ClaimLimits.MaxCrashes || Rules.RunsIndefinitely ? Suspects : Undecided;
 
     private void AddToQueue(ClaimEntry entry)
     {
@@ -295,7 +295,7 @@ internal sealed class WorkIndex(string id)
         }
     }
 
-    private void NoteHead(SortedSet<ClaimEntry> group, ClaimEntry? formerHead)
+    private void TrackFailingHead(SortedSet<ClaimEntry> group, ClaimEntry? formerHead)
     {
         if (formerHead is { FailingSinceMs: > 0 })
         {

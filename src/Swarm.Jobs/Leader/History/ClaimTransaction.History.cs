@@ -12,7 +12,7 @@ namespace Swarm.Jobs;
 // Job history. Runs in the same transaction share a record, which keeps the per-run cost low for a busy queue.
 internal sealed partial class ClaimTransaction
 {
-    private const int MaxRunsOfSchedule = 10;
+    private const int MaxRunsPerSchedule = 10;
     private const int MaxScheduleErrorLength = 200;
 
     // Searching the history counts toward the transaction size limit, at a discount. This bounds the work per transaction.
@@ -191,9 +191,9 @@ internal sealed partial class ClaimTransaction
         }
 
         string id = HistoryRecords.GetScheduleId(work, run.Planned.ScheduleId);
-        var record = new JobHistoryRecord { Runs = { HistoryRecords.Find(Store, id)?.Runs.TakeLast(MaxRunsOfSchedule - 1) ?? [] } };
+        var record = new JobHistoryRecord { Runs = { HistoryRecords.Find(Store, id)?.Runs.TakeLast(MaxRunsPerSchedule - 1) ?? [] } };
         JobRun brief = ClaimExplanation.RemoveData(run.Clone());
-        brief.Error = ForeignText.Cut(brief.Error, MaxScheduleErrorLength);
+        brief.Error = UntrustedText.Truncate(brief.Error, MaxScheduleErrorLength);
         record.Runs.Add(brief);
         HistoryRecords.Write(Store, id, record);
     }

@@ -62,7 +62,7 @@ internal sealed class HistoryIndex
     }
 
     /// <summary>Gets the ids of the next records to evict by age or size, if any.</summary>
-    public List<string> FindSurplus(DateTimeOffset now, long limit)
+    public List<string> FindRecordsToEvict(DateTimeOffset now, long limit)
     {
         if (_byEnd.Min?.End <= now)
         {

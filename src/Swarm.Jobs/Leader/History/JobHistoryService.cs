@@ -158,7 +158,7 @@ internal sealed class JobHistoryService(
             ? queue
             : throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"there is no job kind '{ForeignText.Cut(ForeignText.Clean(work), ClaimLimits.MaxKeyLength)}'"
+                $"there is no job kind '{UntrustedText.Truncate(UntrustedText.Sanitize(work), ClaimLimits.MaxKeyLength)}'"
             )
             {
                 Reason = ClaimReasons.WorkNotFound,

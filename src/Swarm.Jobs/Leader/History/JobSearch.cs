@@ -22,7 +22,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
     private const int StepsPerTurn = 2_000;
     private const int MaxRuns = 500;
     private const int MaxMatches = 20;
-    private const int MaxMatchesOfKind = 5;
+    private const int MaxMatchesPerKind = 5;
 
     private static readonly MessageParser<ClaimFilterFields> FilterFields = ClaimFilterFields.Parser.WithDiscardUnknownFields(true);
 
@@ -42,7 +42,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             },
             SinceMs = run.EndedMs,
             Failures = run.Failures,
-            Error = ForeignText.Cut(ForeignText.Clean(run.Error), ClaimLimits.MaxErrorLength),
+            Error = UntrustedText.Truncate(UntrustedText.Sanitize(run.Error), ClaimLimits.MaxErrorLength),
             Job = new()
             {
                 AddedMs = run.AddedMs,
@@ -124,7 +124,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
                 .. await FindRunsAsync(work, HistorySeries.Failures, text),
             ];
             IEnumerable<string> keys = runs.Select(static run => run.Key).Distinct().OrderBy(key => key != text);
-            matches.AddRange(keys.Take(MaxMatchesOfKind).Select(key => new Match { Work = work, Id = key }));
+            matches.AddRange(keys.Take(MaxMatchesPerKind).Select(key => new Match { Work = work, Id = key }));
         }
 
         return matches.Distinct().OrderBy(match => match.Id != text).Take(MaxMatches);
@@ -136,7 +136,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
                 matches.Add(new Match { Work = work, Id = text });
             }
 
-            int enough = Math.Min(MaxMatches, matches.Count + MaxMatchesOfKind);
+            int enough = Math.Min(MaxMatches, matches.Count + MaxMatchesPerKind);
             foreach (Resource resource in state.ResourcesByKind(kind, prefix).TakeWhile(_ => matches.Count < enough))
             {
                 await StepAsync();
@@ -177,7 +177,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
 
     private static string CreateToken(long number, string id) => string.Create(CultureInfo.InvariantCulture, $"{number}/{id}");
 
-    private static bool MayWait(ListJobsRequest request, Resource resource)
+    private static bool MayBeWaiting(ListJobsRequest request, Resource resource)
     {
         try
         {
@@ -221,7 +221,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             await StepAsync();
             if (
                 resource.Payload.Value.Span.IndexOf(partition) >= 0
-                && MayWait(request, resource)
+                && MayBeWaiting(request, resource)
                 && ClaimRecords.ReadClaim(resource) is { } job
             )
             {

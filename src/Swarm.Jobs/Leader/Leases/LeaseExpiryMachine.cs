@@ -96,8 +96,8 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
 
     public void OnTimer(DateTimeOffset now)
     {
-        EndDue(isLong: false, now);
-        EndDue(isLong: true, now);
+        ExpireDue(isLong: false, now);
+        ExpireDue(isLong: true, now);
     }
 
     /// <summary>Renews a lease.</summary>
@@ -144,7 +144,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         }
     }
 
-    private void EndDue(bool isLong, DateTimeOffset now)
+    private void ExpireDue(bool isLong, DateTimeOffset now)
     {
         foreach (Expiry expiry in _byTime.TakeWhile(e => e.Due <= now).Where(e => e.IsLong == isLong).ToArray())
         {

@@ -63,7 +63,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
     /// Gets whether a lease belongs to this process in a single-node cluster. No other host could take its claims, so it counts as just
     /// renewed.
     /// </summary>
-    public bool IsOfOnlyNode(string leaseId)
+    public bool IsSingleNodeLease(string leaseId)
     {
         StoreView state = _context.Committed;
         return leaseId == _ownLeaseId

@@ -78,7 +78,7 @@ internal static class LeaseWrites
         // This process holds the lock on the only log, so the previous process has exited. With more nodes, a copy of it could still reach
         // a leader.
         bool endsEarlier = request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any();
-        if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesOfNode)
+        if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesPerNode)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait for some of them to expire");
         }

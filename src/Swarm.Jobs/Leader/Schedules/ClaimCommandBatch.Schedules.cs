@@ -87,7 +87,7 @@ internal sealed partial class ClaimCommandBatch
         ClaimRules rules = ValidateTarget(command);
         ClaimErrors.Require(rules.IsJob, "a schedule requires a job kind");
         ScheduleRule rule = ScheduledJobs.Validate(command.SetSchedule.Rule);
-        if (!CronRule.TryParse(rule.Expression, (CronDialect)rule.Dialect, rule.TimeZone, default, out _, out string? error))
+        if (!CronSchedule.TryParse(rule.Expression, (CronDialect)rule.Dialect, rule.TimeZone, default, out _, out string? error))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -106,7 +106,7 @@ internal sealed partial class ClaimCommandBatch
 
         bool isNew = stored?.Work != work.Work;
         int growth = schedule.CalculateSize() - (isNew ? 0 : stored!.CalculateSize());
-        if (growth > 0 && FindByteLimit(work, rules) is { } limit)
+        if (growth > 0 && GetByteLimitError(work, rules) is { } limit)
         {
             return ToResult(limit);
         }
@@ -127,7 +127,7 @@ internal sealed partial class ClaimCommandBatch
         claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, keepMs);
         if (claims.Find(ClaimIds.Of(claim)) is null)
         {
-            if (FindLimit(work, ClaimRules.Of(work.Work)) is { } limit)
+            if (GetLimitError(work, ClaimRules.Of(work.Work)) is { } limit)
             {
                 return ToResult(limit);
             }

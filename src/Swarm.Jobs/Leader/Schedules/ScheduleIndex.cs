@@ -46,7 +46,7 @@ internal sealed class ScheduleIndex
         }
 
         (string id, string problem) = _problems.First();
-        return $"the schedule '{id}'{(_problems.Count > 1 ? $" (and {_problems.Count - 1} more)" : "")}: {ForeignText.Clean(problem)}";
+        return $"the schedule '{id}'{(_problems.Count > 1 ? $" (and {_problems.Count - 1} more)" : "")}: {UntrustedText.Sanitize(problem)}";
     }
 
     public void Add(JobSchedule schedule)

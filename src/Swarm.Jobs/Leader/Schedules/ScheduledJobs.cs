@@ -21,7 +21,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     private static readonly TimeSpan NoDeadline = TimeSpan.FromDays(100 * 365);
 
-    private CronRule? _rule;
+    private CronSchedule? _rule;
 
     protected override string Rule => $"{schedule.Rule.Expression} ({schedule.Rule.TimeZone})";
 
@@ -65,7 +65,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
                 AddedMs = ClaimExplanation.GetAddedMs(job),
                 StartedMs = job.Job.LastRun?.StartedMs ?? 0,
                 EndedMs = job.State is State.Waiting or State.Running ? 0 : job.SinceMs,
-                Error = ForeignText.Cut(job.Error, MaxShortReason),
+                Error = UntrustedText.Truncate(job.Error, MaxShortReason),
                 ErrorType = job.Job.ErrorType,
             };
             return copy;
@@ -168,12 +168,12 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     protected override bool TryReadRule(
         TimeZoneInfo? zone,
-        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(true)] out CronSchedule? rule,
         [NotNullWhen(false)] out string? problem
     )
     {
         var dialect = (CronDialect)schedule.Rule.Dialect;
-        if (!CronRule.TryParse(schedule.Rule.Expression, dialect, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
+        if (!CronSchedule.TryParse(schedule.Rule.Expression, dialect, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
         {
             return false;
         }
@@ -190,7 +190,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         return true;
     }
 
-    protected override bool HasEnded(PlannedRun run, out string? failure)
+    protected override bool HasFinished(PlannedRun run, out string? failure)
     {
         Claim? job = FindJob(run);
         failure = job?.State switch
@@ -271,7 +271,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
         // Retain the job until the schedule has observed its outcome.
         claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, 1);
-        if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronRule? rule, out _))
+        if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronSchedule? rule, out _))
         {
             // Other misfires are pending, but they must not cut off this job's retries.
             claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds()

@@ -39,7 +39,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         var calls = new Queue<Task<EnqueueResult>>();
 
         // Keep one batch in flight and the next one ready. An outbox writes to a database connection, which allows one call at a time.
-        int maxPending = sink.StoresLater ? 1 : 2 * ClaimLimits.MaxBatch;
+        int maxPending = sink.IsDeferred ? 1 : 2 * ClaimLimits.MaxBatch;
         try
         {
             foreach (TJob job in jobs)
@@ -197,7 +197,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         string id = options.UniqueKey is null ? catalog.CreateId() : ClaimArguments.CheckKey(options.UniqueKey);
         var job = new JobSpec
         {
-            AddId = options.UniqueKey is not null && sink.StoresLater ? catalog.CreateCommandId() : 0,
+            AddId = options.UniqueKey is not null && sink.IsDeferred ? catalog.CreateCommandId() : 0,
             IsKeyGenerated = options.UniqueKey is null,
             Group = options.Group is null ? "" : ClaimArguments.CheckKey(options.Group),
             Partition = options.Partition is null ? "" : ClaimArguments.CheckKey(options.Partition),
@@ -296,7 +296,7 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
 
     private sealed class ObservedSink(JobSink inner, TaskCompletionSource begun) : JobSink
     {
-        internal override bool StoresLater => inner.StoresLater;
+        internal override bool IsDeferred => inner.IsDeferred;
 
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {

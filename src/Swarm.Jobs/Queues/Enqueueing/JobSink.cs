@@ -10,7 +10,7 @@ namespace Swarm.Jobs;
 public abstract class JobSink
 {
     /// <summary>Gets whether delivery is deferred, so that an accepted job might never reach the cluster.</summary>
-    internal virtual bool StoresLater => false;
+    internal virtual bool IsDeferred => false;
 
     /// <summary>Gets the runner, for calls that wait or list.</summary>
     /// <exception cref="InvalidOperationException">This process is not a cluster node.</exception>

@@ -60,7 +60,7 @@ internal static class OutboxFormat
         }
         catch (Exception e) when (e is JsonException or ArgumentException)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the outbox job is corrupt: {ForeignText.Clean(e.Message)}");
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the outbox job is corrupt: {UntrustedText.Sanitize(e.Message)}");
         }
     }
 

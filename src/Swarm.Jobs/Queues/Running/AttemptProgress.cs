@@ -8,7 +8,7 @@ namespace Swarm.Jobs;
 internal sealed class AttemptProgress(ClaimRun run, ClaimRunner runner)
 {
     // Progress is lost when the leader changes, so resend it periodically even if it is unchanged.
-    private const int IntervalsUntilRepeat = 10;
+    private const int IntervalsUntilResend = 10;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
@@ -33,7 +33,7 @@ internal sealed class AttemptProgress(ClaimRun run, ClaimRunner runner)
         for (int interval = 0; run.Stage != RunStage.Ended && run.IsHeld; interval++)
         {
             Claim.Types.Progress latest = Volatile.Read(ref _latest)!;
-            if (!latest.Equals(sent) || interval % IntervalsUntilRepeat == 0)
+            if (!latest.Equals(sent) || interval % IntervalsUntilResend == 0)
             {
                 ClaimCommand command = run.CreateReport().WithProgress(latest);
                 try

@@ -32,7 +32,7 @@ internal sealed class AttemptTimer : IDisposable
         // Cap the allowance for thread pool starvation, because the handler itself may be causing it.
         TimeSpan blocked = (now?.TotalBlocked - _before?.TotalBlocked) ?? TimeSpan.Zero;
         TimeSpan paused = (now?.TotalPaused - _before?.TotalPaused) ?? TimeSpan.Zero;
-        TimeSpan lost = paused + (blocked < LeaseTimes.MaxStandstill ? blocked : LeaseTimes.MaxStandstill);
+        TimeSpan lost = paused + (blocked < LeaseTimes.MaxStarvation ? blocked : LeaseTimes.MaxStarvation);
         TimeSpan left = _timeout + lost - _runner.Mailbox.Time.GetElapsedTime(_started);
         if (lost > TimeSpan.Zero && left > TimeSpan.Zero)
         {

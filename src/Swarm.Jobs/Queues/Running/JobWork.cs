@@ -78,10 +78,10 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
                 return run.CreateRelease();
             }
 
-            string? circumstance = FindCircumstance(run, runner, e, started);
+            string? circumstance = FindHostCondition(run, runner, e, started);
             bool isStopping = runner.IsStopping;
             return await runner.ReportFailureAsync(run, () =>
-                circumstance is null ? Fail(run, e, runner.Logger, canRetry: true) : Repeat(run, e, runner.Logger, circumstance, isStopping)
+                circumstance is null ? Fail(run, e, runner.Logger, canRetry: true) : ReleaseForRetry(run, e, runner.Logger, circumstance, isStopping)
             );
         }
     }
@@ -173,7 +173,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
     private static ClaimCommand CreateSuccess(ClaimRun run, string result) =>
         run.CreateReport().WithSucceeded(new() { Result = ClaimArguments.ToData(result), Run = run.Measured });
 
-    private ClaimCommand Repeat(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
+    private ClaimCommand ReleaseForRetry(ClaimRun run, Exception error, ILogger logger, string circumstance, bool isStopping)
     {
         ClaimLog.AttemptInterrupted(logger, ClaimIds.Describe(run.Claim), circumstance, error);
 
@@ -182,7 +182,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
     }
 
     // Describes a host condition that could explain the handler's exception, or returns null if there is none.
-    private string? FindCircumstance(ClaimRun run, ClaimRunner runner, Exception error, long started)
+    private string? FindHostCondition(ClaimRun run, ClaimRunner runner, Exception error, long started)
     {
         if (error is ObjectDisposedException && IsHostDisposed())
         {

@@ -39,7 +39,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
         // An interval has no dialect, and must not restart when the application selects one.
         bool isInterval = cron.StartsWith("@every ", StringComparison.OrdinalIgnoreCase);
         CronDialect dialect = isInterval ? CronDialect.Unix : Dialect ?? Infer(id, cron, timeZone);
-        if (!CronRule.TryParse(cron, dialect, timeZone, default, out _, out string? error))
+        if (!CronSchedule.TryParse(cron, dialect, timeZone, default, out _, out string? error))
         {
             throw Invalid(id, error);
         }
@@ -98,7 +98,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
         }
 
         // Quartz accepts some expressions that we don't, such as MON/2, so a parse failure does not rule it out.
-        if (Read(cron, rival.Value, timeZone) is { } other && Agree(hangfire, other))
+        if (Read(cron, rival.Value, timeZone) is { } other && AreEquivalent(hangfire, other))
         {
             return CronDialect.Hangfire;
         }
@@ -110,7 +110,7 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
         throw Invalid(id, $"\"{cron}\" is ambiguous, because {difference}. Call UseCronDialect with the dialect it was written for");
     }
 
-    private static bool Agree(CronRule first, CronRule second)
+    private static bool AreEquivalent(CronSchedule first, CronSchedule second)
     {
         for (DateTimeOffset day = CycleStart; day < CycleEnd; day = day.AddDays(1))
         {
@@ -136,8 +136,8 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
         return true;
     }
 
-    private static CronRule? Read(string cron, CronDialect dialect, string timeZone) =>
-        CronRule.TryParse(cron, dialect, timeZone, default, out CronRule? rule, out _) ? rule : null;
+    private static CronSchedule? Read(string cron, CronDialect dialect, string timeZone) =>
+        CronSchedule.TryParse(cron, dialect, timeZone, default, out CronSchedule? rule, out _) ? rule : null;
 
     private static ArgumentException Invalid(string id, string error) => new($"The schedule '{id}' is not valid: {error}.");
 }

@@ -30,7 +30,7 @@ public static class SwarmBuilderScheduleExtensions
             throw new ArgumentOutOfRangeException(nameof(dialect));
         }
 
-        if (!CronRule.TryParse("* * * * *", CronDialect.Unix, ClaimArguments.CheckKey(timeZone), default, out _, out string? error))
+        if (!CronSchedule.TryParse("* * * * *", CronDialect.Unix, ClaimArguments.CheckKey(timeZone), default, out _, out string? error))
         {
             throw new ArgumentException($"The default time zone is not valid: {error}.", nameof(timeZone));
         }

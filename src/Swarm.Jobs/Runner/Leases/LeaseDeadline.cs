@@ -18,7 +18,7 @@ internal sealed class LeaseDeadline(TimeProvider time, Func<bool>? isAlone = nul
     public TimeSpan? TimeSinceWake => _afterWake is { } period ? GetAge(period) : null;
 
     /// <summary>Gets whether the monotonic clock has reached the deadline. The system time can reach it earlier.</summary>
-    public bool HasRunOut => _period is not { } period || time.GetElapsedTime(period.Timestamp) >= period.Length;
+    public bool HasElapsed => _period is not { } period || time.GetElapsedTime(period.Timestamp) >= period.Length;
 
     /// <summary>Sets the deadline. Must be called on the clock's mailbox.</summary>
     public void Set(DateTimeOffset end, LeaseClock clock)

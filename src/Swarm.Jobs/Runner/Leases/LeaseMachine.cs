@@ -54,7 +54,7 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
     public DateTimeOffset NextTimer => _validUntil < _nextCall ? _validUntil.Value : _nextCall;
 
     /// <summary>Skips the delay before the next request, so that the leader hears of a change promptly.</summary>
-    public void Hurry() => _isUrgent = true;
+    public void Expedite() => _isUrgent = true;
 
     /// <summary>Expires the lease if its deadline has passed. Call this before any other input and before starting work.</summary>
     /// <returns>True if this call expired the lease.</returns>

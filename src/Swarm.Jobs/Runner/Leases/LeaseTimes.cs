@@ -18,10 +18,10 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>How long the thread pool can be starved before the host gives its work away.</summary>
-    public static readonly TimeSpan MaxStandstill = TimeSpan.FromMinutes(3);
+    public static readonly TimeSpan MaxStarvation = TimeSpan.FromMinutes(3);
 
     /// <summary>How long the thread pool can be starved during shutdown before the host gives its work away.</summary>
-    public static readonly TimeSpan MaxStandstillAtStop = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan MaxStarvationAtShutdown = TimeSpan.FromSeconds(5);
 
     /// <summary>Gets the lease duration for long-running jobs.</summary>
     public TimeSpan LongDuration { get; init; } = Duration;

@@ -38,7 +38,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     private readonly StateReader _state;
     private readonly ILogger _logger;
     private readonly ExternalSigner _external;
-    private readonly AuthorityCache _authority;
+    private readonly ClusterCaCache _caCache;
 
     /// <summary>Creates the service.</summary>
     /// <param name="writer">The store writer.</param>
@@ -57,7 +57,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         ManagerStatusList managers,
         Func<CancellationToken, Task<StoreView>>? read = null,
         ILogger? logger = null,
-        IExternalAuthority? external = null
+        IExternalCaClient? external = null
     )
     {
         ArgumentNullException.ThrowIfNull(writer);
@@ -70,7 +70,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         _managers = managers;
         _state = new StateReader(writer, read ?? (_ => Task.FromResult(_writer.Committed)));
         _logger = logger ?? NullLogger.Instance;
-        _authority = new AuthorityCache(issuer);
+        _caCache = new ClusterCaCache(issuer);
         _external = new ExternalSigner(external, issuer);
     }
 
@@ -103,13 +103,13 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
             CreatedAt = Timestamp.FromDateTimeOffset(now),
             ExpiresAt = Timestamp.FromDateTimeOffset(_issuer.ReadSubject(certificate).NotAfter),
             CertificateDigest = PemCertificates.GetDigest(certificate),
-            RootDigest = ClusterAuthority.GetNewestRootDigest(cluster),
+            RootDigest = ClusterCaLoader.GetNewestRootDigest(cluster),
         };
         var created = new CreateClientResponse
         {
             Client = client,
             Certificate = certificate,
-            RootCertificate = ClusterAuthority.GetClientRoots(cluster),
+            RootCertificate = ClusterCaLoader.GetClientRoots(cluster),
             Managers = { addresses },
         };
         CreateClientResponse response = await _writer.SubmitAsync<CreateClientResponse>(
@@ -181,7 +181,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         };
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
-            return _authority
+            return _caCache
                 .Get(cluster, FormerRoots.Read(_writer.Committed))
                 .IssueClientCertificate(request.Csr, id, unit, cluster.Id, validity, now);
         }

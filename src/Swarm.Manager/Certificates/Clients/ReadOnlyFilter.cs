@@ -114,9 +114,9 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
     private static Service WithoutCredentials(Service service) =>
         service.WithSpec(WithoutCredentials(service.Spec)).WithPreviousSpec(WithoutCredentials(service.PreviousSpec));
 
-    private static ServiceSpec? WithoutCredentials(ServiceSpec? spec) => spec?.WithTask(SpecForm.WithoutPullOptions(spec.Task));
+    private static ServiceSpec? WithoutCredentials(ServiceSpec? spec) => spec?.WithTask(SpecNormalizer.WithoutPullOptions(spec.Task));
 
-    private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(SpecForm.WithoutPullOptions(task.Spec));
+    private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(SpecNormalizer.WithoutPullOptions(task.Spec));
 
     private sealed class FilteredWriter<T>(ReadOnlyFilter filter, IServerStreamWriter<T> inner) : IServerStreamWriter<T>
     {

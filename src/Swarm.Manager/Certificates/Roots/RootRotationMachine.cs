@@ -24,7 +24,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     public static readonly TimeSpan RequestInterval = TimeSpan.FromSeconds(3);
 
     // A node doesn't report its new certificate until its next session, so wait before asking it again.
-    private static readonly TimeSpan RepeatDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan RequestRetryDelay = TimeSpan.FromMinutes(1);
 
     // Nodes that don't have a certificate from the new root yet.
     private readonly SortedSet<string> _waiting = new(StringComparer.Ordinal);
@@ -33,20 +33,20 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     private readonly Dictionary<string, DateTimeOffset> _offline = new(StringComparer.Ordinal);
 
     // When each node may be asked to renew again.
-    private readonly Dictionary<string, DateTimeOffset> _repeat = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, DateTimeOffset> _retryAt = new(StringComparer.Ordinal);
     private readonly HashSet<string> _managers = new(StringComparer.Ordinal);
 
     // Only nodes that changed or whose timer expired are rechecked. The results are cached in _requests and _delaying.
     private readonly SortedSet<string> _changed = new(StringComparer.Ordinal);
     private readonly TimerQueue<string> _timers = new();
     private readonly SortedSet<string> _requests = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _delaying = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _blockingNodes = new(StringComparer.Ordinal);
 
     // Nodes that didn't trust the current root at the last full scan.
-    private readonly Queue<string> _distrusting = new();
+    private readonly Queue<string> _nodesWithoutTrust = new();
     private IStoreReader? _view;
     private ByteString _newRoot = ByteString.Empty;
-    private CertificateAuthorityInfo? _authority;
+    private CertificateAuthorityInfo? _caInfo;
     private DateTimeOffset? _due;
     private DateTimeOffset _nextRequest;
     private bool _isLeader;
@@ -76,7 +76,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         _isLeader = false;
         _isWriting = false;
         _due = null;
-        _authority = null;
+        _caInfo = null;
         Outputs.Clear();
         _newRoot = ByteString.Empty;
         Problem = "";
@@ -153,12 +153,12 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     private void ClearNodes()
     {
         _waiting.Clear();
-        _repeat.Clear();
+        _retryAt.Clear();
         _changed.Clear();
         _timers.Clear();
         _requests.Clear();
-        _delaying.Clear();
-        _distrusting.Clear();
+        _blockingNodes.Clear();
+        _nodesWithoutTrust.Clear();
     }
 
     private void ReadCluster()
@@ -170,7 +170,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         }
 
         _newRoot = root;
-        _authority = null;
+        _caInfo = null;
         Problem = "";
         ClearNodes();
         if (root.IsEmpty)
@@ -180,7 +180,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
 
         try
         {
-            _authority = issuer.ReadAuthority(root);
+            _caInfo = issuer.ReadCaCertificate(root);
         }
         catch (SwarmException e)
         {
@@ -197,7 +197,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
 
     private void ReadNode(Node node)
     {
-        if (_authority is null || _authority.IsIssuerOf(node))
+        if (_caInfo is null || _caInfo.IsIssuerOf(node))
         {
             Remove(node.Id);
         }
@@ -212,7 +212,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     {
         _waiting.Remove(nodeId);
         _offline.Remove(nodeId);
-        _repeat.Remove(nodeId);
+        _retryAt.Remove(nodeId);
         _changed.Remove(nodeId);
         ClearResult(nodeId);
     }
@@ -221,7 +221,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     {
         _timers.Cancel(nodeId);
         _requests.Remove(nodeId);
-        _delaying.Remove(nodeId);
+        _blockingNodes.Remove(nodeId);
     }
 
     private void Check(DateTimeOffset now)
@@ -232,7 +232,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         }
 
         _due = null;
-        if (_authority is null)
+        if (_caInfo is null)
         {
             if (_newRoot.IsEmpty && FormerRoots.Exist(_view) && IsCurrentRootTrusted(now))
             {
@@ -260,7 +260,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
             string[] next = [.. _requests.Take(MaxRequests)];
             foreach (string id in next)
             {
-                _repeat[id] = now + RepeatDelay;
+                _retryAt[id] = now + RequestRetryDelay;
             }
 
             _changed.UnionWith(next);
@@ -270,7 +270,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         {
             _due = TimerQueue.Earliest(_due, _nextRequest);
         }
-        else if (_delaying.Count == 0)
+        else if (_blockingNodes.Count == 0)
         {
             // The remaining nodes are marked for renewal and will see that when they reconnect.
             Write(new RootRotationOutput.Finish(_newRoot, _waiting.Count));
@@ -282,7 +282,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         ClearResult(node.Id);
         if (!IsOffline(node, now))
         {
-            _delaying.Add(node.Id);
+            _blockingNodes.Add(node.Id);
         }
 
         if (!CanRequest(node))
@@ -290,9 +290,9 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
             return;
         }
 
-        if (_repeat.TryGetValue(node.Id, out DateTimeOffset repeat) && now < repeat)
+        if (_retryAt.TryGetValue(node.Id, out DateTimeOffset repeat) && now < repeat)
         {
-            _delaying.Add(node.Id);
+            _blockingNodes.Add(node.Id);
             _timers.SetEarlier(node.Id, repeat);
         }
         else
@@ -310,7 +310,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
         }
 
         _offline.TryAdd(node.Id, now);
-        DateTimeOffset end = _offline[node.Id] + options.RootRotationPatience;
+        DateTimeOffset end = _offline[node.Id] + options.RootRotationGracePeriod;
         if (now >= end)
         {
             return true;
@@ -323,22 +323,22 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
     private bool IsCurrentRootTrusted(DateTimeOffset now)
     {
         ByteString root = PemCertificates.Normalize(_view!.All<Cluster>().FirstOrDefault()?.RootCa?.CaCert ?? ByteString.Empty);
-        while (_distrusting.TryPeek(out string? id) && (_view.Get<Node>(id) is not { } known || Trusts(known, root)))
+        while (_nodesWithoutTrust.TryPeek(out string? id) && (_view.Get<Node>(id) is not { } known || Trusts(known, root)))
         {
-            _distrusting.Dequeue();
+            _nodesWithoutTrust.Dequeue();
         }
 
-        if (root.IsEmpty || _distrusting.Count > 0 || !ClientRecords.TrustRoot(_view, ClusterCa.DigestOf(root), now))
+        if (root.IsEmpty || _nodesWithoutTrust.Count > 0 || !ClientRecords.TrustRoot(_view, ClusterCa.DigestOf(root), now))
         {
             return false;
         }
 
         foreach (Node node in _view.All<Node>().Where(n => !Trusts(n, root)))
         {
-            _distrusting.Enqueue(node.Id);
+            _nodesWithoutTrust.Enqueue(node.Id);
         }
 
-        return _distrusting.Count == 0;
+        return _nodesWithoutTrust.Count == 0;
     }
 
     // Only the last decision of a step is written.

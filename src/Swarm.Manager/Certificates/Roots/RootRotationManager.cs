@@ -70,7 +70,7 @@ internal sealed class RootRotationManager : IStartable
     {
         if (_machine.Problem != _problem && _machine.Problem.Length > 0)
         {
-            RootsLog.NotUsable(_logger, _machine.Problem);
+            RootsLog.RootUnusable(_logger, _machine.Problem);
         }
 
         _problem = _machine.Problem;
@@ -126,7 +126,7 @@ internal static partial class RootsLog
         Level = LogLevel.Warning,
         Message = "No external CA could sign the certificate for node {Node}. The manager will retry: {Reason}"
     )]
-    public static partial void NotSigned(ILogger logger, string node, string reason);
+    public static partial void SigningFailed(ILogger logger, string node, string reason);
 
     [LoggerMessage(
         EventId = 281,
@@ -141,5 +141,5 @@ internal static partial class RootsLog
         Level = LogLevel.Error,
         Message = "The cluster's new root certificate cannot be used. Restart the rotation with 'swarmctl cluster ca default --rotate': {Reason}"
     )]
-    public static partial void NotUsable(ILogger logger, string reason);
+    public static partial void RootUnusable(ILogger logger, string reason);
 }

@@ -36,7 +36,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
     {
         get
         {
-            TimeSpan error = Time.OwnError;
+            TimeSpan error = Time.LocalSkew;
             if (error.Duration() <= MaxError)
             {
                 return "";
@@ -106,7 +106,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
         string problem = Problem;
         if (problem.Length > 0 && !_hasWarned)
         {
-            ConsensusLog.ClockDiffers(logger, problem);
+            ConsensusLog.ClockSkewDetected(logger, problem);
         }
 
         _hasWarned = problem.Length > 0;

@@ -17,7 +17,7 @@ internal sealed class MajorityClock(TimeProvider own) : TimeProvider
     public override long TimestampFrequency => own.TimestampFrequency;
 
     /// <summary>Gets how far the local clock is ahead of this one, or a negative value if it is behind.</summary>
-    public TimeSpan OwnError => own.GetUtcNow() - GetUtcNow();
+    public TimeSpan LocalSkew => own.GetUtcNow() - GetUtcNow();
 
     public override long GetTimestamp() => own.GetTimestamp();
 

@@ -39,11 +39,11 @@ internal sealed class StateCheck(
     private Task _checking = Task.CompletedTask;
     private int _checksUntilComparison;
     private ulong? _indexAtFailedRead;
-    private volatile Standstill? _standstill;
+    private volatile Stall? _stall;
     private volatile string _difference = "";
 
     /// <summary>Gets why this manager's state can't be trusted and how to fix it, or an empty string if healthy.</summary>
-    public string Problem => _standstill is { } standstill && writer.Committed.Index == standstill.Index ? standstill.Problem : _difference;
+    public string Problem => _stall is { } standstill && writer.Committed.Index == standstill.Index ? standstill.Problem : _difference;
 
     public void Start()
     {
@@ -86,7 +86,7 @@ internal sealed class StateCheck(
         if (consensus.Members.All.Count < 2 || consensus.Node.Leader == 0)
         {
             _indexAtFailedRead = null;
-            _standstill = null;
+            _stall = null;
             return;
         }
 
@@ -94,7 +94,7 @@ internal sealed class StateCheck(
         {
             StoreView state = await consensus.Proposer.ReadAsync(_stopping.Token);
             _indexAtFailedRead = null;
-            _standstill = null;
+            _stall = null;
             if (--_checksUntilComparison <= 0)
             {
                 await CompareAsync(state);
@@ -114,12 +114,12 @@ internal sealed class StateCheck(
     private void OnReadFailed()
     {
         ulong index = writer.Committed.Index;
-        if (_indexAtFailedRead == index && _standstill?.Index != index && !_stopping.IsCancellationRequested)
+        if (_indexAtFailedRead == index && _stall?.Index != index && !_stopping.IsCancellationRequested)
         {
             string problem =
                 $"this manager has a leader but has stopped following the log: it has applied nothing after entry {index} for a minute. "
                     + "Check its disk and whether its messages reach the leader";
-            _standstill = new Standstill(index, problem);
+            _stall = new Stall(index, problem);
             ConsensusLog.StateNotTrusted(logger, problem);
         }
 
@@ -196,5 +196,5 @@ internal sealed class StateCheck(
         }
     }
 
-    private sealed record Standstill(ulong Index, string Problem);
+    private sealed record Stall(ulong Index, string Problem);
 }

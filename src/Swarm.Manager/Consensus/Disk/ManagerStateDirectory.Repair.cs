@@ -53,7 +53,7 @@ public sealed partial class ManagerStateDirectory
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? FindContradiction() => TranslateErrors(() => FindProblem(Contradicted));
+    public string? FindLogConflict() => TranslateErrors(() => FindProblem(Contradicted));
 
     /// <summary>Gets a node's Raft ID from the member list, or 0 if the node is not listed or is the only member.</summary>
     /// <param name="nodeId">This node's ID.</param>
@@ -86,7 +86,7 @@ public sealed partial class ManagerStateDirectory
         var identity = new LogIdentity(clusterId, raftId);
         return TranslateErrors(() =>
         {
-            string? knownDamage = FindProblem(Lost);
+            string? knownCorruption = FindProblem(Lost);
             try
             {
                 if (raftId == 0)
@@ -95,7 +95,7 @@ public sealed partial class ManagerStateDirectory
                     return OpenExisting(keys, acceptsLostEnd: false);
                 }
 
-                if (knownDamage is null && OpenExisting(keys, acceptsLostEnd: false) is { } intact)
+                if (knownCorruption is null && OpenExisting(keys, acceptsLostEnd: false) is { } intact)
                 {
                     return intact;
                 }
@@ -115,14 +115,14 @@ public sealed partial class ManagerStateDirectory
             }
             catch (LogCorruptedException e) when (e.CanRepair)
             {
-                knownDamage = Describe(e);
+                knownCorruption = Describe(e);
             }
             catch (LogKeyException e) when (raftId != 0)
             {
-                knownDamage = $"{KeysPath} was missing, corrupt or out of date, so {e.File} cannot be read";
+                knownCorruption = $"{KeysPath} was missing, corrupt or out of date, so {e.File} cannot be read";
             }
 
-            return BeginRepair(keys, identity, knownDamage ?? $"the files in {LogPath} are missing");
+            return BeginRepair(keys, identity, knownCorruption ?? $"the files in {LogPath} are missing");
         });
     }
 
@@ -144,7 +144,7 @@ public sealed partial class ManagerStateDirectory
             }
             catch (SwarmException e)
             {
-                return e.Reason == KeyFile.DamagedReason && !_files.Exists(JoiningPath);
+                return e.Reason == KeyFile.CorruptReason && !_files.Exists(JoiningPath);
             }
         });
 
@@ -157,7 +157,7 @@ public sealed partial class ManagerStateDirectory
     public void ReplaceKeys() =>
         TranslateErrors(() =>
         {
-            new OldLog(_files, Path, LogName).Copy(KeysPath);
+            new LogArchive(_files, Path, LogName).Copy(KeysPath);
             ManagerKeys.Remove(Path, _files);
             ManagerKeys.Open(Path, null, _files, _random).Dispose();
             return true;
@@ -169,7 +169,7 @@ public sealed partial class ManagerStateDirectory
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? KeepLog(string reason) =>
+    public string? ArchiveLog(string reason) =>
         TranslateErrors(() =>
         {
             if (!HasKeys || !HasLog())
@@ -177,14 +177,14 @@ public sealed partial class ManagerStateDirectory
                 return null;
             }
 
-            OldLog old = CopyKeysAndMembers();
+            LogArchive old = CopyKeysAndMembers();
             old.Move(LogPath, reason);
             return old.Path;
         });
 
-    private static string Describe(LogCorruptedException e) => $"{e.File} is corrupt at offset {e.Offset}: {e.Finding}";
+    private static string Describe(LogCorruptedException e) => $"{e.File} is corrupt at offset {e.Offset}: {e.Detail}";
 
-    private ManagerDisk? OpenWithoutLostEnd(ManagerKeys keys)
+    private ManagerDisk? OpenDiscardingCorruptTail(ManagerKeys keys)
     {
         try
         {
@@ -226,19 +226,19 @@ public sealed partial class ManagerStateDirectory
         }
     }
 
-    private ManagerDisk BeginRepair(ManagerKeys keys, LogIdentity identity, string damage)
+    private ManagerDisk BeginRepair(ManagerKeys keys, LogIdentity identity, string corruption)
     {
-        OldLog old = CopyKeysAndMembers();
-        old.Replace(CreateLogOptions(keys), identity, damage);
+        LogArchive old = CopyKeysAndMembers();
+        old.Replace(CreateLogOptions(keys), identity, corruption);
         DeleteProblem();
         ManagerDisk disk = Open(keys, identity, _members.LoadInto);
-        disk.RepairReason = $"{damage}. The old files are in {old.Path}";
+        disk.RepairReason = $"{corruption}. The old files are in {old.Path}";
         return disk;
     }
 
-    private OldLog CopyKeysAndMembers()
+    private LogArchive CopyKeysAndMembers()
     {
-        var old = new OldLog(_files, Path, LogName);
+        var old = new LogArchive(_files, Path, LogName);
         old.Copy(KeysPath);
         old.Copy(System.IO.Path.Combine(Path, MembersFile.Name));
         return old;

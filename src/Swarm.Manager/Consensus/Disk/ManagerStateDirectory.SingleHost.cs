@@ -34,16 +34,16 @@ public sealed partial class ManagerStateDirectory
     /// <exception cref="SwarmException">See <see cref="OpenLog"/>. The message names the recovery point, if there is one.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ManagerDisk? OpenOrRecoverAlone(ManagerKeys keys, string clusterId, string? acceptedPoint)
+    public ManagerDisk? OpenOrRecoverAsSoleManager(ManagerKeys keys, string clusterId, string? acceptedPoint)
     {
         ArgumentNullException.ThrowIfNull(keys);
         ArgumentException.ThrowIfNullOrEmpty(clusterId);
-        return KeepsBackup ? TranslateErrors(() => OpenAlone(keys, clusterId, acceptedPoint)) : null;
+        return KeepsBackup ? TranslateErrors(() => OpenAsSoleManager(keys, clusterId, acceptedPoint)) : null;
     }
 
     // Files from a newer version or another member are intact, and must not be replaced.
     private static bool IsUnreadable(Exception error) =>
-        error is LogKeyException or LogCorruptedException { Problem: LogProblem.Damaged or LogProblem.NoLog };
+        error is LogKeyException or LogCorruptedException { Problem: LogProblem.Corrupt or LogProblem.NoLog };
 
     private static RecoveryPoint? ReadIfIntact(Func<RecoveryPoint> read)
     {
@@ -57,7 +57,7 @@ public sealed partial class ManagerStateDirectory
         }
     }
 
-    private ManagerDisk? OpenAlone(ManagerKeys keys, string clusterId, string? acceptedPoint)
+    private ManagerDisk? OpenAsSoleManager(ManagerKeys keys, string clusterId, string? acceptedPoint)
     {
         var members = new RaftMemberTable();
         _members.LoadInto(members);
@@ -66,10 +66,10 @@ public sealed partial class ManagerStateDirectory
             return null;
         }
 
-        string? damage = FindProblem(Recovering);
+        string? corruption = FindProblem(Recovering);
         try
         {
-            if (damage is null)
+            if (corruption is null)
             {
                 DeleteProblem();
                 if (OpenExisting(keys, acceptsLostEnd: false) is { } intact)
@@ -80,18 +80,18 @@ public sealed partial class ManagerStateDirectory
         }
         catch (Exception e) when (IsUnreadable(e))
         {
-            damage = e is LogCorruptedException corrupt ? Describe(corrupt) : $"{KeysPath} cannot decrypt the log";
+            corruption = e is LogCorruptedException corrupt ? Describe(corrupt) : $"{KeysPath} cannot decrypt the log";
         }
 
-        damage ??= $"the files in {LogPath} are missing";
+        corruption ??= $"the files in {LogPath} are missing";
         var identity = new LogIdentity(clusterId, members.All[0].RaftId);
-        string problem = $"the state in {Path} is corrupt, or was copied while the host was running ({damage})";
+        string problem = $"the state in {Path} is corrupt, or was copied while the host was running ({corruption})";
         RecoveryPoint point = FindRecoveryPoint(keys)
             ?? throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"{problem}, and {BackupName} is missing or unreadable. Restore another copy of the whole directory"
             );
-        string name = point.GetName(identity, damage);
+        string name = point.GetName(identity, corruption);
         if (name != acceptedPoint)
         {
             throw new SwarmException(
@@ -100,11 +100,11 @@ public sealed partial class ManagerStateDirectory
                     + "would disappear, and jobs completed since then would run again. If the clock has been set back, fencing tokens "
                     + "could decrease: correct it first, or set LeaseOptions.MinFencingToken above the highest token in your database. "
                     + "To accept the loss, set "
-                    + $"SwarmNodeOptions.Recovery.ForceNewClusterFrom to '{name}'. The current files will be kept in {OldLog.ParentName}"
+                    + $"SwarmNodeOptions.Recovery.ForceNewClusterFrom to '{name}'. The current files will be kept in {LogArchive.ParentName}"
             );
         }
 
-        string kept = Rebuild(keys, identity, members, point, damage);
+        string kept = Rebuild(keys, identity, members, point, corruption);
         ManagerDisk disk = Open(keys, identity, _members.LoadInto);
         disk.Losses = [$"recovered from {point.Describe()}. Any later changes are lost. The old files are in {kept}"];
         return disk;
@@ -138,18 +138,18 @@ public sealed partial class ManagerStateDirectory
         }
     }
 
-    private string Rebuild(ManagerKeys keys, LogIdentity identity, RaftMemberTable members, RecoveryPoint point, string damage)
+    private string Rebuild(ManagerKeys keys, LogIdentity identity, RaftMemberTable members, RecoveryPoint point, string corruption)
     {
         // The higher term changes the name of every later recovery point, so the operator's consent works only once.
         var metadata = new SnapshotMetadata(point.State.Index, point.Term + 1, new ConfState([identity.Member]));
         _files.CreateDirectory(LogPath);
-        OldLog old = CopyKeysAndMembers();
+        LogArchive old = CopyKeysAndMembers();
         old.Copy(BackupSnapshot.FilePath);
 
         // If the rebuild is interrupted, the backup still holds the recovery point, and the half-built log must not pass as intact.
         BackupSnapshot.Replace(keys.Cipher, metadata, WriteState);
         SaveProblem(Recovering + "an earlier recovery was interrupted");
-        old.Move(LogPath, damage);
+        old.Move(LogPath, corruption);
         old.Clear(LogPath);
         using (RaftDisk log = RaftDisk.Open(CreateLogOptions(keys), identity, out _))
         {
@@ -167,9 +167,9 @@ public sealed partial class ManagerStateDirectory
 
     private sealed record RecoveryPoint(string Source, ulong Term, StoreView State)
     {
-        public string GetName(LogIdentity identity, string damage)
+        public string GetName(LogIdentity identity, string corruption)
         {
-            string facts = string.Create(CultureInfo.InvariantCulture, $"{identity.Member} {Term} {State.Index} {damage}");
+            string facts = string.Create(CultureInfo.InvariantCulture, $"{identity.Member} {Term} {State.Index} {corruption}");
             return string.Create(CultureInfo.InvariantCulture, $"point-{Crc32C.Append(Crc32C.Start, Encoding.UTF8.GetBytes(facts)):x8}");
         }
 

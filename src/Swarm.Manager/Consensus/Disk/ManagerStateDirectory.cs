@@ -185,7 +185,7 @@ public sealed partial class ManagerStateDirectory
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         ArgumentNullException.ThrowIfNull(keys);
-        ManagerDisk? found = TranslateErrors(() => OpenWithoutLostEnd(keys));
+        ManagerDisk? found = TranslateErrors(() => OpenDiscardingCorruptTail(keys));
         try
         {
             return found is null ? null : TranslateErrors(() => RemoveOtherMembers(found, address));
@@ -306,7 +306,7 @@ public sealed partial class ManagerStateDirectory
                 SwarmErrorCode.FailedPrecondition,
                 $"the manager in {Path} cannot become the only manager: its log was corrupt and has not been repaired yet. "
                     + $"Use another manager. If none is left, replace {LogName} and {ManagerKeys.FileName} with the copies from the "
-                    + $"newest directory in {OldLog.ParentName} and try again, or start a new cluster and restore a backup"
+                    + $"newest directory in {LogArchive.ParentName} and try again, or start a new cluster and restore a backup"
             );
         }
 
@@ -400,7 +400,7 @@ public sealed partial class ManagerStateDirectory
         RaftDiskOptions options = LogOptions(LogPath);
         options.Cipher = keys.Cipher;
         options.FileSystem = _files;
-        options.AcceptsLostEnd = acceptsLostEnd;
+        options.AllowLostTail = acceptsLostEnd;
         return options;
     }
 
@@ -417,7 +417,7 @@ public sealed partial class ManagerStateDirectory
         RaftDisk log = RaftDisk.Open(CreateLogOptions(keys, acceptsLostEnd), identity, out RaftRecovery recovered);
         return new ManagerDisk(log, identity, state ?? recovered.State, keys, _members, members)
         {
-            Losses = recovered.Losses,
+            Losses = recovered.DataLossWarnings,
             Backup = KeepsBackup ? BackupSnapshot : null,
         };
     }

@@ -53,14 +53,14 @@ internal sealed class EntryReader
         StoreAction parsed = StoreAction.Parser.ParseFrom(action);
         if (parsed.Resource is { Payload: not null, Annotations: not null } resource)
         {
-            ShareTexts(resource);
+            InternStrings(resource);
         }
 
         return parsed;
     }
 
     // Deduplicate these strings, or every queued item would hold separate copies.
-    private void ShareTexts(Resource resource)
+    private void InternStrings(Resource resource)
     {
         if (resource.Kind != _resourceKind || resource.Payload.TypeUrl != _payloadType)
         {

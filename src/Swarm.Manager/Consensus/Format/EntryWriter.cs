@@ -34,15 +34,15 @@ internal sealed class EntryWriter
             StoreAction action = request.Action[i];
             if (action.Task is { } task)
             {
-                at += WriteHead(entry.AsSpan(at), InternalRaftRequest.ActionFieldNumber, EntryActions.SizeOfAction(sizes[i]));
+                at += WriteHeader(entry.AsSpan(at), InternalRaftRequest.ActionFieldNumber, EntryActions.SizeOfAction(sizes[i]));
                 entry[at++] = (byte)WireFormat.MakeTag(StoreAction.ActionFieldNumber, WireFormat.WireType.Varint);
                 entry[at++] = (byte)action.Action;
-                at += WriteHead(entry.AsSpan(at), StoreAction.TaskFieldNumber, sizes[i]);
+                at += WriteHeader(entry.AsSpan(at), StoreAction.TaskFieldNumber, sizes[i]);
                 Write(task, entry.AsSpan(at, sizes[i]));
             }
             else
             {
-                at += WriteHead(entry.AsSpan(at), InternalRaftRequest.ActionFieldNumber, sizes[i]);
+                at += WriteHeader(entry.AsSpan(at), InternalRaftRequest.ActionFieldNumber, sizes[i]);
                 action.WriteTo(entry.AsSpan(at, sizes[i]));
             }
 
@@ -75,7 +75,7 @@ internal sealed class EntryWriter
 
     /// <summary>Writes a field's tag and length. The field number must be below 16 so that the tag fits in one byte.</summary>
     /// <returns>The number of bytes written.</returns>
-    public static int WriteHead(Span<byte> target, int field, long length)
+    public static int WriteHeader(Span<byte> target, int field, long length)
     {
         target[0] = (byte)WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited);
         int at = 1;
@@ -99,7 +99,7 @@ internal sealed class EntryWriter
 
         rest[..at].CopyTo(target);
         rest = rest[at..];
-        at += WriteHead(target[at..], number, content.Length);
+        at += WriteHeader(target[at..], number, content.Length);
         content.CopyTo(target[at..]);
         target = target[(at + content.Length)..];
     }

@@ -136,12 +136,12 @@ internal sealed class ProtobufFieldReader(Stream content)
 
         if (number == 0)
         {
-            throw Damaged("it contains an invalid tag");
+            throw CreateCorruptionError("it contains an invalid tag");
         }
 
         if (Position > end || length > (ulong)(end - Position))
         {
-            throw Damaged($"a field of {length} bytes is longer than its message");
+            throw CreateCorruptionError($"a field of {length} bytes is longer than its message");
         }
 
         field = new(number, (WireFormat.WireType)(tag & 7) == WireFormat.WireType.LengthDelimited, (long)length);
@@ -153,7 +153,7 @@ internal sealed class ProtobufFieldReader(Stream content)
     {
         if (field.Length > Array.MaxLength)
         {
-            throw Damaged($"an object is too large ({field.Length} bytes)");
+            throw CreateCorruptionError($"an object is too large ({field.Length} bytes)");
         }
 
         int length = (int)field.Length;
@@ -170,7 +170,7 @@ internal sealed class ProtobufFieldReader(Stream content)
         }
         catch (InvalidProtocolBufferException e)
         {
-            throw Damaged(e.Message, e);
+            throw CreateCorruptionError(e.Message, e);
         }
     }
 
@@ -206,14 +206,14 @@ internal sealed class ProtobufFieldReader(Stream content)
             }
         }
 
-        throw Damaged("a number is too long");
+        throw CreateCorruptionError("a number is too long");
     }
 
     private void FillOrFail()
     {
         if (!TryFill())
         {
-            throw Damaged("it is truncated");
+            throw CreateCorruptionError("it is truncated");
         }
     }
 
@@ -240,6 +240,6 @@ internal sealed class ProtobufFieldReader(Stream content)
         return read > 0;
     }
 
-    private InvalidDataException Damaged(string problem, Exception? inner = null) =>
+    private InvalidDataException CreateCorruptionError(string problem, Exception? inner = null) =>
         new($"the snapshot cannot be read at byte {Position}: {problem}", inner);
 }

@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// </summary>
 internal static class SnapshotWriter
 {
-    private const int MaxHeadBytes = 11;
+    private const int MaxHeaderBytes = 11;
 
     /// <summary>Writes a snapshot.</summary>
     /// <param name="content">The stream to write to.</param>
@@ -39,7 +39,7 @@ internal static class SnapshotWriter
 
         byte[] buffer = new byte[64 * 1024];
         WriteMessage(content, writer, ref buffer, Snapshot.MembershipFieldNumber, membership);
-        content.Write(buffer, 0, EntryWriter.WriteHead(buffer, Snapshot.StoreFieldNumber, length));
+        content.Write(buffer, 0, EntryWriter.WriteHeader(buffer, Snapshot.StoreFieldNumber, length));
         long written = 0;
         foreach (SnapshotField field in SnapshotFields.All)
         {
@@ -62,12 +62,12 @@ internal static class SnapshotWriter
     private static int WriteMessage(Stream content, EntryWriter writer, ref byte[] buffer, int field, IMessage message)
     {
         int size = writer.SizeOf(message);
-        if (buffer.Length - MaxHeadBytes < size)
+        if (buffer.Length - MaxHeaderBytes < size)
         {
-            buffer = new byte[size + MaxHeadBytes];
+            buffer = new byte[size + MaxHeaderBytes];
         }
 
-        int head = EntryWriter.WriteHead(buffer, field, size);
+        int head = EntryWriter.WriteHeader(buffer, field, size);
         writer.Write(message, buffer.AsSpan(head, size));
         content.Write(buffer, 0, head + size);
         return head + size;

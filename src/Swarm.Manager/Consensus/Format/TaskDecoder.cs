@@ -44,10 +44,10 @@ internal sealed class TaskDecoder
                     task.Meta = ReadMeta(field.Content);
                     break;
                 case (ClusterTask.SpecFieldNumber, true):
-                    task.Spec = Share(field, TaskSpec.Parser);
+                    task.Spec = Intern(field, TaskSpec.Parser);
                     break;
                 case (ClusterTask.ServiceIdFieldNumber, true) when Ascii.IsValid(field.Content):
-                    task.ServiceId = ShareText(field);
+                    task.ServiceId = InternString(field);
                     break;
                 case (ClusterTask.SlotFieldNumber, false):
                     task.Slot = field.Value;
@@ -56,10 +56,10 @@ internal sealed class TaskDecoder
                     task.NodeId = Encoding.ASCII.GetString(field.Content); // Node IDs could flood the cache; the store interns them.
                     break;
                 case (ClusterTask.AnnotationsFieldNumber, true):
-                    task.Annotations = Share(field, Annotations.Parser);
+                    task.Annotations = Intern(field, Annotations.Parser);
                     break;
                 case (ClusterTask.ServiceAnnotationsFieldNumber, true):
-                    task.ServiceAnnotations = Share(field, Annotations.Parser);
+                    task.ServiceAnnotations = Intern(field, Annotations.Parser);
                     break;
                 case (ClusterTask.StatusFieldNumber, true):
                     task.Status = ReadStatus(field.Content);
@@ -71,16 +71,16 @@ internal sealed class TaskDecoder
                     task = task.WithNetworks([.. task.Networks, ReadAttachment(field.Content)]);
                     break;
                 case (ClusterTask.EndpointFieldNumber, true):
-                    task.Endpoint = Share(field, Endpoint.Parser);
+                    task.Endpoint = Intern(field, Endpoint.Parser);
                     break;
                 case (ClusterTask.LogDriverFieldNumber, true):
-                    task.LogDriver = Share(field, Driver.Parser);
+                    task.LogDriver = Intern(field, Driver.Parser);
                     break;
                 case (ClusterTask.SpecVersionFieldNumber, true):
-                    task.SpecVersion = Share(field, ObjectVersion.Parser);
+                    task.SpecVersion = Intern(field, ObjectVersion.Parser);
                     break;
                 case (ClusterTask.JobIterationFieldNumber, true):
-                    task.JobIteration = Share(field, ObjectVersion.Parser);
+                    task.JobIteration = Intern(field, ObjectVersion.Parser);
                     break;
                 default:
                     return ClusterTask.Parser.ParseFrom(bytes);
@@ -99,13 +99,13 @@ internal sealed class TaskDecoder
             switch (field.Number > last && field.HasContent ? field.Number : 0)
             {
                 case Meta.VersionFieldNumber:
-                    meta.Version = Share(field, ObjectVersion.Parser);
+                    meta.Version = Intern(field, ObjectVersion.Parser);
                     break;
                 case Meta.CreatedAtFieldNumber:
-                    meta.CreatedAt = Share(field, Timestamp.Parser);
+                    meta.CreatedAt = Intern(field, Timestamp.Parser);
                     break;
                 case Meta.UpdatedAtFieldNumber:
-                    meta.UpdatedAt = Share(field, Timestamp.Parser);
+                    meta.UpdatedAt = Intern(field, Timestamp.Parser);
                     break;
                 default:
                     return Meta.Parser.ParseFrom(bytes);
@@ -126,16 +126,16 @@ internal sealed class TaskDecoder
                 case (0, _):
                     return ClusterTaskStatus.Parser.ParseFrom(bytes);
                 case (ClusterTaskStatus.MessageFieldNumber, true) when Ascii.IsValid(field.Content):
-                    status.Message = ShareText(field);
+                    status.Message = InternString(field);
                     break;
                 case (ClusterTaskStatus.PortStatusFieldNumber, true):
-                    status.PortStatus = Share(field, PortStatus.Parser);
+                    status.PortStatus = Intern(field, PortStatus.Parser);
                     break;
                 case (ClusterTaskStatus.AppliedByFieldNumber, true) when Ascii.IsValid(field.Content):
-                    status.AppliedBy = ShareText(field);
+                    status.AppliedBy = InternString(field);
                     break;
                 case (ClusterTaskStatus.AppliedAtFieldNumber, true):
-                    status.AppliedAt = Share(field, Timestamp.Parser);
+                    status.AppliedAt = Intern(field, Timestamp.Parser);
                     break;
                 default:
                     status.MergeFrom(bytes[field.Start..field.End]);
@@ -155,18 +155,18 @@ internal sealed class TaskDecoder
             && NetworkAttachment.Parser.ParseFrom(bytes[field.End..]) is { Network: null } attachment
         )
         {
-            attachment.Network = Share(field, Network.Parser);
+            attachment.Network = Intern(field, Network.Parser);
             return attachment;
         }
 
         return NetworkAttachment.Parser.ParseFrom(bytes);
     }
 
-    private T Share<T>(in ProtobufFields field, MessageParser<T> parser)
+    private T Intern<T>(in ProtobufFields field, MessageParser<T> parser)
         where T : class, IMessage<T> =>
         Find<T>(field.Content, field.Number, out int slot) ?? Add(slot, field.Content, parser.ParseFrom(field.Content));
 
-    private string ShareText(in ProtobufFields field) =>
+    private string InternString(in ProtobufFields field) =>
         Find<string>(field.Content, field.Number, out int slot) ?? Add(slot, field.Content, Encoding.ASCII.GetString(field.Content));
 
     // Seed the hash with the field number, because different fields can have the same bytes (when empty, for example).

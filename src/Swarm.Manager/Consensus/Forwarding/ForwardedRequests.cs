@@ -7,7 +7,7 @@ namespace Swarm.Manager;
 /// The request stream of a forwarded call. The first message is buffered so that a call one leader doesn't accept can be retried with the
 /// next. Each message is read only after the previous one is sent, so a slow leader applies backpressure to the caller. Thread-safe.
 /// </summary>
-internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, CancellationToken callerCancelled)
+internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, CancellationToken callerCanceled)
     where T : class
 {
     private readonly Lock _gate = new();
@@ -63,7 +63,7 @@ internal sealed class ForwardedRequests<T>(IAsyncStreamReader<T> origin, Cancell
             }
 
             // A failed attempt may have started a read. Continue with that read.
-            reading = _reading ??= origin.MoveNext(callerCancelled);
+            reading = _reading ??= origin.MoveNext(callerCanceled);
         }
 
         bool more = await WaitAsync(reading, attempt);

@@ -20,7 +20,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
         UnaryServerMethod<TRequest, TResponse>? handler
     ) =>
         _builder.AddMethod(method, (request, context) =>
-            IsOfSession(method) && owner.ServesSessionOf(context)
+            IsSessionMethod(method) && owner.ServesSessionOf(context)
                 ? handler!(request, context)
                 : new LeaderForwardingCall(owner, context).UnaryAsync(method, request, handler!)
         );
@@ -46,7 +46,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
             new LeaderForwardingCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
         );
 
-    private static bool IsOfSession(IMethod method) => method.ServiceName is "docker.swarmkit.v1.Dispatcher" or "swarm.ext.v1.Departure";
+    private static bool IsSessionMethod(IMethod method) => method.ServiceName is "docker.swarmkit.v1.Dispatcher" or "swarm.ext.v1.Departure";
 
     private ServerStreamingServerMethod<TRequest, TResponse> Forward<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
@@ -68,7 +68,7 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
                 new SubscriptionRelay(owner, (IServerStreamWriter<SubscriptionMessage>)responses, context).RunAsync(relay =>
                     ForwardOnceAsync(request, (IServerStreamWriter<TResponse>)relay, context)
                 ),
-            _ when IsOfSession(method) => (request, responses, context) =>
+            _ when IsSessionMethod(method) => (request, responses, context) =>
                 owner.ServesSessionOf(context) ? handler(request, responses, context) : ForwardOnceAsync(request, responses, context),
             _ => ForwardOnceAsync,
         };

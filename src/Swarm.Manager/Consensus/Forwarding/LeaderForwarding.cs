@@ -356,11 +356,11 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
         async Task ProbeAsync()
         {
             // Rate-limit probes, because a slow disk on the leader makes every call slow.
-            if (probed is not { } last || Time.GetElapsedTime(last) >= LeaderForwardingOptions.SlowCall)
+            if (probed is not { } last || Time.GetElapsedTime(last) >= LeaderForwardingOptions.SlowCallThreshold)
             {
                 probed = Time.GetTimestamp();
                 OnSlowCall();
-                await connection.ProbeAsync(redialAfter: LeaderForwardingOptions.SlowCall);
+                await connection.ProbeAsync(redialAfter: LeaderForwardingOptions.SlowCallThreshold);
             }
         }
     }
@@ -377,7 +377,7 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 
     private void Retire(LeaderRoute route)
     {
-        route.End();
+        route.CancelStreams();
         if (route.IsLocal)
         {
             _ = route.DisposeAsync().AsTask();

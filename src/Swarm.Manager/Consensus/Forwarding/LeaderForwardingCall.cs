@@ -34,7 +34,7 @@ internal sealed class LeaderForwardingCall
             && !ForwardedIdentity.IsDetour(context.RequestHeaders)
             && !context.Method.StartsWith("/docker.swarmkit.v1.Dispatcher/", StringComparison.Ordinal);
         _startTime = owner.Time.GetTimestamp();
-        _timeout = LeaderForwardingOptions.LeaderWait;
+        _timeout = LeaderForwardingOptions.LeaderWaitTimeout;
         if (context.Deadline != DateTime.MaxValue)
         {
             // Time out before the deadline so that the caller still gets a meaningful error.
@@ -92,7 +92,7 @@ internal sealed class LeaderForwardingCall
 
     /// <summary>Waits for a leader just long enough for a normal election to finish.</summary>
     /// <returns>The time when the leader was lost, or null if there is a leader.</returns>
-    private async Task<DateTimeOffset?> FindLossOfLeaderAsync()
+    private async Task<DateTimeOffset?> GetLeaderLostTimeAsync()
     {
         while (true)
         {
@@ -102,7 +102,7 @@ internal sealed class LeaderForwardingCall
                 return null;
             }
 
-            TimeSpan left = LeaderForwardingOptions.EarlierStateDelay - (_owner.Time.GetUtcNow() - since);
+            TimeSpan left = LeaderForwardingOptions.StaleReadDelay - (_owner.Time.GetUtcNow() - since);
             if (left <= TimeSpan.Zero)
             {
                 _owner.RemoveWaiter(change);
@@ -174,7 +174,7 @@ internal sealed class LeaderForwardingCall
             || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
             || SwarmKitTexts.IsSecondRedirect(RpcErrors.ToErrorCode(failure.StatusCode), failure.Status.Detail);
         bool isLost =
-            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsEnd.IsCancellationRequested);
+            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsCanceled.IsCancellationRequested);
         if (isRejected || (isLost && isIdempotent))
         {
             return ErrorAction.Retry;
@@ -222,12 +222,12 @@ internal sealed class LeaderForwardingCall
         where TRequest : class
         where TResponse : class
     {
-        bool acceptsEarlierState = !_forwarded && IsRead(method) && EarlierState.IsAccepted(_context.RequestHeaders);
+        bool acceptsEarlierState = !_forwarded && IsRead(method) && StaleReads.IsAccepted(_context.RequestHeaders);
         while (true)
         {
-            if (acceptsEarlierState && await FindLossOfLeaderAsync() is { } since)
+            if (acceptsEarlierState && await GetLeaderLostTimeAsync() is { } since)
             {
-                EarlierState.Use(_context, since);
+                StaleReads.MarkStale(_context, since);
                 return await handler(request, _context);
             }
 
@@ -267,12 +267,12 @@ internal sealed class LeaderForwardingCall
         where TResponse : class
     {
         // Idempotent calls switch to a new leader immediately. Other calls give the former leader time to report the outcome.
-        CancellationToken abandon = IsIdempotent(method) ? route.StreamsEnd : route.CallsEnd;
+        CancellationToken abandon = IsIdempotent(method) ? route.StreamsCanceled : route.CallsCanceled;
         using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, abandon);
         using ITimer slow = _owner.Time.CreateTimer(
             static route => ((LeaderRoute)route!).Probe(),
             route,
-            LeaderForwardingOptions.SlowCall,
+            LeaderForwardingOptions.SlowCallThreshold,
             Timeout.InfiniteTimeSpan
         );
         using AsyncUnaryCall<TResponse> call = route.Invoker.AsyncUnaryCall(method, null, Options(route, attempt.Token), request);
@@ -455,7 +455,7 @@ internal sealed class LeaderForwardingCall
         {
             LeaderRoute route = await RouteAsync();
             Exception failure;
-            var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, route.StreamsEnd);
+            var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, route.StreamsCanceled);
             try
             {
                 return route.IsLocal
@@ -489,7 +489,7 @@ internal sealed class LeaderForwardingCall
 
         bool isGivenUp =
             error is OperationCanceledException or ObjectDisposedException or RpcException { StatusCode: StatusCode.Cancelled };
-        if (isGivenUp && route.StreamsEnd.IsCancellationRequested)
+        if (isGivenUp && route.StreamsCanceled.IsCancellationRequested)
         {
             return new SwarmException(SwarmErrorCode.Unavailable, LeadershipLost, error);
         }

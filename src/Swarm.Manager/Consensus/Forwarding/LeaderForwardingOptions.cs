@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 public sealed class LeaderForwardingOptions
 {
     /// <summary>The maximum time a call waits for a leader, unless its deadline comes sooner.</summary>
-    internal static readonly TimeSpan LeaderWait = TimeSpan.FromSeconds(10);
+    internal static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// Gets or sets the delay between attempts to reach the leader, from 1 ms to 60 seconds. A leadership change triggers an immediate
@@ -17,7 +17,7 @@ public sealed class LeaderForwardingOptions
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromMilliseconds(100);
 
     /// <summary>How long a forwarded call can go unanswered before its connection is probed.</summary>
-    internal static readonly TimeSpan SlowCall = FailoverBudget.SlowCall;
+    internal static readonly TimeSpan SlowCallThreshold = FailoverBudget.SlowCall;
 
     /// <summary>How long in-flight calls wait for the former leader after a leadership change.</summary>
     internal static readonly TimeSpan FormerLeaderTimeout = TimeSpan.FromSeconds(2);
@@ -32,7 +32,7 @@ public sealed class LeaderForwardingOptions
     /// How long the cluster must be leaderless before stale reads are served to callers that accept them. This is longer than a normal
     /// election.
     /// </summary>
-    internal static readonly TimeSpan EarlierStateDelay = TimeSpan.FromSeconds(3);
+    internal static readonly TimeSpan StaleReadDelay = TimeSpan.FromSeconds(3);
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>

@@ -31,14 +31,14 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
     {
         while (true)
         {
-            CancellationToken newLeader = owner.Current?.StreamsEnd ?? CancellationToken.None;
+            CancellationToken newLeader = owner.Current?.StreamsCanceled ?? CancellationToken.None;
             try
             {
                 await forward(this);
                 return;
             }
             catch (Exception e)
-                when (IsLossOfLeader(e) && owner.ServesSessionOf(context) && !context.CancellationToken.IsCancellationRequested)
+                when (IsLeaderLoss(e) && owner.ServesSessionOf(context) && !context.CancellationToken.IsCancellationRequested)
             {
                 // Close these subscriptions, since their readers were connected to the former leader.
                 foreach (string id in _open.ToArray())
@@ -59,7 +59,7 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
         return node.WriteAsync(message);
     }
 
-    private static bool IsLossOfLeader(Exception error) =>
+    private static bool IsLeaderLoss(Exception error) =>
         error is SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader }
         || (error is RpcException rpc && RpcErrors.ToSwarmException(rpc).Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader);
 }

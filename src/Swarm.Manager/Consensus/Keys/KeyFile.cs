@@ -19,7 +19,7 @@ internal static class KeyFile
 {
     internal const int MaxSize = 16 * 1024;
     private const ulong Magic = 0x7965_4b6d_7261_7753;
-    internal const string DamagedReason = "manager-keys-damaged";
+    internal const string CorruptReason = "manager-keys-damaged";
 
     private const uint FormatVersion = 1;
     private const uint EncryptedFlag = 1;
@@ -61,7 +61,7 @@ internal static class KeyFile
     {
         if (file.Length < HeaderBytes + HashBytes || BinaryPrimitives.ReadUInt64LittleEndian(file) != Magic)
         {
-            throw Damaged(path, "it is not a manager key file");
+            throw CreateCorruptionError(path, "it is not a manager key file");
         }
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(file[8..]);
@@ -71,7 +71,7 @@ internal static class KeyFile
             || !SHA256.HashData(file[..^HashBytes]).AsSpan().SequenceEqual(file[^HashBytes..])
         )
         {
-            throw Damaged(path, "its checksum does not match");
+            throw CreateCorruptionError(path, "its checksum does not match");
         }
 
         if (version != FormatVersion)
@@ -105,7 +105,7 @@ internal static class KeyFile
         int count = body.Length >= sizeof(uint) ? BinaryPrimitives.ReadInt32LittleEndian(body) : 0;
         if (count is < 1 or > KeyRing.MaxKeys || body.Length != sizeof(uint) + (count * AesGcmLogCipher.KeyBytes))
         {
-            throw Damaged(path, "the key list is invalid");
+            throw CreateCorruptionError(path, "the key list is invalid");
         }
 
         var keys = new DataKey[count];
@@ -117,7 +117,7 @@ internal static class KeyFile
         return new KeyRing(keys, unlockKey, version);
     }
 
-    private static SwarmException Damaged(string path, string what) =>
+    private static SwarmException CreateCorruptionError(string path, string what) =>
         new(
             SwarmErrorCode.FailedPrecondition,
             $"this manager's key file {path} is corrupt: {what}. The log cannot be read without it. "
@@ -125,6 +125,6 @@ internal static class KeyFile
                 + "can remove this manager from the cluster, delete its state directory and rejoin without losing data"
         )
         {
-            Reason = DamagedReason,
+            Reason = CorruptReason,
         };
 }

@@ -32,7 +32,7 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
     /// <param name="keys">The manager's keys.</param>
     /// <param name="mailbox">The mailbox that runs all work, including disk I/O.</param>
     /// <param name="changed">Called in the mailbox after a change. It must call <see cref="Swarm.Rpc.CertificateDirectory.Reprotect"/>
-    /// and <see cref="Swarm.Raft.Storage.RaftDiskStorage.RotateSoon"/>. If the manager was not locked before, it must also renew the
+    /// and <see cref="Swarm.Raft.Storage.RaftDiskStorage.BeginRotation"/>. If the manager was not locked before, it must also renew the
     /// certificate.</param>
     /// <param name="logger">An optional logger for errors.</param>
     public UnlockKeyWatch(ChangeFeed feed, ManagerKeys keys, Mailbox mailbox, Action<UnlockKeyChange> changed, ILogger? logger = null)

@@ -20,7 +20,7 @@ public static class HandoverRules
     /// <param name="state">This manager's view of the store.</param>
     /// <param name="nodeId">This manager's node ID.</param>
     /// <param name="wanted">The desired manager count.</param>
-    public static bool WillPassOnVote(IStoreReader state, string nodeId, int wanted)
+    public static bool WillHandOverVote(IStoreReader state, string nodeId, int wanted)
     {
         ArgumentNullException.ThrowIfNull(state);
         return !ManagerCandidates.IsManager(state.Get<Node>(nodeId))

@@ -43,7 +43,7 @@ internal sealed class ManagerCandidates
     public IStoreReader View { get; set; }
 
     /// <summary>Gets whether any candidate is better placed than a current manager.</summary>
-    public bool HasBetter => _better.Any(id => !_isPaused(id));
+    public bool HasBetterCandidate => _better.Any(id => !_isPaused(id));
 
     public static bool IsManager(Node? node) => node?.Spec?.DesiredRole == NodeRole.Manager;
 

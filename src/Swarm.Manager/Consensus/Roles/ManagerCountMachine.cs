@@ -41,10 +41,10 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     // Gives a new leader time to learn which members are reachable, and nodes time to reopen their sessions.
-    private static readonly TimeSpan ShortDelay = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan SettleDelay = TimeSpan.FromSeconds(2);
 
     // Grace period for an ephemeral manager with no successor to return from a partition.
-    private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan EphemeralGracePeriod = TimeSpan.FromMinutes(1);
 
     // Delays a new leader's too-few-nodes warning, since nodes may still be joining a new cluster.
     private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(15);
@@ -58,7 +58,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     // All four are keyed by node ID.
     private readonly TimerQueue<string> _pauses = new();
     private readonly Dictionary<string, int> _failedPromotions = new(StringComparer.Ordinal);
-    private Dictionary<string, DateTimeOffset> _awaySince = [];
+    private Dictionary<string, DateTimeOffset> _unhealthySince = [];
     private Dictionary<string, DateTimeOffset> _stoppingSince = [];
 
     private IReadOnlyList<ManagerMember> _members = [];
@@ -66,7 +66,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
     // When the managers, all healthy, were first found to be too many or not ideally placed.
     private DateTimeOffset? _improvableSince;
-    private string _choiceOfOperator = "";
+    private string _operatorChoice = "";
     private int _reportedCount;
     private DateTimeOffset _reportsFrom;
     private string? _replacedId;
@@ -179,7 +179,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         }
         else if (!IsManager(old) && IsManager(node))
         {
-            _choiceOfOperator = _candidates is not null && _inFlight?.Node.Id != node.Id ? node.Id : "";
+            _operatorChoice = _candidates is not null && _inFlight?.Node.Id != node.Id ? node.Id : "";
         }
         else if (old.Status?.State == NodeState.Down && node.Status?.State != NodeState.Down)
         {
@@ -190,7 +190,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
 
     private void RestartDelays()
     {
-        _awaySince.Clear();
+        _unhealthySince.Clear();
         _stoppingSince.Clear();
         _replacedId = null;
         _improvableSince = null;
@@ -228,11 +228,11 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             }
             else
             {
-                awaySince[manager.Id] = _awaySince.GetValueOrDefault(manager.Id, now);
+                awaySince[manager.Id] = _unhealthySince.GetValueOrDefault(manager.Id, now);
             }
         }
 
-        _awaySince = awaySince;
+        _unhealthySince = awaySince;
         _stoppingSince = managers
             .Where(n => n.IsHandingOver() && IsHealthy(FindMember(n)))
             .ToDictionary(static n => n.Id, n => _stoppingSince.GetValueOrDefault(n.Id, now), StringComparer.Ordinal);
@@ -250,7 +250,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         }
 
         bool hasDelay =
-            _awaySince.Count + _stoppingSince.Count > 0
+            _unhealthySince.Count + _stoppingSince.Count > 0
             || _improvableSince is not null
             || _replacedId is not null
             || _pauses.Next is not null;
@@ -267,7 +267,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         ManagerMember[] leaving = [.. _members.Where(m => !managers.Any(n => n.Id == m.NodeId))];
         Node[] stopping = Array.FindAll(managers, n => _stoppingSince.ContainsKey(n.Id));
         bool isUrgent = leaving.Length > 0 || stopping.Any(PeerNodes.IsEphemeral);
-        Node[] lost = Array.FindAll(managers, n => FindSuccessor(n) is not null || GetTimeAway(n, now) >= GetMaxTimeAway(n, isUrgent));
+        Node[] lost = Array.FindAll(managers, n => FindSuccessor(n) is not null || GetDowntime(n, now) >= GetMaxDowntime(n, isUrgent));
         if (leaving.Length > 0)
         {
             // After a recovery, the only remaining member may be one that was being demoted.
@@ -311,7 +311,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             && (lost.Length > 1 || available > 0 || isSurplus || isUrgent || WillNotReturn(first, now))
         )
         {
-            string time = GoDuration.Format(GetMaxTimeAway(first, isUrgent));
+            string time = GoDuration.Format(GetMaxDowntime(first, isUrgent));
             return new(ManagerChangeKind.Demote, first, $"it has been unreachable for at least {time}");
         }
 
@@ -322,7 +322,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         }
 
         // Give all nodes time to learn the successor's address, or they might know only managers that have left.
-        if (isSurplus && DemoteStopping(stopping.Where(n => now - _stoppingSince[n.Id] >= ShortDelay)) is { } handover)
+        if (isSurplus && DemoteStopping(stopping.Where(n => now - _stoppingSince[n.Id] >= SettleDelay)) is { } handover)
         {
             return handover;
         }
@@ -344,9 +344,9 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             ReportCount(target);
         }
 
-        bool canImprove = _awaySince.Count == 0 && (managers.Length > target || candidates.HasBetter);
+        bool canImprove = _unhealthySince.Count == 0 && (managers.Length > target || candidates.HasBetterCandidate);
         _improvableSince = canImprove ? _improvableSince ?? now : null;
-        return now - _improvableSince >= ChangeDelay ? Improve(sites, candidates, target) : null;
+        return now - _improvableSince >= ChangeDelay ? Rebalance(sites, candidates, target) : null;
     }
 
     private Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : _candidates!.FindSuccessor(node);
@@ -354,12 +354,12 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     private bool IsJoining(Node manager) => FindMember(manager) is not { IsLearner: false };
 
     // Returns null if the manager is healthy.
-    private TimeSpan? GetTimeAway(Node manager, DateTimeOffset now) =>
-        _awaySince.TryGetValue(manager.Id, out DateTimeOffset since) ? now - since : null;
+    private TimeSpan? GetDowntime(Node manager, DateTimeOffset now) =>
+        _unhealthySince.TryGetValue(manager.Id, out DateTimeOffset since) ? now - since : null;
 
-    private TimeSpan GetMaxTimeAway(Node manager, bool isUrgent)
+    private TimeSpan GetMaxDowntime(Node manager, bool isUrgent)
     {
-        bool hasEnded = manager.IsEphemeral() && (manager.Status?.State == NodeState.Down || manager.HasEnded());
+        bool hasEnded = manager.IsEphemeral() && (manager.Status?.State == NodeState.Down || manager.HasExited());
         if (IsJoining(manager) && (hasEnded || (manager.IsPeer() && manager.HasAnnouncedStop())))
         {
             return TimeSpan.Zero;
@@ -375,10 +375,10 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
             return ReplacementDelay;
         }
 
-        return hasEnded || isUrgent ? ShortDelay : EphemeralDelay;
+        return hasEnded || isUrgent ? SettleDelay : EphemeralDelay;
     }
 
-    private bool WillNotReturn(Node manager, DateTimeOffset now) => manager.IsEphemeral() && GetTimeAway(manager, now) >= LastDelay;
+    private bool WillNotReturn(Node manager, DateTimeOffset now) => manager.IsEphemeral() && GetDowntime(manager, now) >= EphemeralGracePeriod;
 
     // Demote the leader last, so that stopping all managers is not delayed by extra elections.
     private ManagerChange? DemoteStopping(IEnumerable<Node> stopping) =>
@@ -431,11 +431,11 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
     }
 
     // Rebalancing promotes first and demotes afterward. Each move reduces the overlap, so the process converges.
-    private ManagerChange Improve(ManagerSite[] managers, ManagerCandidates candidates, int target)
+    private ManagerChange Rebalance(ManagerSite[] managers, ManagerCandidates candidates, int target)
     {
         if (managers.Length > target)
         {
-            Node worst = managers.MaxBy(m => (m.Overlap(managers), m.Node.Id != _choiceOfOperator, m.Node.Id != ownNodeId))!.Node;
+            Node worst = managers.MaxBy(m => (m.Overlap(managers), m.Node.Id != _operatorChoice, m.Node.Id != ownNodeId))!.Node;
             return new(ManagerChangeKind.Demote, worst, $"the cluster has {managers.Length} managers but needs only {target}");
         }
 

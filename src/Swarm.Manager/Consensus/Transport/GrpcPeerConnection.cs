@@ -37,7 +37,7 @@ internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer
         }
         else if (error is not (OperationCanceledException or InvalidOperationException or IOException or SwarmException))
         {
-            ConsensusLog.Defect(Transport.Logger, Peer.NodeId, Peer.Address, error);
+            ConsensusLog.UnexpectedSendError(Transport.Logger, Peer.NodeId, Peer.Address, error);
         }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     private bool _isDetecting;
     private CancellationTokenSource? _sending;
     private CancellationTokenSource _pause;
-    private DateTimeOffset _lastSign;
+    private DateTimeOffset _lastActivity;
     private int _paused;
 
     internal GrpcPeerLink(RaftTransport owner, RaftPeer peer, ProbedConnection connection)
@@ -73,7 +73,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         _hasTraffic = true;
         if (IsPaused)
         {
-            _owner.Mailbox.Post(OnSignOfLife);
+            _owner.Mailbox.Post(OnPeerActivity);
         }
     }
 
@@ -93,12 +93,12 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     /// Cuts the backoff short when a message shows that the peer is running again. This is rate-limited in case connectivity is only
     /// one-way.
     /// </summary>
-    private void OnSignOfLife()
+    private void OnPeerActivity()
     {
         DateTimeOffset now = _owner.Clock.Now;
-        if (!_stop.IsCancellationRequested && now - _lastSign >= RaftTransportLimits.MaxRetryDelay)
+        if (!_stop.IsCancellationRequested && now - _lastActivity >= RaftTransportLimits.MaxRetryDelay)
         {
-            _lastSign = now;
+            _lastActivity = now;
             using CancellationTokenSource pause = _pause;
             _pause = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
             pause.Cancel();
@@ -158,7 +158,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         {
             if (_sending == stop)
             {
-                ConsensusLog.SnapshotNotSent(_owner.Logger, Peer.NodeId, Peer.Address, e.Message);
+                ConsensusLog.SnapshotSendFailed(_owner.Logger, Peer.NodeId, Peer.Address, e.Message);
             }
         }
 

@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Exception, Task> onFailed)
 {
     private int _parallel;
-    private TaskCompletionSource? _ended;
+    private TaskCompletionSource? _callCompleted;
 
     /// <summary>Sends the next queued message.</summary>
     /// <param name="isOrdered">True to wait until the message is sent; false to allow concurrent sends.</param>
@@ -22,7 +22,7 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
         while (!isOrdered && _parallel >= RaftTransportLimits.MaxParallelCalls)
         {
             // Every call has a timeout, so this wait is bounded.
-            await (_ended ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            await (_callCompleted ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
 
         if (!queue.TryTake(out RaftMessage message))
@@ -53,8 +53,8 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
         }
 
         _parallel--;
-        TaskCompletionSource? waiter = _ended;
-        _ended = null;
+        TaskCompletionSource? waiter = _callCompleted;
+        _callCompleted = null;
         waiter?.TrySetResult();
     }
 

@@ -8,7 +8,7 @@ internal sealed class PeerStream
 {
     private readonly AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> _call;
     private readonly PeerQueue _queue;
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Exception? _error;
 
     private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call, PeerQueue queue)
@@ -37,13 +37,13 @@ internal sealed class PeerStream
         );
         while (!peer.Stop.IsCancellationRequested)
         {
-            stream.ThrowIfEnded();
+            stream.ThrowIfClosed();
             if (peer.Connection.Generation != generation)
             {
                 // Drain this stream first, or messages on the new connection could overtake it.
                 late.Change(RaftTransportLimits.SendTimeout, Timeout.InfiniteTimeSpan);
                 await call.RequestStream.CompleteAsync();
-                await stream._ended.Task;
+                await stream._closed.Task;
                 return;
             }
 
@@ -71,21 +71,21 @@ internal sealed class PeerStream
 
             // The member has received everything.
             _error = new RpcException(new Status(StatusCode.Unavailable, "the member closed the stream"));
-            _ended.TrySetResult();
+            _closed.TrySetResult();
         }
         catch (Exception e)
         {
             _error = e;
-            _ended.TrySetException(e);
+            _closed.TrySetException(e);
 
             // Usually nothing awaits this task. Reading the exception marks it as observed.
-            _ = _ended.Task.Exception;
+            _ = _closed.Task.Exception;
         }
 
         _queue.Wake();
     }
 
-    private void ThrowIfEnded()
+    private void ThrowIfClosed()
     {
         if (_error is not null)
         {

@@ -116,7 +116,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     /// Checks whether a member's process appears to have exited, meaning that its health check fails outright rather than timing out.
     /// </summary>
     /// <returns>False if the member is healthy, suspended, unresponsive or unknown.</returns>
-    public Task<bool> HasEndedAsync(ulong id) =>
+    public Task<bool> HasExitedAsync(ulong id) =>
         Link(id) is { } link ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == false) : Task.FromResult(false);
 
     /// <summary>
@@ -176,7 +176,7 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             }
         }
 
-        ConsensusLog.OtherCluster(Logger, nodeId);
+        ConsensusLog.SplitBrainDetected(Logger, nodeId);
     }
 
     /// <summary>Called for each batch of messages from a member. Thread-safe.</summary>

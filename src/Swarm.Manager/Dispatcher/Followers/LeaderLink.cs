@@ -39,7 +39,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         while (!runner.IsStopped && group.Leaders.Current is { IsLocal: false, ServesAllNodes: false } route)
         {
             await ReportAsync(route);
-            await group.Leaders.PauseAsync(route.StreamsEnd);
+            await group.Leaders.PauseAsync(route.StreamsCanceled);
         }
 
         _isRunning = false;
@@ -115,7 +115,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
         DateTime deadline = (runner.Mailbox.Time.GetUtcNow() + WriteTimeout).UtcDateTime;
         try
         {
-            await new ServedNodes.ServedNodesClient(route.Invoker).WriteAsync(command.ToRequest(), null, deadline, route.StreamsEnd);
+            await new ServedNodes.ServedNodesClient(route.Invoker).WriteAsync(command.ToRequest(), null, deadline, route.StreamsCanceled);
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.InvalidArgument or StatusCode.ResourceExhausted)
         {
@@ -131,7 +131,7 @@ internal sealed class LeaderLink(IOtherManagers group, StoreWriter writer, Leade
     private async Task ReportAsync(LeaderRoute route)
     {
         var reports = Channel.CreateUnbounded<ServedNodeChanges>();
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.StreamsEnd, runner.Stopping);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.StreamsCanceled, runner.Stopping);
         _link = (reports.Writer, end);
         try
         {

@@ -21,7 +21,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromMinutes(1);
 
     // The minimum number of heartbeat periods that stragglers get to reconnect. Agents back off for at most 8 seconds.
-    private const int LastNodesGrace = 2;
+    private const int StragglerGracePeriods = 2;
 
     // Both queues are keyed by node ID.
     private readonly TimerQueue<string> _absent = new();
@@ -131,7 +131,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
     private DateTimeOffset GetDeadline(DateTimeOffset alive, DateTimeOffset now)
     {
         DateTimeOffset due = alive + (heartbeats.Period * options.HeartbeatGraceMultiplier);
-        DateTimeOffset min = now + (heartbeats.Period * LastNodesGrace);
+        DateTimeOffset min = now + (heartbeats.Period * StragglerGracePeriods);
         return due > min ? due : min;
     }
 

@@ -22,10 +22,10 @@ namespace Swarm.Manager;
 internal sealed class NodeLiveness
 {
     /// <summary>The link ID for this manager's local sessions. Never used as a stream ID.</summary>
-    public const long OwnLink = 0;
+    public const long LocalLink = 0;
 
     private readonly SortedDictionary<long, Link> _links = [];
-    private readonly Dictionary<string, Served> _nodes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ServedNodeEntry> _nodes = new(StringComparer.Ordinal);
     private readonly TimerQueue<long> _silentLinks = new();
     private readonly ClosedConnections _closed = new();
     private readonly DispatcherOutputs _outputs;
@@ -50,7 +50,7 @@ internal sealed class NodeLiveness
         _heartbeats = heartbeats;
         _absentNodes = new AbsentNodeTimers(options, managerNodeId, heartbeats, outputs);
         _statuses = new NodeStatusWrites(options, outputs);
-        _links.Add(OwnLink, new Link(managerNodeId));
+        _links.Add(LocalLink, new Link(managerNodeId));
         foreach (Node node in view.All<Node>())
         {
             _absentNodes.Watch(node, now);
@@ -81,7 +81,7 @@ internal sealed class NodeLiveness
         }
 
         link.LastReport = now;
-        _silentLinks.Set(number, number == OwnLink ? null : now + _heartbeats.Period);
+        _silentLinks.Set(number, number == LocalLink ? null : now + _heartbeats.Period);
         foreach (ServedNodeChange change in changes.Where(c => c.Status is not null && view.Get<Node>(c.NodeId) is not null))
         {
             OnChange(link, change, now);
@@ -105,7 +105,7 @@ internal sealed class NodeLiveness
     }
 
     /// <summary>Treats a manager's nodes as disconnected after its process exits.</summary>
-    public void OnManagerEnded(IEnumerable<string> nodeIds, IStoreReader view, DateTimeOffset now)
+    public void OnManagerExited(IEnumerable<string> nodeIds, IStoreReader view, DateTimeOffset now)
     {
         foreach (string nodeId in nodeIds.Where(_absentNodes.IsAwaited))
         {
@@ -127,7 +127,7 @@ internal sealed class NodeLiveness
     /// <summary>
     /// Handles the former leader's port being found closed, so that its in-process tasks need not wait out the grace period.
     /// </summary>
-    public void OnFormerLeaderEnded(string nodeId, IStoreReader view, DateTimeOffset now)
+    public void OnFormerLeaderExited(string nodeId, IStoreReader view, DateTimeOffset now)
     {
         if (view.Get<Node>(nodeId) is { Status.State: State.Ready } && _absentNodes.IsAwaited(nodeId))
         {
@@ -168,9 +168,9 @@ internal sealed class NodeLiveness
             SetDown(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true, now);
         }
 
-        foreach (string nodeId in _closed.OnTimer(_connected, now).Where(id => HasWorkInside(view.Get<Node>(id))))
+        foreach (string nodeId in _closed.OnTimer(_connected, now).Where(id => HasInProcessRuntime(view.Get<Node>(id))))
         {
-            _statuses.Add(nodeId, State.Disconnected, StatusText.Create(StatusReason.NodeEnded));
+            _statuses.Add(nodeId, State.Disconnected, StatusText.Create(StatusReason.NodeExited));
         }
 
         _statuses.OnTimer(view, now);
@@ -180,13 +180,13 @@ internal sealed class NodeLiveness
     /// <summary>Closes all follower links at the end of the leadership term.</summary>
     public void CloseLinks()
     {
-        foreach (long stream in _links.Keys.Where(static number => number != OwnLink))
+        foreach (long stream in _links.Keys.Where(static number => number != LocalLink))
         {
             _outputs.Close(stream, LeaderErrors.NotLeader());
         }
     }
 
-    private static bool HasWorkInside(Node? node) =>
+    private static bool HasInProcessRuntime(Node? node) =>
         node?.Description?.Engine?.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.InProcess }) == true;
 
     private void OnChange(Link link, ServedNodeChange change, DateTimeOffset now)
@@ -197,7 +197,7 @@ internal sealed class NodeLiveness
         NodeStatus status = change.Status;
         StatusReason reason = status.GetReason();
         bool isConnected = change.Phase == Phase.Connected;
-        Served? before = _nodes.GetValueOrDefault(nodeId);
+        ServedNodeEntry? before = _nodes.GetValueOrDefault(nodeId);
         if (before?.Link != link && !(change.IsNew && (isConnected || before is not { IsConnected: true })))
         {
             return;
@@ -231,7 +231,7 @@ internal sealed class NodeLiveness
             return;
         }
 
-        _nodes.Add(nodeId, new Served(link, isConnected, reason, doubtUntil));
+        _nodes.Add(nodeId, new ServedNodeEntry(link, isConnected, reason, doubtUntil));
         link.Nodes.Add(nodeId);
         _connected += isConnected ? 1 : 0;
         if (!isConnected && reason == StatusReason.NodeReconnecting)
@@ -244,12 +244,12 @@ internal sealed class NodeLiveness
     {
         LostNodes += hasLeft ? 0 : 1;
         _closed.Remove(nodeId, now);
-        _statuses.Add(nodeId, State.Down, StatusText.Create(hasLeft ? StatusReason.NodeStopping : StatusReason.NodeSilent));
+        _statuses.Add(nodeId, State.Down, StatusText.Create(hasLeft ? StatusReason.NodeStopping : StatusReason.HeartbeatTimeout));
     }
 
-    private Served? Forget(string nodeId)
+    private ServedNodeEntry? Forget(string nodeId)
     {
-        if (_nodes.Remove(nodeId, out Served? served))
+        if (_nodes.Remove(nodeId, out ServedNodeEntry? served))
         {
             served.Link.Nodes.Remove(nodeId);
             _connected -= served.IsConnected ? 1 : 0;
@@ -284,7 +284,7 @@ internal sealed class NodeLiveness
         return connected;
     }
 
-    private sealed record Served(Link Link, bool IsConnected, StatusReason Reason, DateTimeOffset? DoubtUntil);
+    private sealed record ServedNodeEntry(Link Link, bool IsConnected, StatusReason Reason, DateTimeOffset? DoubtUntil);
 
     private sealed class Link(string managerId)
     {

@@ -11,10 +11,10 @@ namespace Swarm.Manager;
 internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
 {
     // Beyond this many nodes, the period grows with the cluster to keep the total heartbeat rate constant.
-    private const int NodesForOnePeriod = 2_500;
+    private const int MaxNodesAtBasePeriod = 2_500;
 
     // At this cluster size and above, align heartbeats into small batches. Waking a thread costs more than processing a heartbeat.
-    private const int NodesForGroups = 100;
+    private const int MinNodesForBatching = 100;
 
     // The stored period could be thousands of years, which would overflow when multiplied.
     private static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(1);
@@ -23,8 +23,8 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
 
     // Keyed by node ID.
     private readonly TimerQueue<string> _timers = new();
-    private bool _hasGroups;
-    private DateTimeOffset? _patientUntil;
+    private bool _isBatching;
+    private DateTimeOffset? _graceUntil;
 
     /// <summary>Gets the average interval between a node's heartbeats.</summary>
     public TimeSpan Period { get; private set; } = SwarmDefaults.HeartbeatPeriod;
@@ -48,8 +48,8 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
             period = MaxPeriod;
         }
 
-        Period = period * Math.Max(1, (double)nodes / NodesForOnePeriod);
-        _hasGroups = nodes >= NodesForGroups;
+        Period = period * Math.Max(1, (double)nodes / MaxNodesAtBasePeriod);
+        _isBatching = nodes >= MinNodesForBatching;
     }
 
     /// <summary>
@@ -58,14 +58,14 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     /// </summary>
     public void OnTimerFired(TimeSpan delay, DateTimeOffset now)
     {
-        if (delay > MaxTimerDelay && ((delay > Period && delay > SwarmDefaults.HeartbeatPeriod) || !(now < _patientUntil + Period)))
+        if (delay > MaxTimerDelay && ((delay > Period && delay > SwarmDefaults.HeartbeatPeriod) || !(now < _graceUntil + Period)))
         {
-            _patientUntil = now + (2 * Period);
+            _graceUntil = now + (2 * Period);
         }
     }
 
     /// <summary>Returns the effective deadline, which is extended only if this manager recently stalled.</summary>
-    public DateTimeOffset? Postpone(DateTimeOffset? deadline) => deadline < _patientUntil ? _patientUntil : deadline;
+    public DateTimeOffset? Postpone(DateTimeOffset? deadline) => deadline < _graceUntil ? _graceUntil : deadline;
 
     /// <summary>Starts expecting heartbeats from a node that opened its session stream.</summary>
     public void OnConnected(string nodeId, DateTimeOffset now) => _timers.Set(nodeId, now + (Period * options.HeartbeatGraceMultiplier));
@@ -84,7 +84,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     {
         TimeSpan jitter = Period * options.HeartbeatJitter;
         TimeSpan period = random.NextTimeSpan(Period - jitter, Period + jitter);
-        if (_hasGroups && jitter.Ticks >= 2)
+        if (_isBatching && jitter.Ticks >= 2)
         {
             period -= TimeSpan.FromTicks((now + period).UtcTicks % (jitter.Ticks / 2));
         }

@@ -38,7 +38,7 @@ internal sealed class NodeSession(string nodeId)
     public bool IsReported { get; set; }
 
     /// <summary>Whether the stream may have closed because the node's process exited.</summary>
-    public bool MayHaveEnded { get; set; }
+    public bool MayHaveExited { get; set; }
 
     /// <summary>The shutdown or restart that the node has announced, or null.</summary>
     public StatusReason? Announcement
@@ -95,7 +95,7 @@ internal sealed class NodeSession(string nodeId)
         {
             phase = Phase.Silent;
         }
-        else if (MayHaveEnded)
+        else if (MayHaveExited)
         {
             phase = Phase.Broken;
         }
@@ -108,7 +108,7 @@ internal sealed class NodeSession(string nodeId)
         {
             Phase.Connected => Announcement is { } announced ? (State.Disconnected, announced) : (State.Ready, StatusReason.None),
             _ when IsLeaving => (State.Down, StatusReason.NodeStopping),
-            Phase.Silent => (State.Down, StatusReason.NodeSilent),
+            Phase.Silent => (State.Down, StatusReason.HeartbeatTimeout),
             _ => (State.Disconnected, Announcement ?? StatusReason.NodeReconnecting),
         };
         var change = new ServedNodeChange

@@ -83,7 +83,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         CloseStream(session, LeaderErrors.MustDisconnect());
         session.IsRestarting = false;
         session.IsReported = false;
-        session.MayHaveEnded = false;
+        session.MayHaveExited = false;
         session.Stream = stream;
         session.Sending = SessionSending.Idle;
         session.ExpectHeartbeat(TimeSpan.Zero, now);
@@ -117,7 +117,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
     /// <summary>Expires a node's session after missed heartbeats.</summary>
     /// <returns>The node's state, with the session ID cleared.</returns>
-    public NodeSession End(string nodeId)
+    public NodeSession Expire(string nodeId)
     {
         NodeSession session = GetOrAdd(nodeId);
         CloseStream(session, LeaderErrors.MustDisconnect());

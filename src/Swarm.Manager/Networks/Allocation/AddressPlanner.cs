@@ -90,7 +90,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
         {
             if (entry.HasFamily(isIPv6) && !chosen.Exists(a => a.Contains(':', StringComparison.Ordinal) == isIPv6))
             {
-                if (!entry.HasRoom(reserve) || Next(entry, isIPv6) is not { } address)
+                if (!entry.HasCapacity(reserve) || Next(entry, isIPv6) is not { } address)
                 {
                     return new Shortage(
                         key,

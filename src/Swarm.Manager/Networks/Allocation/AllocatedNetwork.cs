@@ -14,7 +14,7 @@ internal sealed class AllocatedNetwork(string id)
 
     // The number of tasks on attached nodes.
     private int _tasksOnAttached;
-    private bool _isHigh;
+    private bool _isUsageHigh;
     private string? _warning;
 
     public string Id { get; } = id;
@@ -98,7 +98,7 @@ internal sealed class AllocatedNetwork(string id)
     public bool HasFamily(bool isIPv6) => Subnets.Any(s => s.Range.IsIPv6 == isIPv6);
 
     /// <summary>Checks whether each address family has more free addresses than the reserve.</summary>
-    public bool HasRoom(int reserve) => HasRoom(false, reserve) && HasRoom(true, reserve);
+    public bool HasCapacity(int reserve) => HasCapacity(false, reserve) && HasCapacity(true, reserve);
 
     /// <summary>Gets the owner of an address on this network, or null if it has none.</summary>
     public NumberOwner? FindOwner(string address) =>
@@ -120,7 +120,7 @@ internal sealed class AllocatedNetwork(string id)
         }
 
         bool isHigh = total > UInt128.Zero && used * 5u >= total * 4u;
-        if (isHigh && !_isHigh)
+        if (isHigh && !_isUsageHigh)
         {
             // Omit the total, which would disagree with 'network inspect' because that includes the gateway.
             UInt128 free = total - used;
@@ -129,7 +129,7 @@ internal sealed class AllocatedNetwork(string id)
                 + "Use another network for new services, or remove tasks";
         }
 
-        _isHigh = isHigh || (_isHigh && used * 10u >= total * 7u);
+        _isUsageHigh = isHigh || (_isUsageHigh && used * 10u >= total * 7u);
         return _warning is not null;
     }
 
@@ -150,7 +150,7 @@ internal sealed class AllocatedNetwork(string id)
         return warning;
     }
 
-    private bool HasRoom(bool isIPv6, int reserve)
+    private bool HasCapacity(bool isIPv6, int reserve)
     {
         bool hasRange = false;
         UInt128 free = UInt128.Zero;

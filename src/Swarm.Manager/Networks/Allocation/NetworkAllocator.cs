@@ -40,7 +40,7 @@ internal sealed class NetworkAllocator : IController
     // Rejected tasks that may still be running. They keep their addresses until their timers expire.
     private readonly TimerQueue<string> _stopping = new();
 
-    private readonly Func<string, bool> _canHelp;
+    private readonly Func<string, bool> _canUnblock;
 
     // The number of services that publish an ingress port.
     private int _publishers;
@@ -61,7 +61,7 @@ internal sealed class NetworkAllocator : IController
         _servicePlanner = new PortAndVipPlanner(_ports, addresses, _choices);
         _nodePlanner = new NodeAddressPlanner(_networks, addresses);
         _taskPlanner = new TaskAddressPlanner(_networks, addresses, _waiting);
-        _canHelp = key => _networks.CanHelp(key, _nodeCount);
+        _canUnblock = key => _networks.CanUnblock(key, _nodeCount);
     }
 
     public string Name => "allocator";
@@ -352,7 +352,7 @@ internal sealed class NetworkAllocator : IController
         for (int i = 0; i < Kinds.Length; i++)
         {
             queue = null;
-            if (Kinds[i] == ObjectKind.Task && _waiting.TryGetNext(_canHelp, out next))
+            if (Kinds[i] == ObjectKind.Task && _waiting.TryGetNext(_canUnblock, out next))
             {
                 return true;
             }

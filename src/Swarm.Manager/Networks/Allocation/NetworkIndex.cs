@@ -203,16 +203,16 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
 
     /// <summary>Checks whether objects waiting on a key could make progress, to avoid needlessly retrying many tasks.</summary>
     /// <param name="nodes">The number of nodes in the cluster.</param>
-    public bool CanHelp(string key, int nodes)
+    public bool CanUnblock(string key, int nodes)
     {
         if (Find(key) is { } network)
         {
-            return network.HasRoom(network.GetReserve(nodes, 1));
+            return network.HasCapacity(network.GetReserve(nodes, 1));
         }
 
         return !key.EndsWith(NodesSuffix, StringComparison.Ordinal)
             || Find(key[..^NodesSuffix.Length]) is not { } ofNodes
-            || ofNodes.HasRoom(0);
+            || ofNodes.HasCapacity(0);
     }
 
     /// <summary>Gets the IDs of the networks used by a node's tasks.</summary>

@@ -14,10 +14,10 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     private readonly Dictionary<UInt128, NumberOwner> _owners = [];
 
     // Competing claims on numbers that already have an owner. Caused only by a faulty manager or conflicting user requests.
-    private readonly Dictionary<UInt128, List<NumberOwner>> _rivals = [];
+    private readonly Dictionary<UInt128, List<NumberOwner>> _competingOwners = [];
     private readonly HashSet<UInt128> _blocked = [];
-    private UInt128? _lastGiven;
-    private DateTimeOffset _lastGivenAt = DateTimeOffset.MinValue;
+    private UInt128? _lastAllocated;
+    private DateTimeOffset _lastAllocatedAt = DateTimeOffset.MinValue;
     private UInt128 _blockedInRange;
 
     /// <summary>The pool's capacity, excluding blocked numbers.</summary>
@@ -58,15 +58,15 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
                 return true;
             }
 
-            if (!_rivals.TryGetValue(number, out List<NumberOwner>? rivals))
+            if (!_competingOwners.TryGetValue(number, out List<NumberOwner>? competitors))
             {
-                rivals = [];
-                _rivals.Add(number, rivals);
+                competitors = [];
+                _competingOwners.Add(number, competitors);
             }
 
-            if (!rivals.Contains(owner))
+            if (!competitors.Contains(owner))
             {
-                rivals.Add(owner);
+                competitors.Add(owner);
             }
 
             return false;
@@ -83,21 +83,21 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     /// <returns>True if the number was freed.</returns>
     public bool Release(UInt128 number, NumberOwner owner)
     {
-        if (_rivals.TryGetValue(number, out List<NumberOwner>? rivals))
+        if (_competingOwners.TryGetValue(number, out List<NumberOwner>? competitors))
         {
             if (IsOwner(number, owner))
             {
-                _owners[number] = rivals[0];
-                rivals.RemoveAt(0);
+                _owners[number] = competitors[0];
+                competitors.RemoveAt(0);
             }
             else
             {
-                rivals.Remove(owner);
+                competitors.Remove(owner);
             }
 
-            if (rivals.Count == 0)
+            if (competitors.Count == 0)
             {
-                _rivals.Remove(number);
+                _competingOwners.Remove(number);
             }
 
             return false;
@@ -121,18 +121,18 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     public void Remember(UInt128 number, DateTimeOffset? createdAt)
     {
         // If an object has several numbers, the highest was allocated last, barring wraparound.
-        bool isOlder = createdAt < _lastGivenAt || (createdAt == _lastGivenAt && number < _lastGiven);
+        bool isOlder = createdAt < _lastAllocatedAt || (createdAt == _lastAllocatedAt && number < _lastAllocated);
         if (IsInRange(number) && !isOlder)
         {
-            _lastGiven = number;
-            _lastGivenAt = createdAt ?? _lastGivenAt;
+            _lastAllocated = number;
+            _lastAllocatedAt = createdAt ?? _lastAllocatedAt;
         }
     }
 
     /// <summary>Gets the next free number, or null if the pool is exhausted.</summary>
     public UInt128? Next()
     {
-        UInt128? next = _lastGiven is { } given ? Find(given + UInt128.One) : null;
+        UInt128? next = _lastAllocated is { } given ? Find(given + UInt128.One) : null;
         return next ?? Find(first);
     }
 

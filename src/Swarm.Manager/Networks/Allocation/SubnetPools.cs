@@ -14,8 +14,8 @@ internal sealed class SubnetPools
     private readonly RangeTree _ipv6 = new(128);
     private readonly Dictionary<AddressRange, int> _ranges = [];
     private IReadOnlyList<AddressRange> _pools = [DefaultPool];
-    private AddressRange? _lastGiven;
-    private DateTimeOffset _lastGivenAt = DateTimeOffset.MinValue;
+    private AddressRange? _lastAllocated;
+    private DateTimeOffset _lastAllocatedAt = DateTimeOffset.MinValue;
     private UInt128 _total = Size(DefaultPool);
     private UInt128 _used;
 
@@ -72,10 +72,10 @@ internal sealed class SubnetPools
         Reserve(range);
         _ranges[range] = _ranges.GetValueOrDefault(range) + 1;
         _used += SizeInPools(range);
-        if (!range.IsIPv6 && !(createdAt < _lastGivenAt) && _pools.Any(p => p.Contains(false, range.First)))
+        if (!range.IsIPv6 && !(createdAt < _lastAllocatedAt) && _pools.Any(p => p.Contains(false, range.First)))
         {
-            _lastGiven = range;
-            _lastGivenAt = createdAt ?? _lastGivenAt;
+            _lastAllocated = range;
+            _lastAllocatedAt = createdAt ?? _lastAllocatedAt;
         }
     }
 
@@ -100,7 +100,7 @@ internal sealed class SubnetPools
     /// <summary>Gets the next free range after the one most recently allocated, which delays reuse of a removed network's range.</summary>
     /// <returns>The range, or null if none is free with this prefix length.</returns>
     public AddressRange? Next(int length) =>
-        (_lastGiven is { } given ? Find(length, given.Last + UInt128.One) : null) ?? Find(length, UInt128.Zero);
+        (_lastAllocated is { } given ? Find(length, given.Last + UInt128.One) : null) ?? Find(length, UInt128.Zero);
 
     private static UInt128 Size(AddressRange range) => UInt128.One << range.HostBits;
 

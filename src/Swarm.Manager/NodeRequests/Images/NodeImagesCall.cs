@@ -26,7 +26,7 @@ internal sealed class NodeImagesCall(string nodeId)
     public string? Id { get; set; }
 
     /// <summary>True once the result is known, after which further messages are ignored.</summary>
-    public bool HasEnded => _result.Task.IsCompleted;
+    public bool IsCompleted => _result.Task.IsCompleted;
 
     /// <summary>Waits for the node's result.</summary>
     /// <param name="client">Canceled when the client disconnects.</param>
@@ -48,7 +48,7 @@ internal sealed class NodeImagesCall(string nodeId)
     /// <param name="timeout">How long to wait before failing the request for this node.</param>
     public async Task SendAsync(NodeImagesRequest request, TimeSpan timeout, TimeProvider time)
     {
-        if (HasEnded || _requests.Writer.TryWrite(request))
+        if (IsCompleted || _requests.Writer.TryWrite(request))
         {
             return;
         }
@@ -91,7 +91,7 @@ internal sealed class NodeImagesCall(string nodeId)
             if (await node.MoveNext(_stop.Token) && node.Current.Result is { } result)
             {
                 result.NodeId = nodeId;
-                End(result);
+                Complete(result);
                 return;
             }
         }
@@ -109,7 +109,7 @@ internal sealed class NodeImagesCall(string nodeId)
     }
 
     /// <summary>Fails the request, unless it has already completed.</summary>
-    public void Fail(SwarmException reason) => End(new NodeImagesResult { NodeId = nodeId, Error = reason.Message });
+    public void Fail(SwarmException reason) => Complete(new NodeImagesResult { NodeId = nodeId, Error = reason.Message });
 
     /// <summary>Aborts the request if the node is still working on it.</summary>
     public void Stop()
@@ -118,7 +118,7 @@ internal sealed class NodeImagesCall(string nodeId)
         _stop.Cancel();
     }
 
-    private void End(NodeImagesResult result)
+    private void Complete(NodeImagesResult result)
     {
         _result.TrySetResult(result);
         Stop();

@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// <content>Selects nodes for image operations (load, list and remove) and dispatches the requests.</content>
 internal sealed partial class NodeRequestsMachine
 {
-    private const string ImagesStoppedText = "the request did not complete because the leader changed. Try again";
+    private const string ImagesStoppedMessage = "the request did not complete because the leader changed. Try again";
 
     /// <summary>Resolves the nodes targeted by an image request.</summary>
     /// <param name="selection">The node IDs, or null or empty for all nodes that run containers.</param>

@@ -72,7 +72,7 @@ internal sealed partial class NodeRequestsService
 
     internal Task PullImageAsync(PullImageRequest request, IServerStreamWriter<NodeImagesResult> results, ServerCallContext context)
     {
-        if (Swarm.Core.Internal.ImageReference.FindProblem(request.Name) is { } problem)
+        if (Swarm.Core.Internal.ImageReference.FindError(request.Name) is { } problem)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);
         }
@@ -176,7 +176,7 @@ internal sealed partial class NodeRequestsService
         CancellationToken client
     )
     {
-        while (calls.Any(static c => !c.HasEnded))
+        while (calls.Any(static c => !c.IsCompleted))
         {
             if (!await requests.MoveNext(client))
             {

@@ -28,14 +28,14 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
     public async Task ListenAsync(string nodeId, IAsyncStreamWriter<TaskDial> dials, CancellationToken cancellationToken)
     {
         _listeners.GetValueOrDefault(nodeId)?.Wake();
-        var listener = new Listener { Owed = _searches.GetValueOrDefault(nodeId)?.Count ?? 0 };
+        var listener = new Listener { PendingDials = _searches.GetValueOrDefault(nodeId)?.Count ?? 0 };
         _listeners[nodeId] = listener;
         using CancellationTokenRegistration registration = cancellationToken.Register(() => mailbox.Post(listener.Wake));
         try
         {
             while (IsCurrent() && !cancellationToken.IsCancellationRequested)
             {
-                var dial = new TaskDial { Count = (uint)listener.Owed };
+                var dial = new TaskDial { Count = (uint)listener.PendingDials };
                 Task woken = listener.Reset();
                 await dials.WriteAsync(dial, CancellationToken.None);
                 await woken;
@@ -65,12 +65,12 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
         _searches[nodeId].Add(search);
         using CancellationTokenRegistration registration = cancellationToken.Register(() => search.Found.TrySetCanceled(cancellationToken));
         using ITimer timeout = After(ReachTimeout, () => search.Found.TrySetResult(null));
-        using ITimer hedge = After(HedgeDelay, () => AskEveryone(search));
+        using ITimer hedge = After(HedgeDelay, () => AskAllManagers(search));
         try
         {
             if (_listeners.TryGetValue(nodeId, out Listener? listener))
             {
-                listener.Ring();
+                listener.RequestDial();
             }
             else if (askOthers && _routes.TryGetValue(nodeId, out string? manager))
             {
@@ -78,7 +78,7 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
             }
             else
             {
-                AskEveryone(search);
+                AskAllManagers(search);
             }
 
             return await search.Found.Task;
@@ -106,14 +106,14 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
     private ITimer After(TimeSpan delay, Action action) =>
         mailbox.Time.CreateTimer(_ => mailbox.Post(action), null, delay, Timeout.InfiniteTimeSpan);
 
-    private void AskEveryone(Search search)
+    private void AskAllManagers(Search search)
     {
         if (search.Found.Task.IsCompleted)
         {
             return;
         }
 
-        _listeners.GetValueOrDefault(search.NodeId)?.Ring();
+        _listeners.GetValueOrDefault(search.NodeId)?.RequestDial();
         foreach (string manager in getOtherManagers().Where(manager => search.AsksOthers && !search.Calls.ContainsKey(manager)))
         {
             mailbox.Observe(AskAsync(manager, search));
@@ -185,11 +185,11 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
         private TaskCompletionSource? _woken;
 
         /// <summary>Gets or sets the number of dials that the node has not been told about.</summary>
-        public int Owed { get; set; }
+        public int PendingDials { get; set; }
 
-        public void Ring()
+        public void RequestDial()
         {
-            Owed++;
+            PendingDials++;
             Wake();
         }
 
@@ -197,7 +197,7 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
 
         public Task Reset()
         {
-            Owed = 0;
+            PendingDials = 0;
             _woken = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             return _woken.Task;
         }

@@ -56,7 +56,7 @@ internal static class TaskRequestRules
     }
 
     private static void CheckId(string id, string kind) =>
-        Require(ForeignText.IsPrintable(id, MaxIdLength), $"a {kind} ID must have 1 to {MaxIdLength} printable characters");
+        Require(UntrustedText.IsPrintable(id, MaxIdLength), $"a {kind} ID must have 1 to {MaxIdLength} printable characters");
 
     private static void CheckCommand(CommandStart command)
     {

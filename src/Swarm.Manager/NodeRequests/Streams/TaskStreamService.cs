@@ -186,7 +186,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
     {
         if ((request.Exec ?? request.StartCommand?.Program) is { } program)
         {
-            LogExec(logger, NodeRequestsService.Describe(caller), ForeignText.Clean(program.Command[0]), task.Id);
+            LogExec(logger, NodeRequestsService.Describe(caller), UntrustedText.Sanitize(program.Command[0]), task.Id);
         }
         else if (!TaskSettings.IsStandalone(task))
         {

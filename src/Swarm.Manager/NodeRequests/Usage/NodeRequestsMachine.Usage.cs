@@ -47,7 +47,7 @@ internal sealed partial class NodeRequestsMachine
         _usageReaders.Add(stream, new UsageReader(request));
         if (_usageReaders.Count == 1)
         {
-            UpdateMeasuring();
+            UpdateSampling();
         }
 
         // Limit how long the first report waits for all nodes.
@@ -176,7 +176,7 @@ internal sealed partial class NodeRequestsMachine
     }
 
     // Tells nodes to start sampling when the first reader arrives, and to stop when the last one leaves.
-    private void UpdateMeasuring()
+    private void UpdateSampling()
     {
         foreach (RequestedNode node in _nodes.Values)
         {

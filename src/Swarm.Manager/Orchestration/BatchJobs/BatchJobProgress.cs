@@ -8,21 +8,21 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The progress of a batch job's current run.</summary>
-/// <param name="HasEnded">Whether the run has no tasks running or left to run.</param>
+/// <param name="HasFinished">Whether the run has no tasks running or left to run.</param>
 /// <param name="HasSucceeded">
 /// Whether the run has finished with all its work complete. A restored batch job keeps its last run's result.
 /// </param>
-internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceeded)
+internal readonly record struct BatchJobProgress(bool HasFinished, bool HasSucceeded)
 {
     private const int MaxErrorLength = 1000;
 
     /// <summary>Checks whether a run has finished. The error is null unless the run failed.</summary>
-    public static bool HasRunEnded(Service batchJob, ulong run, IStoreReader state, out string? error)
+    public static bool HasRunFinished(Service batchJob, ulong run, IStoreReader state, out string? error)
     {
         error = null;
         bool isCurrent = run == batchJob.GetRun();
         BatchJobProgress progress = Of(batchJob, state);
-        if (isCurrent && !progress.HasEnded)
+        if (isCurrent && !progress.HasFinished)
         {
             return false;
         }
@@ -54,7 +54,7 @@ internal readonly record struct BatchJobProgress(bool HasEnded, bool HasSucceede
     {
         if (!BatchJobRuns.HasStarted(batchJob))
         {
-            return new BatchJobProgress(HasEnded: true, HasSucceeded: BatchJobRuns.HasCompletedBeforeBackup(batchJob));
+            return new BatchJobProgress(HasFinished: true, HasSucceeded: BatchJobRuns.HasCompletedBeforeBackup(batchJob));
         }
 
         ulong run = batchJob.GetRun();

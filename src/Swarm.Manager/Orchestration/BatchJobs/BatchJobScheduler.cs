@@ -93,7 +93,7 @@ internal sealed class BatchJobScheduler : IController
         }
 
         _due.Set(id, plan.Due);
-        if (plan.WaitsForEnd)
+        if (plan.WaitsForCompletion)
         {
             _waiting.Add(id);
         }

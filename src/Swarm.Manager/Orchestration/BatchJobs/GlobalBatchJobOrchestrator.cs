@@ -40,14 +40,14 @@ internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options =
         if (head.Get<Node>(key.NodeId) is not { } node)
         {
             // Node IDs are never reused, so remove all tasks in this slot.
-            return End(slot.All.FirstOrDefault(), TaskState.Remove);
+            return StopTask(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
         bool mustLeave =
             node.MustBeEmpty() && !Array.Exists(slot.Runnable, t => node.KeepsWhileDraining(t) || NodeDrain.SurvivesRestart(t, node));
         if (mustLeave || !NodeFit.Allows(batchJob.Spec?.Task, node))
         {
-            return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
+            return StopTask(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }
 
         bool open = NodeAvailabilityRules.AcceptsTasks(node) && NodeFit.Matches(batchJob.Spec?.Task, node);
@@ -65,6 +65,6 @@ internal sealed class GlobalBatchJobOrchestrator(OrchestrationOptions? options =
         return step with { Write = tx => tx.CreateTask(batchJob.Id, key, desired) };
     }
 
-    private static SlotDecision End(ClusterTask? task, TaskState desired) =>
+    private static SlotDecision StopTask(ClusterTask? task, TaskState desired) =>
         task is null ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = SlotPlanner.Write(task, desired) };
 }

@@ -18,7 +18,7 @@ internal sealed class ScheduledService(Service batchJob, IStoreReader head) : Cr
 
     protected override DateTimeOffset? ChangedAt => batchJob.Meta?.UpdatedAt.ToTime();
 
-    protected override bool IsRunning => !BatchJobProgress.Of(batchJob, head).HasEnded;
+    protected override bool IsRunning => !BatchJobProgress.Of(batchJob, head).HasFinished;
 
     private protected override (ulong Number, DateTimeOffset Start)? LastRun =>
         batchJob.JobStatus?.LastExecution.ToTime() is { } start ? (batchJob.GetRun(), start) : null;
@@ -27,11 +27,11 @@ internal sealed class ScheduledService(Service batchJob, IStoreReader head) : Cr
 
     protected override bool TryReadRule(
         TimeZoneInfo? zone,
-        [NotNullWhen(true)] out CronRule? rule,
+        [NotNullWhen(true)] out CronSchedule? rule,
         [NotNullWhen(false)] out string? problem
     ) => BatchJobSchedule.TryRead(batchJob.Spec.Annotations, out rule, out problem, zone);
 
-    private protected override DateTimeOffset GetLastEnd(DateTimeOffset now) =>
+    private protected override DateTimeOffset GetLastFinishTime(DateTimeOffset now) =>
         head.TasksByService(batchJob.Id)
             .Where(task => task.GetRun() == batchJob.GetRun())
             .Select(static task => task.StatusAt())
@@ -39,6 +39,6 @@ internal sealed class ScheduledService(Service batchJob, IStoreReader head) : Cr
             .DefaultIfEmpty()
             .Max();
 
-    protected override bool HasEnded(PlannedRun run, out string? failure) =>
-        BatchJobProgress.HasRunEnded(batchJob, run.Run, head, out failure);
+    protected override bool HasFinished(PlannedRun run, out string? failure) =>
+        BatchJobProgress.HasRunFinished(batchJob, run.Run, head, out failure);
 }

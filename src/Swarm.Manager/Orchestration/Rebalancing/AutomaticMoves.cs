@@ -86,7 +86,7 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         if (_hasChanged)
         {
             DateTimeOffset limit = (_firstChange ??= now).After(MaxWait),
-                quiet = now.After(MoveDelays.First);
+                quiet = now.After(MoveDelays.InitialDelay);
             _hasChanged = false;
             _due = quiet < limit ? quiet : limit;
         }
@@ -94,7 +94,7 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
         if (_due <= now)
         {
             _firstChange = null;
-            _due = _delays.GetNextEnd(now);
+            _due = _delays.GetNextExpiry(now);
             if (Plan(context) is { Count: > 0 } moves && !context.TryUpdate(tx => RebalanceRequests.Start(tx, moves, MaxParallel)))
             {
                 _due = now;

@@ -16,7 +16,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
     public static MoveState Of(TaskMoveInProgress move, IStoreReader head, ControllerTime time, TimeSpan startTimeout)
     {
         ClusterTask? after = head.Get<ClusterTask>(move.NewTaskId);
-        if (after is not null && RestartSupervisor.EndedByItself(after))
+        if (after is not null && RestartSupervisor.TerminatedUnprompted(after))
         {
             string error = after.Status.Err.Length > 0 ? after.Status.Err : $"it entered state {after.Status.State}";
             return new MoveState(MoveResult.Failed, Reason: $"the new task {after.Id} failed: {error}");

@@ -88,7 +88,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             MoveState state = MoveState.Of(move, head, time, options.UpdateStartTimeout);
             if (state.Result != MoveResult.InProgress)
             {
-                return tx => End(tx, move, state);
+                return tx => FinishMove(tx, move, state);
             }
 
             due = due < state.Due ? due : state.Due ?? due;
@@ -139,7 +139,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             return false;
         }
 
-        if (RebalancePlans.FindObstacle(service) is not null || head.Get<ClusterTask>(move.TaskId) is not { } task)
+        if (RebalancePlans.FindSkipReason(service) is not null || head.Get<ClusterTask>(move.TaskId) is not { } task)
         {
             return false;
         }
@@ -160,7 +160,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         return targetAcceptsTasks && new SlotTasks(head.TasksBySlot(move.ServiceId, move.Slot)).Runnable.Length == 1;
     }
 
-    private static void End(IStoreTransaction tx, TaskMoveInProgress move, MoveState state)
+    private static void FinishMove(IStoreTransaction tx, TaskMoveInProgress move, MoveState state)
     {
         RebalanceStatus status = RebalanceRequests.Read(tx);
         status.InProgress.Remove(move);

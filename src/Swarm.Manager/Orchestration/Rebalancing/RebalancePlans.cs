@@ -59,11 +59,11 @@ internal static class RebalancePlans
             nodes.AddOrUpdateTask(task, now);
             if (takesPart is not null && task.JobIteration is not null)
             {
-                nodes.SetEnding(task.Id, isEnding: true);
+                nodes.SetOutgoing(task.Id, isOutgoing: true);
             }
         }
 
-        new EndingTasks(nodes).Load(state);
+        new OutgoingTasks(nodes).Load(state);
         var plan = new RebalancePlan();
         var movable = new List<ClusterTask>();
         foreach (Service service in state.All<Service>().OrderBy(static s => s.Id, StringComparer.Ordinal))
@@ -73,13 +73,13 @@ internal static class RebalancePlans
                 continue;
             }
 
-            if (FindObstacle(service) is { } reason)
+            if (FindSkipReason(service) is { } reason)
             {
                 plan.FixedServices.Add(new FixedService { ServiceId = service.Id, Reason = reason });
                 continue;
             }
 
-            movable.AddRange(state.TasksByService(service.Id).Where(t => CanMove(t, service, state) && !nodes.IsEnding(t.Id)));
+            movable.AddRange(state.TasksByService(service.Id).Where(t => CanMove(t, service, state) && !nodes.IsOutgoing(t.Id)));
         }
 
         NodeTaskCount[] counts =
@@ -114,7 +114,7 @@ internal static class RebalancePlans
     }
 
     /// <summary>Gets the reason a service can't currently be rebalanced, or null if it can.</summary>
-    internal static string? FindObstacle(Service service)
+    internal static string? FindSkipReason(Service service)
     {
         string? label = RebalanceLabels.Get(service.Spec?.Annotations);
         if (label == RebalanceLabels.Never)
@@ -136,8 +136,8 @@ internal static class RebalancePlans
         }
 
         if (
-            LocalVolumes.GetSources(service.Spec?.Task).Any(source => LocalVolumes.MustStay(service.Spec!, source))
-            || LocalVolumes.GetFollowed(service.Spec!, service.Spec!.Task).Count > 0
+            LocalVolumes.GetSources(service.Spec?.Task).Any(source => LocalVolumes.IsPinned(service.Spec!, source))
+            || LocalVolumes.GetColocatedSources(service.Spec!, service.Spec!.Task).Count > 0
         )
         {
             return "its tasks are pinned to their data";

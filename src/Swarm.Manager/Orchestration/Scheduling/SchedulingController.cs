@@ -17,7 +17,7 @@ namespace Swarm.Manager;
 internal sealed class SchedulingController : IController
 {
     private readonly PlacementQueue _queue;
-    private readonly EndingTasks _ending;
+    private readonly OutgoingTasks _outgoing;
     private readonly WorkQueue<string> _unwanted = new();
     private readonly PluginComparison _plugins = new();
     private readonly PluginRetries? _retries;
@@ -30,7 +30,7 @@ internal sealed class SchedulingController : IController
     public SchedulingController(OrchestrationOptions? options = null)
     {
         _queue = new PlacementQueue((options ?? new OrchestrationOptions()).Placement);
-        _ending = new EndingTasks(_queue.Nodes);
+        _outgoing = new OutgoingTasks(_queue.Nodes);
         _retries = options?.PluginRetries;
     }
 
@@ -47,7 +47,7 @@ internal sealed class SchedulingController : IController
         context.ForEach<Node>(NodeChanged);
         context.ForEach<Volume>(_queue.VolumeChanged);
         context.ForEach<ClusterTask>(task => Enqueue(task, context.Now));
-        _ending.Load(context.Head);
+        _outgoing.Load(context.Head);
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -75,7 +75,7 @@ internal sealed class SchedulingController : IController
                 break;
         }
 
-        _ending.OnChanged(change, head);
+        _outgoing.OnChanged(change, head);
         _queue.ObjectChanged(change.Old, change.New);
     }
 
@@ -88,7 +88,7 @@ internal sealed class SchedulingController : IController
 
         while (_unwanted.TryPeek(out string? id))
         {
-            if (context.Head.Get<ClusterTask>(id) is { } task && IsUnwanted(task) && !context.TryUpdateOrSkip(task, tx => End(tx, task)))
+            if (context.Head.Get<ClusterTask>(id) is { } task && IsUnwanted(task) && !context.TryUpdateOrSkip(task, tx => ShutDown(tx, task)))
             {
                 return true;
             }
@@ -171,7 +171,7 @@ internal sealed class SchedulingController : IController
         }
     }
 
-    private static void End(IStoreTransaction tx, ClusterTask task) =>
+    private static void ShutDown(IStoreTransaction tx, ClusterTask task) =>
         tx.Update(
             PendingReason
                 .With(task, "")

@@ -96,7 +96,7 @@ internal static class DrainedSlot
 
     private static DateTimeOffset GetRetryTime(ClusterTask successor, ControllerTime time)
     {
-        if (!RestartSupervisor.EndedByItself(successor))
+        if (!RestartSupervisor.TerminatedUnprompted(successor))
         {
             return time.Now;
         }

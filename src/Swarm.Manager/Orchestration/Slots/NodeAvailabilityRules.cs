@@ -11,7 +11,7 @@ internal static class NodeAvailabilityRules
     public static bool AcceptsTasks(Node node) =>
         node.Status?.State == NodeStatus.Types.State.Ready
         && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
-        && !OtherCluster.Stops(node);
+        && !OtherCluster.IsClusterStopped(node);
 
     /// <summary>Determines whether a node change could affect existing tasks or allow new ones.</summary>
     public static bool CanAffectTasks(Node? before, Node? after) =>
@@ -19,7 +19,7 @@ internal static class NodeAvailabilityRules
         || after is null
         || before.Status?.State != after.Status?.State
         || before.IsLeaving() != after.IsLeaving()
-        || before.HasEnded() != after.HasEnded()
+        || before.HasExited() != after.HasExited()
         || before.Status?.Addr != after.Status?.Addr
         || before.Role != after.Role
         || !Equals(before.Spec, after.Spec)

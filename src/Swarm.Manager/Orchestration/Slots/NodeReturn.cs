@@ -70,7 +70,7 @@ internal static class NodeReturn
     private static bool HasOldData(ClusterTask task, ServiceSpec service, IStoreReader head) =>
         LocalVolumes
             .GetSources(task.Spec)
-            .Where(source => LocalVolumes.MustStay(service, source))
+            .Where(source => LocalVolumes.IsPinned(service, source))
             .Select(source => DataLocationRecords.Read(head.Get<Resource>(DataLocationRecords.GetId(service, task, source))))
             .Any(location => location is not null && location.NodeId != task.NodeId);
 

@@ -17,7 +17,7 @@ internal static class ScaleDownOrder
         int excess,
         IReadOnlySet<ulong> busy
     ) =>
-        LocalVolumes.GetSources(service.Task).Any(source => LocalVolumes.MustStay(service, source))
+        LocalVolumes.GetSources(service.Task).Any(source => LocalVolumes.IsPinned(service, source))
             ? [.. slots.Keys.Reverse().Take(excess)]
             : Choose(slots, excess, busy);
 

@@ -67,7 +67,7 @@ internal static class SlotCrashes
 
     // A task that crashes in its first instruction may never report that it is running.
     private static bool WasLostWithHost(ClusterTask task, Node? node) =>
-        task.Status.HasEndedWithHost()
+        task.Status.HasExitedWithHost()
         || (
             task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
             && task.DesiredState > TaskState.Ready

@@ -65,7 +65,7 @@ internal static class SlotPlanner
             return new SlotDecision(info, main, Write(stopped, TaskState.Shutdown), null);
         }
 
-        if (RestartSupervisor.EndedByItself(main) ? !early : main.ObservedState().IsTerminal() || NodeDrain.MustLeave(main, head))
+        if (RestartSupervisor.TerminatedUnprompted(main) ? !early : main.ObservedState().IsTerminal() || NodeDrain.MustLeave(main, head))
         {
             return PlanSuccessor(service, key, slot, main, mayReplace, head, info);
         }
@@ -126,7 +126,7 @@ internal static class SlotPlanner
         // With start-first, another task in the slot may still be running. The new task neither waits for it nor stops it.
         TaskState desired = RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: false, head);
         int restarts = RestartSupervisor.CountRestarts(main);
-        return new SlotDecision(info, main, Replace, null) { Event = RestartSupervisor.EndedByItself(main) ? "restart" : "reschedule" };
+        return new SlotDecision(info, main, Replace, null) { Event = RestartSupervisor.TerminatedUnprompted(main) ? "restart" : "reschedule" };
 
         void Replace(IStoreTransaction tx)
         {
@@ -134,7 +134,7 @@ internal static class SlotPlanner
             ClusterTask? model = OldSpecs.ForRestart(main, service, tx);
 
             // Don't carry the restart count over to a different release.
-            bool hasSameWork = model is not null || SpecForm.HasSameWork(main.Spec, service.Spec?.Task);
+            bool hasSameWork = model is not null || SpecNormalizer.HasSameWork(main.Spec, service.Spec?.Task);
             tx.CreateTask(service.Id, key, desired, hasSameWork ? restarts : 0, model: model, replaced: main);
         }
     }

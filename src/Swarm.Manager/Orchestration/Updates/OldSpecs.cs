@@ -21,7 +21,7 @@ internal static class OldSpecs
     /// <summary>Gets the task to use as the template for a new slot.</summary>
     public static ClusterTask? ForNewSlot(Service service, IStoreReader head)
     {
-        if (!HasCanaries(service) && !(UpdateRules.IsPaused(service) && service.Spec.HasChosenReplicas()))
+        if (!HasCanaries(service) && !(UpdateRules.IsPaused(service) && service.Spec.HasAutoscaledReplicas()))
         {
             return null;
         }
@@ -56,7 +56,7 @@ internal static class OldSpecs
     /// stale placement rules.
     /// </summary>
     public static TaskSpec GetSpec(ClusterTask model, Service service) =>
-        service.PreviousSpec?.Task is { } previous && SpecForm.HasSameWork(model.Spec, previous) ? previous : model.Spec;
+        service.PreviousSpec?.Task is { } previous && SpecNormalizer.HasSameWork(model.Spec, previous) ? previous : model.Spec;
 
     // An update has no status until the orchestrator has checked all slots.
     private static bool HasCanaries(Service service) =>

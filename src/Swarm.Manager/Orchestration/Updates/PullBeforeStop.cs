@@ -38,7 +38,7 @@ internal static class PullBeforeStop
     {
         if (
             service.Spec?.Task?.Container is null
-            || Array.Exists(slot.All, t => Equals(t.SpecVersion, service.SpecVersion) && RestartSupervisor.EndedByItself(t))
+            || Array.Exists(slot.All, t => Equals(t.SpecVersion, service.SpecVersion) && RestartSupervisor.TerminatedUnprompted(t))
         )
         {
             return null;

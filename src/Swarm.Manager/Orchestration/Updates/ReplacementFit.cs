@@ -19,7 +19,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     private const string NewTask = "new";
 
     // How long the cache is kept after the last check.
-    private static readonly TimeSpan KeepTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan CacheLifetime = TimeSpan.FromMinutes(1);
 
     private readonly HashSet<string> _loaded = new(StringComparer.Ordinal);
     private TaskPlacer _placer = new(new NodeSet(options));
@@ -72,7 +72,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     /// </summary>
     public void Trim(DateTimeOffset now)
     {
-        if (_loaded.Count > 0 && now - _lastCheck > KeepTime)
+        if (_loaded.Count > 0 && now - _lastCheck > CacheLifetime)
         {
             Clear();
         }

@@ -37,7 +37,7 @@ public static class TaskFreshness
             return false;
         }
 
-        if (!SpecForm.HasCurrentWork(task, service))
+        if (!SpecNormalizer.HasCurrentWork(task, service))
         {
             return true;
         }

@@ -69,7 +69,7 @@ internal sealed class UpdateSupervisor(
                 ? Write(
                     service,
                     State.Updating,
-                    Canaries.GetCount(service.Spec) > 0 ? StatusText.Create(StatusReason.CanariesStart) : "update in progress"
+                    Canaries.GetCount(service.Spec) > 0 ? StatusText.Create(StatusReason.CanariesStarting) : "update in progress"
                 )
                 : default;
         }
@@ -113,7 +113,7 @@ internal sealed class UpdateSupervisor(
 
         if (areReady != service.HasWaitingCanaries())
         {
-            return Write(service, State.Updating, StatusText.Create(areReady ? StatusReason.CanariesWait : StatusReason.CanariesStart));
+            return Write(service, State.Updating, StatusText.Create(areReady ? StatusReason.CanariesAwaitingPromotion : StatusReason.CanariesStarting));
         }
 
         return new Step(Write: null, areReady ? promotion : monitored);
@@ -241,7 +241,7 @@ internal sealed class UpdateSupervisor(
 
         // A newly added slot isn't part of the update. After a leader change, an updated slot is recognized by its old tasks.
         bool isAdded = !progress.IsUpdated(key) && fresh.Count == slot.All.Length;
-        if (fresh.Count == 0 || (isAdded && !entry.Service.TestsAllNewTasks()))
+        if (fresh.Count == 0 || (isAdded && !entry.Service.MonitorsAllNewTasks()))
         {
             return null;
         }
@@ -254,12 +254,12 @@ internal sealed class UpdateSupervisor(
             if (FailedEarly(progress, task, rules))
             {
                 // Copy the error into the message, because autoscaling can remove the task at any time.
-                bool keepsError = entry.Service.Spec.HasChosenReplicas() && task.Status.Err.Length > 0;
-                string error = keepsError ? ": " + ForeignText.Clean(task.Status.Err) : "";
+                bool keepsError = entry.Service.Spec.HasAutoscaledReplicas() && task.Status.Err.Length > 0;
+                string error = keepsError ? ": " + UntrustedText.Sanitize(task.Status.Err) : "";
                 progress.Failed.TryAdd(key, new UpdateFailure($"{SwarmKitTexts.TaskFailure}{task.Id}{error}", task.Id));
             }
 
-            if (task.ObservedState() == TaskState.Running || RestartSupervisor.EndedByItself(task))
+            if (task.ObservedState() == TaskState.Running || RestartSupervisor.TerminatedUnprompted(task))
             {
                 started ??= progress.StartTimes.GetValueOrDefault(task.Id) ?? task.StatusAt();
             }
@@ -326,7 +326,7 @@ internal sealed class UpdateSupervisor(
         }
 
         // A machine that comes back from a power failure reports all of its tasks as failed.
-        if (!RestartSupervisor.EndedByItself(task) || CompletedAsExpected(task) || NodeReturn.WasLost(task))
+        if (!RestartSupervisor.TerminatedUnprompted(task) || CompletedAsExpected(task) || NodeReturn.WasLost(task))
         {
             return false;
         }

@@ -21,7 +21,7 @@ internal static class ClientAddressRules
     /// </remarks>
     public static IEnumerable<PacketRule> Limit(PacketRule translate, OverlayNetwork network, IPAddress balancer, HostPlan host)
     {
-        if (network.KeptAddresses is not { } kept)
+        if (network.ClientAddressPreservation is not { } kept)
         {
             return [translate];
         }
@@ -42,7 +42,7 @@ internal static class ClientAddressRules
     /// <summary>Gets the rules that record which remote load balancer a connection came through and mark its replies.</summary>
     public static IEnumerable<PacketRule> MarkReplies(OverlayNetwork network, IPAddress balancer, bool hasIpvs)
     {
-        if (network.KeptAddresses is null)
+        if (network.ClientAddressPreservation is null)
         {
             yield break;
         }
@@ -75,7 +75,7 @@ internal static class ClientAddressRules
     /// <summary>Gets the entries that steer client packets through this host's firewall and send replies back into the tunnel.</summary>
     public static IEnumerable<KernelEntry> RedirectFrames(OverlayNetwork network)
     {
-        if (network is not { KeptAddresses: { } kept, HasTunnel: true, IsLinkedToHost: true })
+        if (network is not { ClientAddressPreservation: { } kept, HasTunnel: true, IsLinkedToHost: true })
         {
             yield break;
         }
@@ -111,7 +111,7 @@ internal static class ClientAddressRules
         var network = new OverlayNetwork("trial", 1, [IPNetwork.Parse("192.0.2.0/24")], [balancer])
         {
             HasUplink = true,
-            KeptAddresses = new KeptAddresses([OverlayPlan.LinkAddressOf([balancer])]),
+            ClientAddressPreservation = new ClientAddressPreservation([OverlayPlan.LinkAddressOf([balancer])]),
         };
         FrameRulesEntry frames = RedirectFrames(network).OfType<FrameRulesEntry>().Single();
         try

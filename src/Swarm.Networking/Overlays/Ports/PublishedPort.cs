@@ -27,7 +27,7 @@ public sealed record PublishedPort(IpvsProtocol Protocol, ushort Port, string Se
 
     /// <summary>
     /// Gets whether tasks always see the load balancer's address, even with <see cref="IsLocal"/> or
-    /// <see cref="OverlayNetwork.KeptAddresses"/>.
+    /// <see cref="OverlayNetwork.ClientAddressPreservation"/>.
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

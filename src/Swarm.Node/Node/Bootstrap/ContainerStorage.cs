@@ -44,12 +44,12 @@ internal static class ContainerStorage
         Mount? mount = mounts
             .Select(Parse)
             .OfType<Mount>()
-            .Where(mount => (directory + "/").StartsWith(mount.Place, StringComparison.Ordinal))
-            .OrderBy(static mount => mount.Place.Length)
+            .Where(mount => (directory + "/").StartsWith(mount.MountPoint, StringComparison.Ordinal))
+            .OrderBy(static mount => mount.MountPoint.Length)
             .LastOrDefault();
         return mount is not null
             && (
-                mount.Place == "/" || mount.Type == "tmpfs" || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal)
+                mount.MountPoint == "/" || mount.Type == "tmpfs" || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal)
             );
     }
 
@@ -63,7 +63,7 @@ internal static class ContainerStorage
         return new Mount(source, place.Replace(@"\040", " ", StringComparison.Ordinal).TrimEnd('/') + "/", after.Split(' ')[0]);
     }
 
-    private sealed record Mount(string Source, string Place, string Type);
+    private sealed record Mount(string Source, string MountPoint, string Type);
 }
 
 /// <summary>

@@ -26,7 +26,7 @@ internal sealed class FormationCalls(
     private const byte Caller = 1;
     private const byte Server = 2;
     private const int MaxProblemLength = 300;
-    private const string OtherSecret =
+    private const string SecretMismatchMessage =
         "it has a different secret or cluster name. Set the same SwarmNodeOptions.Secret and Cluster.Name on all machines. "
             + "To rotate the secret, set Cluster.PreviousSecret to the old one";
 
@@ -51,15 +51,15 @@ internal sealed class FormationCalls(
     /// <param name="peers">The peer addresses.</param>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>One reply for each peer, in the same order.</returns>
-    public Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
-        AskAsync(peers, Timeout.InfiniteTimeSpan, cancellationToken);
+    public Task<IReadOnlyList<PeerReply>> QueryPeersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
+        QueryPeersAsync(peers, Timeout.InfiniteTimeSpan, cancellationToken);
 
     /// <summary>
     /// Queries several peers, but stops waiting shortly after a manager responds, because DNS may list dead hosts that never answer.
     /// </summary>
-    /// <inheritdoc cref="AskAsync(IReadOnlyList{string}, CancellationToken)"/>
+    /// <inheritdoc cref="QueryPeersAsync(IReadOnlyList{string}, CancellationToken)"/>
     public async Task<IReadOnlyList<PeerReply>> FindManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken) =>
-        [.. (await AskAsync(peers, WaitAfterManager, cancellationToken)).Select(CheckClock)];
+        [.. (await QueryPeersAsync(peers, WaitAfterManager, cancellationToken)).Select(CheckClock)];
 
     /// <summary>Checks whether a peer has a manager certificate issued by the given root, regardless of its secret.</summary>
     public async Task<bool> IsManagerAsync(string peer, ByteString root, CancellationToken cancellationToken)
@@ -87,11 +87,11 @@ internal sealed class FormationCalls(
                 reply.Address,
                 null,
                 $"its clock differs from the local clock by {difference.TotalMinutes:0} minutes. Synchronize the clocks",
-                IsMistake: true
+                IsMisconfigured: true
             );
     }
 
-    private async Task<IReadOnlyList<PeerReply>> AskAsync(
+    private async Task<IReadOnlyList<PeerReply>> QueryPeersAsync(
         IReadOnlyList<string> peers,
         TimeSpan afterManager,
         CancellationToken cancellationToken
@@ -111,7 +111,7 @@ internal sealed class FormationCalls(
 
         async Task<PeerReply> AskOneAsync(string peer)
         {
-            PeerReply reply = await AskAsync(peer, end.Token);
+            PeerReply reply = await QueryPeersAsync(peer, end.Token);
             if (reply.State?.JoinToken.Length > 0)
             {
                 enough.CancelAfter(afterManager);
@@ -121,7 +121,7 @@ internal sealed class FormationCalls(
         }
     }
 
-    private async Task<PeerReply> AskAsync(string peer, CancellationToken cancellationToken)
+    private async Task<PeerReply> QueryPeersAsync(string peer, CancellationToken cancellationToken)
     {
         try
         {
@@ -137,11 +137,11 @@ internal sealed class FormationCalls(
                 Nonce = nonce,
                 Challenge = (await client.GetRootAsync(new PeerRootRequest(), call)).Challenge,
             };
-            request.Proof = Prove(Caller, root, request);
+            request.Proof = ComputeProof(Caller, root, request);
             PeerStateResponse state = await client.GetStateAsync(request, call);
-            return IsProof(state.Proof, Server, root, request)
+            return VerifyProof(state.Proof, Server, root, request)
                 ? new PeerReply(peer, state)
-                : new PeerReply(peer, null, OtherSecret, IsMistake: true);
+                : new PeerReply(peer, null, SecretMismatchMessage, IsMisconfigured: true);
         }
         catch (RpcException e)
         {
@@ -164,25 +164,25 @@ internal sealed class FormationCalls(
             null,
             error.Code switch
             {
-                SwarmErrorCode.PermissionDenied => OtherSecret,
+                SwarmErrorCode.PermissionDenied => SecretMismatchMessage,
                 SwarmErrorCode.Unimplemented => "it is becoming a manager, or is running without SwarmNodeOptions.Peers",
                 SwarmErrorCode.DeadlineExceeded => "the request timed out",
-                _ => ForeignText.Clean(error.Message[..Math.Min(error.Message.Length, MaxProblemLength)]).TrimEnd('.'),
+                _ => UntrustedText.Sanitize(error.Message[..Math.Min(error.Message.Length, MaxProblemLength)]).TrimEnd('.'),
             },
-            IsMistake: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated
+            IsMisconfigured: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated
         );
 
     private IRpcConnection Connect(RpcTrust trust, string peer) =>
         transport.CreateConnector(trust).Connect(peer, SwarmRoleNames.CertificateAuthority);
 
-    private ByteString Prove(byte side, ByteString root, PeerStateRequest request)
+    private ByteString ComputeProof(byte side, ByteString root, PeerStateRequest request)
     {
         byte[] message = [side, .. SHA256.HashData(root.Span), .. SHA256.HashData(request.Challenge.Span), .. request.Nonce.Span];
         return ByteString.CopyFrom(HMACSHA256.HashData(_key.Value, message));
     }
 
-    private bool IsProof(ByteString proof, byte side, ByteString root, PeerStateRequest request) =>
-        CryptographicOperations.FixedTimeEquals(proof.Span, Prove(side, root, request).Span);
+    private bool VerifyProof(ByteString proof, byte side, ByteString root, PeerStateRequest request) =>
+        CryptographicOperations.FixedTimeEquals(proof.Span, ComputeProof(side, root, request).Span);
 
     private sealed class FormationService(
         FormationCalls calls,
@@ -203,7 +203,7 @@ internal sealed class FormationCalls(
         public override Task<PeerStateResponse> GetState(PeerStateRequest request, ServerCallContext context)
         {
             ByteString root = credentials.Current!.RootPem;
-            if (!calls.IsProof(request.Proof, Caller, root, request))
+            if (!calls.VerifyProof(request.Proof, Caller, root, request))
             {
                 throw new SwarmException(SwarmErrorCode.PermissionDenied, "the caller did not prove that it knows the secret");
             }
@@ -214,7 +214,7 @@ internal sealed class FormationCalls(
             }
 
             PeerStateResponse state = getState().Clone();
-            state.Proof = calls.Prove(Server, root, request);
+            state.Proof = calls.ComputeProof(Server, root, request);
             state.Time = Timestamp.FromDateTimeOffset(time.GetUtcNow());
             return Task.FromResult(state);
         }

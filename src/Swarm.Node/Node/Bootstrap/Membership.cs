@@ -28,7 +28,7 @@ internal abstract class Membership
     public virtual bool IsEphemeral => false;
 
     /// <summary>Gets whether the node rejoins automatically after the cluster removes or forgets it.</summary>
-    public virtual bool JoinsAgain => false;
+    public virtual bool RejoinsAutomatically => false;
 
     /// <summary>Gets whether the node reselects its addresses on every start, because the machine's addresses may change.</summary>
     public virtual bool SelectsAddresses => false;
@@ -73,7 +73,7 @@ internal abstract class Membership
     public abstract Task<NodeCredentials?> JoinAsync(EntryKind kind, CancellationToken cancellationToken);
 
     /// <summary>Selects the addresses of a node that belongs to a cluster.</summary>
-    public virtual Task UseOwnAddressesAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public virtual Task SelectLocalAddressesAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     /// <summary>Gets the address that the node chose to advertise, or an empty string if there is none.</summary>
     public abstract string GetSelectedAddress(ManagerAddress manager);

@@ -15,7 +15,7 @@ internal sealed class OtherClusterMachine
     // A single round can miss a cluster that is mid-election, and a cluster that just stopped still holds leases for a few seconds.
     private const int RoundsBeforeRelease = 2;
 
-    private int _calmRounds;
+    private int _conflictFreeRounds;
 
     public static ClusterRank GetRank(Cluster cluster) =>
         new()
@@ -47,13 +47,13 @@ internal sealed class OtherClusterMachine
             stored is { Wins: true } && (own.Priority <= stored.Priority || others.Any(static r => !r.State!.Rank.IsStopped));
         if (mustStayStopped && !loses)
         {
-            _calmRounds = 0;
+            _conflictFreeRounds = 0;
             return stored;
         }
 
         bool releases = stored is not null && (found is null || (stored.Wins && !loses));
-        _calmRounds = releases ? _calmRounds + 1 : 0;
-        return releases && _calmRounds < RoundsBeforeRelease ? stored : found;
+        _conflictFreeRounds = releases ? _conflictFreeRounds + 1 : 0;
+        return releases && _conflictFreeRounds < RoundsBeforeRelease ? stored : found;
     }
 
     // Keep the stored address, so that reaching a different manager each round doesn't cause a write.

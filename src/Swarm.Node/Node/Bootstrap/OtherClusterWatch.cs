@@ -50,7 +50,7 @@ internal sealed class OtherClusterWatch(SwarmManager manager, PeerList list, For
             _ownManagers.Clear();
         }
 
-        IReadOnlyList<PeerReply> replies = await calls.AskAsync(
+        IReadOnlyList<PeerReply> replies = await calls.QueryPeersAsync(
             [.. (await list.GetManagersAsync(stopping)).Except(_ownManagers)],
             stopping
         );

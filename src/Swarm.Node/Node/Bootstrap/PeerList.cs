@@ -78,7 +78,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     /// <summary>Finds this node's entry and derives its addresses from it. Explicitly configured addresses take precedence.</summary>
     /// <returns>The entry, or null if none currently matches this machine.</returns>
     /// <exception cref="SwarmException">InvalidArgument: more than one entry matches this machine.</exception>
-    public async Task<OwnPeer?> FindOwnAsync(UsedAddresses options, string nodeName, CancellationToken cancellationToken)
+    public async Task<LocalPeer?> FindLocalPeerAsync(EffectiveAddresses options, string nodeName, CancellationToken cancellationToken)
     {
         IReadOnlyList<string> all = await GetAllAsync(cancellationToken);
         Task<IPAddress[]>[] resolving = [.. all.Select(peer => ResolveAsync(peer, cancellationToken))];
@@ -89,7 +89,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         }
 
         Lazy<IPAddress[]> local = new(network.GetAddresses);
-        (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsOwn(peer.Entry, peer.Addresses, options, nodeName, local))];
+        (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsLocalEntry(peer.Entry, peer.Addresses, options, nodeName, local))];
         if (own.Length > 1)
         {
             throw new SwarmException(
@@ -100,7 +100,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         }
 
         bool isUnlisted = own.Length == 0 && DnsName is not null && all.Count > 0;
-        if (isUnlisted && GuessOwnEntry(options, found.SelectMany(static p => p.Addresses)) is { } unlisted)
+        if (isUnlisted && GuessLocalEntry(options, found.SelectMany(static p => p.Addresses)) is { } unlisted)
         {
             own = [(unlisted, await ResolveAsync(unlisted, cancellationToken))];
         }
@@ -137,19 +137,19 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
 
         if (options.Advertise.Length > 0 || !NodeAddresses.IsWildcard(RpcAddress.ParseListen(listen).Address))
         {
-            return new OwnPeer(entry, listen, options.Advertise);
+            return new LocalPeer(entry, listen, options.Advertise);
         }
 
         // Clients need an IP address to reach tasks. Skip loopback addresses, which many systems return for their own host name.
         IPAddress? advertised = FindLiteral(entry)
             ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && (!isIPv6 || IsIPv6(a)) && local.Value.Contains(a))
             ?? others.Select(network.FindSource).OfType<IPAddress>().FirstOrDefault();
-        return new OwnPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
+        return new LocalPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
     }
 
     private static bool IsIPv6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
 
-    private static bool IsOwn(string entry, IPAddress[] addresses, UsedAddresses options, string nodeName, Lazy<IPAddress[]> local)
+    private static bool IsLocalEntry(string entry, IPAddress[] addresses, EffectiveAddresses options, string nodeName, Lazy<IPAddress[]> local)
     {
         string configured;
         if (options.Advertise.Length > 0)
@@ -187,7 +187,7 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
     }
 
     // Cached DNS results may predate this host. It only has to be listed to create a cluster, not to join one.
-    private string? GuessOwnEntry(UsedAddresses options, IEnumerable<IPAddress> peers)
+    private string? GuessLocalEntry(EffectiveAddresses options, IEnumerable<IPAddress> peers)
     {
         if (options.Advertise.Length > 0)
         {
@@ -258,4 +258,4 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
 /// <param name="Entry">The entry, as HOST:PORT.</param>
 /// <param name="Listen">The value for <see cref="NodeAddressOptions.Listen"/>.</param>
 /// <param name="Advertise">The value for <see cref="NodeAddressOptions.Advertise"/>.</param>
-internal sealed record OwnPeer(string Entry, string Listen, string Advertise);
+internal sealed record LocalPeer(string Entry, string Listen, string Advertise);

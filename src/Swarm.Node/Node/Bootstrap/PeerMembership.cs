@@ -16,22 +16,22 @@ using Swarm.Rpc;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Drives <see cref="FirstStartMachine"/> to find the cluster for a node configured with <see cref="SwarmNodeOptions.Peers"/>. Use only on
+/// Drives <see cref="BootstrapMachine"/> to find the cluster for a node configured with <see cref="SwarmNodeOptions.Peers"/>. Use only on
 /// the node's mailbox.
 /// </summary>
 internal sealed class PeerMembership(NodeContext context, PeerList list) : Membership
 {
     /// <summary>Recovery advice for when only workers remain. Workers don't accept connections, so they look like missing peers.</summary>
-    public const string IfAllManagersAreLost =
+    public const string AllManagersLostAdvice =
         "Check whether a manager is still running on any host. The stored objects are lost only if none is. "
             + "In that case, restart all hosts with empty state directories";
 
     /// <summary>
-    /// How long to go without a manager before showing <see cref="IfAllManagersAreLost"/>. Longer than a normal startup or handover.
+    /// How long to go without a manager before showing <see cref="AllManagersLostAdvice"/>. Longer than a normal startup or handover.
     /// </summary>
     public static readonly TimeSpan AdviceDelay = TimeSpan.FromSeconds(20);
 
-    private const int MinDifferentCharacters = 8;
+    private const int MinDistinctCharacters = 8;
     private const int MaxJoinPolls = 4;
 
     private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
@@ -63,7 +63,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         context.Configured.Storage.IsEphemeral
         ?? (!list.IsLocal && context.Dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path));
 
-    public override bool JoinsAgain => true;
+    public override bool RejoinsAutomatically => true;
 
     public override bool SelectsAddresses => true;
 
@@ -74,7 +74,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     public override bool ExpectsOthers => true;
 
     public override int ExpectedManagers =>
-        context.Options.WantedManagers is { } wanted
+        context.Options.DesiredManagers is { } wanted
             ? HandoverRules.GetTarget(wanted, list.DnsName is null ? context.Options.Peers.Count : context.Options.Cluster.MinPeers)
             : 0;
 
@@ -87,13 +87,13 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     public override string GetSelectedAddress(ManagerAddress manager) => context.Addresses.Advertise;
 
     public override async Task<string?> FindAddressAsync(ManagerAddress manager, CancellationToken cancellationToken) =>
-        (await list.FindOwnAsync(UsedAddresses.Of(context.Configured), context.Configured.NodeName, cancellationToken))?.Advertise;
+        (await list.FindLocalPeerAsync(EffectiveAddresses.Of(context.Configured), context.Configured.NodeName, cancellationToken))?.Advertise;
 
     // An existing cluster member must start even if it can't find its peer entry.
-    public override async Task UseOwnAddressesAsync(CancellationToken cancellationToken)
+    public override async Task SelectLocalAddressesAsync(CancellationToken cancellationToken)
     {
         WarnAboutRisks();
-        if (await TryUseOwnAddressesAsync(cancellationToken) is not null || context.Addresses.HasListenPort)
+        if (await TrySelectLocalAddressesAsync(cancellationToken) is not null || context.Addresses.HasListenPort)
         {
             return;
         }
@@ -121,11 +121,11 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         try
         {
-            string? own = context.Options.Cluster.CanVote ? await WaitForOwnEntryAsync(linked.Token) : null;
+            string? own = context.Options.Cluster.CanVote ? await WaitForLocalEntryAsync(linked.Token) : null;
             var delay = new ExponentialBackoff(context.Time, RoundDelay, MaxJoinDelay);
             while (
-                await (own is null ? WaitForManagerAsync(linked.Token) : AskUntilDecidedAsync(own, linked.Token))
-                    is FirstStartStep.Join join
+                await (own is null ? WaitForManagerAsync(linked.Token) : PollUntilDecidedAsync(own, linked.Token))
+                    is BootstrapStep.Join join
             )
             {
                 // Keep showing the previous attempt's error, which is more actionable.
@@ -199,7 +199,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         }
 
         // Our managers reject the secret while it is being rotated, but anyone can send that rejection.
-        string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
+        string[] rejecting = [.. replies.Where(static r => r.IsMisconfigured).Select(static r => r.Address)];
         Task<bool>[] checks = [.. rejecting.Select(peer => _calls.IsManagerAsync(peer, own.RootPem, cancellationToken))];
         for (int i = 0; i < checks.Length; i++)
         {
@@ -229,7 +229,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
                 break;
             }
 
-            string[] rejecting = [.. replies.Where(static r => r.IsMistake).Select(static r => r.Address)];
+            string[] rejecting = [.. replies.Where(static r => r.IsMisconfigured).Select(static r => r.Address)];
             IReadOnlyList<PeerReply> again = await previous.FindManagersAsync(rejecting, cancellationToken);
             replies =
             [
@@ -241,17 +241,17 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     }
 
     // Non-voting nodes don't take part in forming the cluster.
-    private async Task<FirstStartStep> WaitForManagerAsync(CancellationToken cancellationToken)
+    private async Task<BootstrapStep> WaitForManagerAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
             IReadOnlyList<PeerReply> replies = await FindManagersAsync(await list.GetAllAsync(cancellationToken), cancellationToken);
             if (replies.Where(static reply => reply.State?.JoinToken.Length > 0).ToList() is { Count: > 0 } managers)
             {
-                return new FirstStartStep.Join(managers);
+                return new BootstrapStep.Join(managers);
             }
 
-            if (await list.FindOwnAsync(context.Addresses, context.Options.NodeName, cancellationToken) is { } own)
+            if (await list.FindLocalPeerAsync(context.Addresses, context.Options.NodeName, cancellationToken) is { } own)
             {
                 Report(
                     $"this node cannot vote, but it is listed as peer {own.Entry}, so the other peers are waiting for it. "
@@ -261,7 +261,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             }
             else
             {
-                PeerReply? wrong = replies.FirstOrDefault(static reply => reply.IsMistake);
+                PeerReply? wrong = replies.FirstOrDefault(static reply => reply.IsMisconfigured);
                 string reason = wrong is null ? "none of its peers is a manager yet" : $"{wrong.Address}: {wrong.Problem}";
                 Report($"this node cannot vote and is waiting for a cluster: {reason}", isMistake: wrong is not null);
             }
@@ -270,11 +270,11 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         }
     }
 
-    private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)
+    private async Task<string> WaitForLocalEntryAsync(CancellationToken cancellationToken)
     {
         while (true)
         {
-            if (await TryUseOwnAddressesAsync(cancellationToken) is { } own)
+            if (await TrySelectLocalAddressesAsync(cancellationToken) is { } own)
             {
                 return own;
             }
@@ -292,9 +292,9 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         }
     }
 
-    private async Task<string?> TryUseOwnAddressesAsync(CancellationToken cancellationToken)
+    private async Task<string?> TrySelectLocalAddressesAsync(CancellationToken cancellationToken)
     {
-        if (await list.FindOwnAsync(context.Addresses, context.Options.NodeName, cancellationToken) is not { } own)
+        if (await list.FindLocalPeerAsync(context.Addresses, context.Options.NodeName, cancellationToken) is not { } own)
         {
             return null;
         }
@@ -322,10 +322,10 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         context.UseAddresses(context.Addresses with { Listen = listen, Advertise = advertise });
 
     // The temporary server stops before the node joins or creates a cluster, so a response from it always means that the node has none.
-    private async Task<FirstStartStep> AskUntilDecidedAsync(string own, CancellationToken cancellationToken)
+    private async Task<BootstrapStep> PollUntilDecidedAsync(string own, CancellationToken cancellationToken)
     {
         // A node without an identity has no saved managers, so that slot is reused for the agreed peer list.
-        FirstStartMachine machine = CreateMachine(own, Dependencies.Identity.LoadManagers());
+        BootstrapMachine machine = CreateMachine(own, Dependencies.Identity.LoadManagers());
         var absent = new AbsentPeers(MaxDnsAge);
         IReadOnlyList<string> found = await list.GetAllAsync(cancellationToken);
         machine.BeginRound(found);
@@ -344,27 +344,27 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             IReadOnlyList<string> others = machine.BeginRound(found);
             _state = machine.State;
             IReadOnlyList<PeerReply> replies = await FindManagersAsync(others, cancellationToken);
-            FirstStartStep step = machine.EndRound([.. replies.Select(reply => _state.IsAgreed ? reply : absent.Check(reply))]);
+            BootstrapStep step = machine.EndRound([.. replies.Select(reply => _state.IsAgreed ? reply : absent.Check(reply))]);
             switch (step)
             {
-                case FirstStartStep.Join or FirstStartStep.Create:
+                case BootstrapStep.Join or BootstrapStep.Create:
                     return step;
-                case FirstStartStep.Agree agree:
+                case BootstrapStep.Agree agree:
                     Dependencies.Identity.SaveManagers(agree.Peers);
                     break;
             }
 
             _state = machine.State;
-            if (step is FirstStartStep.Wait wait)
+            if (step is BootstrapStep.Wait wait)
             {
-                Report(wait.MayHaveLostState && list.DnsName is not null ? AddAdvice(wait.Reason) : wait.Reason, wait.IsMistake);
+                Report(wait.MayHaveLostState && list.DnsName is not null ? AddAdvice(wait.Reason) : wait.Reason, wait.IsMisconfigured);
                 await Task.Delay(RoundDelay, context.Time, cancellationToken);
                 found = await list.GetAllAsync(cancellationToken);
             }
         }
     }
 
-    private FirstStartMachine CreateMachine(string own, IReadOnlyList<string> agreed) =>
+    private BootstrapMachine CreateMachine(string own, IReadOnlyList<string> agreed) =>
         new(Dependencies.Ids.NewId(), own, agreed)
         {
             DnsName = list.DnsName,
@@ -400,7 +400,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             Availability = context.Options.Placement.Availability,
 
             // These managers may be replaced at any time, so give up early and query the peers again.
-            MaxTries = 2,
+            MaxAttempts = 2,
             MaxPolls = MaxJoinPolls,
             RetryDelay = RoundDelay,
         };
@@ -422,7 +422,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     }
 
     private string AddAdvice(string reason) =>
-        context.Time.GetElapsedTime(_started) < AdviceDelay ? reason : $"{reason.TrimEnd('.')}. {IfAllManagersAreLost}";
+        context.Time.GetElapsedTime(_started) < AdviceDelay ? reason : $"{reason.TrimEnd('.')}. {AllManagersLostAdvice}";
 
     private void Report(string reason, bool isMistake)
     {
@@ -443,13 +443,13 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         }
         else
         {
-            HostingLog.WaitsForPeers(context.Logger, reason);
+            HostingLog.WaitingForPeers(context.Logger, reason);
         }
     }
 
     private void WarnAboutRisks()
     {
-        if (context.Options.Secret!.Distinct().Count() is < MinDifferentCharacters and var count)
+        if (context.Options.Secret!.Distinct().Count() is < MinDistinctCharacters and var count)
         {
             HostingLog.WeakSecret(context.Logger, count);
         }

@@ -36,7 +36,7 @@ internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string>
         IReadOnlyList<string> addresses = FindOtherAddresses();
         string shown = string.Join(", ", addresses);
         var join = new JoinOptions { Token = Rpc.JoinToken.Parse(token), Availability = context.Options.Placement.Availability };
-        join.MaxTries = waits ? int.MaxValue : Math.Max(join.MaxTries, 2 * addresses.Count);
+        join.MaxAttempts = waits ? int.MaxValue : Math.Max(join.MaxAttempts, 2 * addresses.Count);
         string problem = "";
         join.CallFailed = error =>
         {
@@ -74,7 +74,7 @@ internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string>
     // All managers may share one address list. Skip this node's address, since it isn't listening yet.
     private IReadOnlyList<string> FindOtherAddresses()
     {
-        UsedAddresses own = context.Addresses;
+        EffectiveAddresses own = context.Addresses;
         string[] others = [.. managers.Where(a => !NodeAddresses.IsAdvertised(a, own.Advertise, own.Listen))];
         return others.Length > 0 ? others : managers;
     }

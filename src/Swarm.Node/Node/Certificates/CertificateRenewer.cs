@@ -63,7 +63,7 @@ internal sealed class CertificateRenewer(
     public Func<CancellationToken, Task<NodeCredentials?>> FindValid { get; init; } = static _ => Task.FromResult<NodeCredentials?>(null);
 
     /// <summary>Gets a callback that checks whether the local Raft log has a leader and no record of this node's demotion.</summary>
-    public Func<bool> IsManagerInOwnLog { get; init; } = static () => false;
+    public Func<bool> IsManagerInLocalLog { get; init; } = static () => false;
 
     /// <summary>
     /// Gets or sets whether the certificate exists only in memory, in which case it is renewed as soon as the node has a session.
@@ -133,7 +133,7 @@ internal sealed class CertificateRenewer(
         catch (Exception e)
         {
             // A custom identity store can throw anything.
-            HostingLog.RootNotTaken(logger, e.Message);
+            HostingLog.RootNotApplied(logger, e.Message);
         }
     }
 
@@ -269,7 +269,7 @@ internal sealed class CertificateRenewer(
     private bool IsOutdated(NodeCredentials renewed)
     {
         NodeRole current = credentials.Current!.Role;
-        return renewed.Role != current && (_roleSinceRequest == current || (current == NodeRole.Manager && IsManagerInOwnLog()));
+        return renewed.Role != current && (_roleSinceRequest == current || (current == NodeRole.Manager && IsManagerInLocalLog()));
     }
 
     // Evaluated per request, because the managers (which may include this node) can change during a renewal.
@@ -293,7 +293,7 @@ internal sealed class CertificateRenewer(
             }
             catch (SwarmException e)
             {
-                HostingLog.RootNotTaken(logger, e.Message);
+                HostingLog.RootNotApplied(logger, e.Message);
             }
         }
 

@@ -32,15 +32,15 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     public Action<IReadOnlyList<string>> Found { get; set; } = static _ => { };
 
     /// <summary>Checks whether the node knew of other managers in its last session. Never throws.</summary>
-    public bool KnewOthers()
+    public bool KnewOtherManagers()
     {
         try
         {
-            return context.Dependencies.Identity.LoadManagers().Any(a => !own.IsOwn(a));
+            return context.Dependencies.Identity.LoadManagers().Any(a => !own.IsLocalManager(a));
         }
         catch (Exception e)
         {
-            HostingLog.ManagersNotKept(context.Logger, e.Message);
+            HostingLog.ManagersNotSaved(context.Logger, e.Message);
             return false;
         }
     }
@@ -61,7 +61,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
             known.AddRange((await DiscoverAsync(discovery, isRequired && known.Count == 0, cancellationToken)).Except(known));
         }
 
-        return [.. known.Where(a => !own.IsOwn(a)).Take(SwarmNodeOptions.MaxManagers)];
+        return [.. known.Where(a => !own.IsLocalManager(a)).Take(SwarmNodeOptions.MaxManagers)];
     }
 
     /// <summary>Sets the managers without saving them.</summary>
@@ -192,7 +192,7 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         }
         catch (Exception e)
         {
-            HostingLog.ManagersNotKept(context.Logger, e.Message);
+            HostingLog.ManagersNotSaved(context.Logger, e.Message);
         }
     }
 }

@@ -117,7 +117,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private static IEnumerable<IPAddress> GetOwnAddresses()
+    private static IEnumerable<IPAddress> GetLocalAddresses()
     {
         try
         {
@@ -177,7 +177,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     {
         if (_core.HasWorkers && (_addressesReadAt is not { } last || _mailbox.Time.GetElapsedTime(last) > AddressesValidity))
         {
-            _core.SetOwnAddresses(GetOwnAddresses());
+            _core.SetLocalAddresses(GetLocalAddresses());
             _addressesReadAt = _mailbox.Time.GetTimestamp();
         }
 
@@ -234,7 +234,7 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
 
         _listener = listener;
         _hasFailed = false;
-        WorkerIntroducerLog.Listens(_logger, _options.Port);
+        WorkerIntroducerLog.Listening(_logger, _options.Port);
 
         // Keep the proxy I/O off the mailbox.
         _accepting = Task.Run(() => _connections.AcceptAsync(listener));
@@ -294,7 +294,7 @@ internal static partial class WorkerIntroducerLog
         Level = LogLevel.Information,
         Message = "this manager is listening on port {Port} to introduce the cluster's Docker Engines to each other"
     )]
-    public static partial void Listens(ILogger logger, int port);
+    public static partial void Listening(ILogger logger, int port);
 
     [LoggerMessage(
         EventId = 61,

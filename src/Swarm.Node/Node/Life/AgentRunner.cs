@@ -26,7 +26,7 @@ internal sealed class AgentRunner(
     ManagerAddress address,
     KnownManagers managers,
     ManagerRouter router,
-    Action<NodeLifeInput> report
+    Action<NodeLifecycleInput> report
 ) : IAgentObserver
 {
     private const ulong InstanceStream = 4;
@@ -53,7 +53,7 @@ internal sealed class AgentRunner(
     /// <param name="isAlone">True to use only the local manager, after a recovery.</param>
     /// <param name="stopping">Canceled when the node stops or leaves, which aborts startup and suppresses further events.</param>
     /// <exception cref="SwarmException">No manager is known, or the stored tasks cannot be read.</exception>
-    public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, bool isAlone, CancellationToken stopping)
+    public async Task<NodeLifecycleInput> StartAsync(CertificateRenewer renewer, SeededRandom random, bool isAlone, CancellationToken stopping)
     {
         _renewer = renewer;
         _stopping = stopping;
@@ -98,7 +98,7 @@ internal sealed class AgentRunner(
         try
         {
             await agent.StartAsync(stopping);
-            return new NodeLifeInput.AgentStarted();
+            return new NodeLifecycleInput.AgentStarted();
         }
         catch
         {
@@ -140,7 +140,7 @@ internal sealed class AgentRunner(
         {
             _unknownCount = 0;
             managers.OnSessionOpened();
-            report(new NodeLifeInput.SessionOpened());
+            report(new NodeLifecycleInput.SessionOpened());
         });
     }
 
@@ -154,9 +154,9 @@ internal sealed class AgentRunner(
 
         SwarmErrorCode code = error.Code;
         string reason = error.Message;
-        if (error.Reason == NodeInstances.CopyReason)
+        if (error.Reason == NodeInstances.CloneReason)
         {
-            Post(() => report(new NodeLifeInput.RejectedAsCopy()));
+            Post(() => report(new NodeLifecycleInput.RejectedAsCopy()));
         }
 
         bool isRejected = RpcErrors.IsNodeRemovedError(code, reason, context.Credentials.Current?.NodeId);
@@ -189,7 +189,7 @@ internal sealed class AgentRunner(
             _unknownCount += code == SwarmErrorCode.NotFound ? 1 : 0;
             if (isRejected || (context.IsEphemeral && code == SwarmErrorCode.NotFound && _unknownCount >= MaxUnknownCount))
             {
-                report(new NodeLifeInput.NodeRejected());
+                report(new NodeLifecycleInput.NodeRejected());
             }
 
             // A leaderless manager may have been demoted, and all the managers it knew may since have been replaced.
@@ -222,7 +222,7 @@ internal sealed class AgentRunner(
         Post(() =>
         {
             managers.OnManagersChanged(peers);
-            if (managerPart.Manager is not null && !peers.Any(p => address.IsOwn(p.Peer?.Addr ?? "")))
+            if (managerPart.Manager is not null && !peers.Any(p => address.IsLocalManager(p.Peer?.Addr ?? "")))
             {
                 // The other managers don't know this manager's new address yet. Add it so that the agent isn't stranded if their addresses
                 // change too.
@@ -263,7 +263,7 @@ internal sealed class AgentRunner(
         options.TrySleep = context.Quiescence.TrySleep;
         _isLeaving = false;
         options.IsFinalShutdown = () => context.IsEphemeral || _isLeaving || !context.Options.Tasks.KeepIrreplaceable;
-        options.KeepsIrreplaceableTasks = () => context.State.KeepsIrreplaceableTasks && !options.IsFinalShutdown();
+        options.ShouldKeepIrreplaceableTasks = () => context.State.KeepsIrreplaceableTasks && !options.IsFinalShutdown();
 
         // The node may have used a different address in its previous cluster.
         options.EngineLabels.Remove(DataPath.AddressLabel);
@@ -278,7 +278,7 @@ internal sealed class AgentRunner(
         }
 
         options.EngineLabels.Remove(ManagerSite.Label);
-        if (context.Options is { WantedManagers: not null, Cluster.CanVote: true })
+        if (context.Options is { DesiredManagers: not null, Cluster.CanVote: true })
         {
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(
                 context.Addresses.Advertise,
@@ -316,7 +316,7 @@ internal sealed class AgentRunner(
         options.Hostname = context.Options.NodeName;
         if (context.Options.Placement.GenericResources.Count > 0)
         {
-            options.GenericResources = NodeResourceText.Parse(context.Options.Placement.GenericResources);
+            options.GenericResources = GenericResourceParser.Parse(context.Options.Placement.GenericResources);
         }
 
         if (!context.Options.Tasks.AllowExec)

@@ -49,7 +49,7 @@ internal sealed partial class ClusterEntry
                 new JoinOptions
                 {
                     AddressCount = others.Count,
-                    MaxTries = others.Count,
+                    MaxAttempts = others.Count,
                     RetryDelay = TimeSpan.Zero,
                 },
                 linked.Token
@@ -73,7 +73,7 @@ internal sealed partial class ClusterEntry
         {
             NodeCredentials issued = await ManagerCertificate.IssueAsync(
                 Dependencies.Issuer,
-                Dependencies.Manager.ExternalAuthority,
+                Dependencies.Manager.ExternalCaClient,
                 store,
                 known,
                 Now,

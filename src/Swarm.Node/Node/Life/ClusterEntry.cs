@@ -57,11 +57,11 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
 
     /// <summary>Loads the identity saved by a previous run.</summary>
     /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
-    public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
+    public async Task<NodeLifecycleInput> LoadAsync(CancellationToken cancellationToken)
     {
         if (Dependencies.Transport is KestrelNodeTransport)
         {
-            KestrelNodeTransport.RequireHome();
+            KestrelNodeTransport.RequireHomeDirectory();
         }
 
         _bootstrap = null;
@@ -80,14 +80,14 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         }
 
         NodeCredentials? known = Dependencies.Identity.Load(Token);
-        RequireLogToForce(known);
+        RequireLogForForcedCluster(known);
         if (known is null)
         {
-            return new NodeLifeInput.NoIdentity();
+            return new NodeLifecycleInput.NoIdentity();
         }
 
         context.RestoreAddresses();
-        await context.Membership.UseOwnAddressesAsync(cancellationToken);
+        await context.Membership.SelectLocalAddressesAsync(cancellationToken);
         if (known.Role == NodeRole.Manager && Dependencies.Identity.LoadRoot() is { } root)
         {
             _bootstrap = LoadCluster(known, root);
@@ -100,7 +100,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         }
 
         context.Credentials.Replace(known);
-        return new NodeLifeInput.Entered(
+        return new NodeLifecycleInput.Entered(
             Dependencies.ManagerState.HasKeys ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded,
             known.Role,
             HasManagerData: Dependencies.ManagerState.HasState
@@ -111,22 +111,22 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
     /// Creates or joins a cluster. A joining node saves its identity immediately, whereas a new cluster is saved when the manager starts.
     /// </summary>
     /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
-    public async Task<NodeLifeInput> CreateIdentityAsync(EntryKind kind, CancellationToken cancellationToken)
+    public async Task<NodeLifecycleInput> CreateIdentityAsync(EntryKind kind, CancellationToken cancellationToken)
     {
         context.SaveAddresses(context.Addresses);
 
         if (await context.Membership.JoinAsync(kind, cancellationToken) is { } joined)
         {
             context.Credentials.Replace(joined);
-            return new NodeLifeInput.Entered(IdentityOrigin.Joined, joined.Role);
+            return new NodeLifecycleInput.Entered(IdentityOrigin.Joined, joined.Role);
         }
 
         ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
-        HostingLog.ClusterStarts(context.Logger, made.ClusterId, made.Node.NodeId);
+        HostingLog.ClusterStarting(context.Logger, made.ClusterId, made.Node.NodeId);
         _bootstrap = CreateBootstrap(made.ClusterId, made.Ca, made.Node);
         _isNewCluster = true;
         context.Credentials.Replace(made.Node);
-        return new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
+        return new NodeLifecycleInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
     }
 
     /// <summary>Finds a replacement when a running node's certificate becomes invalid, for example after a clock correction.</summary>
@@ -216,7 +216,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         }
     }
 
-    private void RequireLogToForce(NodeCredentials? known)
+    private void RequireLogForForcedCluster(NodeCredentials? known)
     {
         if (context.ForcesNewCluster && (known?.Role != NodeRole.Manager || !Dependencies.ManagerState.HasKeys))
         {

@@ -45,7 +45,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         context.Mailbox.Observe(running.DrainAsync());
         if (MustWait())
         {
-            HostingLog.HandoverBegins(
+            HostingLog.HandoverStarting(
                 context.Logger,
                 GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling(context.Dependencies.HandoverTimeout.TotalSeconds)))
             );
@@ -102,7 +102,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
     // Even the last ephemeral manager waits, because the platform may be starting a host that can take over the state.
     private bool MustWait()
     {
-        if (context.Options.WantedManagers is not { } wanted || manager.Consensus is null)
+        if (context.Options.DesiredManagers is not { } wanted || manager.Consensus is null)
         {
             return false;
         }
@@ -114,7 +114,7 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
 
         return manager.Manager is { } running
             && !HasLostLeader(running)
-            && HandoverRules.WillPassOnVote(running.Writer.Committed, context.Current.NodeId, wanted);
+            && HandoverRules.WillHandOverVote(running.Writer.Committed, context.Current.NodeId, wanted);
     }
 
     private bool HasLostLeader(SwarmManager running) => context.Time.GetUtcNow() - running.NoLeaderSince > MaxTimeWithoutLeader;

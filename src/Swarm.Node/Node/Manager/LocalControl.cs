@@ -14,27 +14,27 @@ namespace Swarm.Hosting;
 internal sealed class LocalControl : IAsyncDisposable
 {
     private const string Address = "unix:///in-process";
-    private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _ordinary;
-    private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _vital;
+    private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _regular;
+    private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _critical;
     private readonly IRpcConnection _connection;
 
     public LocalControl(SwarmManager manager, NodeCredentialsSource credentials, IMailboxFactory mailboxes)
     {
-        _ordinary = Listen(manager, credentials, mailboxes.Create);
-        _vital = Listen(manager, credentials, mailboxes.CreateVital);
-        _connection = Connect(isVital: false);
+        _regular = Listen(manager, credentials, mailboxes.Create);
+        _critical = Listen(manager, credentials, mailboxes.CreateDedicated);
+        _connection = Connect(isCritical: false);
     }
 
     public CallInvoker Invoker => _connection.Invoker;
 
     /// <summary>Opens an additional connection with a separate concurrent call limit. Thread-safe.</summary>
-    public IRpcConnection Connect(bool isVital) => (isVital ? _vital : _ordinary).Connector.Connect(Address, SwarmRoleNames.Manager);
+    public IRpcConnection Connect(bool isCritical) => (isCritical ? _critical : _regular).Connector.Connect(Address, SwarmRoleNames.Manager);
 
     public async ValueTask DisposeAsync()
     {
         await _connection.DisposeAsync();
-        await _ordinary.Listener.DisposeAsync();
-        await _vital.Listener.DisposeAsync();
+        await _regular.Listener.DisposeAsync();
+        await _critical.Listener.DisposeAsync();
     }
 
     private static (IAsyncDisposable, IRpcConnector) Listen(
@@ -43,7 +43,7 @@ internal sealed class LocalControl : IAsyncDisposable
         Func<string, Mailbox> createMailbox
     )
     {
-        var network = new InMemoryNetwork(new InMemoryNetworkOptions { PassesObjects = true });
+        var network = new InMemoryNetwork(new InMemoryNetworkOptions { SkipSerialization = true });
         InMemoryHost host = network.AddHost("in-process", createMailbox("in-process/client"));
         IAsyncDisposable listener = host.Listen(
             Address,

@@ -85,16 +85,16 @@ internal sealed class ManagerRunner(
         && managers.Others.Count > 0;
 
     /// <summary>Gets whether this node's desired role is still manager according to the local log.</summary>
-    public bool IsManagerInOwnLog =>
+    public bool IsManagerInLocalLog =>
         _running?.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Manager;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
     /// <summary>Connects to the local manager without networking or TLS, or returns null if it is not running. Thread-safe.</summary>
-    /// <param name="isVital">
+    /// <param name="isCritical">
     /// True to run calls on dedicated threads instead of the thread pool. Application code must not await them.
     /// </param>
-    public IRpcConnection? ConnectInProcess(bool isVital) => _running?.Local.Connect(isVital);
+    public IRpcConnection? ConnectInProcess(bool isCritical) => _running?.Local.Connect(isCritical);
 
     /// <summary>Starts the local manager and waits until it has the cluster state.</summary>
     /// <param name="bootstrap">The bootstrap data if this node created the cluster; otherwise, null.</param>
@@ -112,7 +112,7 @@ internal sealed class ManagerRunner(
     {
         address.Select();
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
-        Dependencies.Manager.Managers = context.Options.WantedManagers;
+        Dependencies.Manager.Managers = context.Options.DesiredManagers;
         Dependencies.Manager.HasPeers = context.Membership.TrustsWorkers;
         ManagerDisk disk = isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken);
         if (disk.Initial.HardState.IsRepairing)
@@ -127,10 +127,10 @@ internal sealed class ManagerRunner(
         bool isSaving = false;
         try
         {
-            if (await RunsElsewhereAsync(part, cancellationToken))
+            if (await IsRunningElsewhereAsync(part, cancellationToken))
             {
                 foundCopy();
-                throw new OperationCanceledException(NodeInstances.CopyMessage);
+                throw new OperationCanceledException(NodeInstances.CloneMessage);
             }
 
             part.Server = await ServeAsync(part.Manager, cancellationToken);
@@ -226,7 +226,7 @@ internal sealed class ManagerRunner(
     public async Task<string?> FindReasonToKeepLogAsync()
     {
         bool wasDemoted = _wasDemoted;
-        string? contradiction = Dependencies.ManagerState.FindContradiction();
+        string? contradiction = Dependencies.ManagerState.FindLogConflict();
         _wasDemoted = false;
         if (wasDemoted || contradiction is not null)
         {
@@ -262,10 +262,10 @@ internal sealed class ManagerRunner(
     }
 
     // Two members with the same ID could vote twice in a term, so a manager with a new address first probes the old one for a duplicate.
-    private async Task<bool> RunsElsewhereAsync(StartedManager part, CancellationToken cancellationToken)
+    private async Task<bool> IsRunningElsewhereAsync(StartedManager part, CancellationToken cancellationToken)
     {
         string nodeId = context.Current.NodeId;
-        if (part.Consensus.Members.FindByNode(nodeId)?.Addr is not { Length: > 0 } former || address.IsOwn(former))
+        if (part.Consensus.Members.FindByNode(nodeId)?.Addr is not { Length: > 0 } former || address.IsLocalManager(former))
         {
             return false;
         }
@@ -313,12 +313,12 @@ internal sealed class ManagerRunner(
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.Addresses.ControlSocket)",
             LocalServices = manager.LocalServices,
             Roles = manager.GetAllowedCallers,
-            VitalFeatureMethods = context.VitalFeatureMethods,
+            CriticalFeatureMethods = context.CriticalFeatureMethods,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,
             HasNewerCertificate = manager.HasNewerCertificate,
-            IsLastCertificate = manager.IsLastCertificate,
+            IsLatestCertificate = manager.IsLatestCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
             CertificateRejected = new SecondClusterWarning(
                 manager.Writer,
@@ -358,7 +358,7 @@ internal sealed class ManagerRunner(
 
     private ManagerConsensus CreateConsensus(ManagerDisk disk, ulong seed, CancellationToken stopping)
     {
-        var connector = new OwnAddressConnector(context.CreateVitalConnector(), address);
+        var connector = new LocalRedirectConnector(context.CreateCriticalConnector(), address);
         return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
         {
             UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),

@@ -49,8 +49,8 @@ internal sealed partial class ManagerRouter
     {
         lock (_gate)
         {
-            _shared ??= _sharedFailures % 2 == 0 ? ConnectToOwn(isVital: false) : null;
-            _shared ??= Connect(own.Manager is null ? _sharedFailures : _sharedFailures / 2, isVital: false);
+            _shared ??= _sharedFailures % 2 == 0 ? ConnectToLocal(isCritical: false) : null;
+            _shared ??= Connect(own.Manager is null ? _sharedFailures : _sharedFailures / 2, isCritical: false);
             return _shared;
         }
     }

@@ -31,7 +31,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     /// stale.
     /// </remarks>
     public IReadOnlyList<string> ForCertificates =>
-        !own.HasLeader && context.State.SessionManager is { Length: > 0 } manager && !(own.IsDemoted && address.IsOwn(manager))
+        !own.HasLeader && context.State.SessionManager is { Length: > 0 } manager && !(own.IsDemoted && address.IsLocalManager(manager))
             ? [manager]
             : Candidates;
 
@@ -50,8 +50,8 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     /// <summary>Creates the connector for the agent, which picks managers using SwarmKit's rules.</summary>
     public IRpcConnector CreateAgentConnector() =>
         new AgentConnector(
-            new OwnAddressConnector(
-                context.Dependencies.HasVitalSession ? context.CreateVitalConnector() : context.CreateConnector(),
+            new LocalRedirectConnector(
+                context.Dependencies.UsesLinkForSession ? context.CreateCriticalConnector() : context.CreateConnector(),
                 address
             ),
             address,
@@ -60,9 +60,9 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 
     /// <summary>Connects to a manager that can reach the leader.</summary>
     /// <param name="failures">The number of failed attempts, used to rotate through the managers.</param>
-    /// <param name="isVital">True if the calls must not depend on the thread pool.</param>
+    /// <param name="isCritical">True if the calls must not depend on the thread pool.</param>
     /// <exception cref="SwarmException">Unavailable: the node has failed or is not currently in a cluster.</exception>
-    public IRpcConnection Connect(int failures, bool isVital)
+    public IRpcConnection Connect(int failures, bool isCritical)
     {
         if (context.State.UnhandledError.Length > 0)
         {
@@ -76,7 +76,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 
         // A standalone manager must be called in-process, because a TLS call could not release the previous process's lease.
         bool isAlone = !context.Membership.ExpectsOthers && credentials.Role == NodeRole.Manager && managers.Others.Count == 0;
-        if ((isAlone || own.HasLeader) && ConnectToOwn(isVital) is { } inProcess)
+        if ((isAlone || own.HasLeader) && ConnectToLocal(isCritical) is { } inProcess)
         {
             return inProcess;
         }
@@ -87,7 +87,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         }
 
         IReadOnlyList<string> candidates = Candidates;
-        return ConnectToOther(candidates[failures % candidates.Count], isVital);
+        return ConnectToOther(candidates[failures % candidates.Count], isCritical);
     }
 
     /// <summary>
@@ -103,7 +103,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 
         int first = failures % others.Count;
         string[] pair = [others[first], others[(first + (others.Count / 2)) % others.Count]];
-        return [.. pair.Distinct().Skip(own.HasLeader ? 0 : 1).Select(other => ConnectToOther(other, isVital: true))];
+        return [.. pair.Distinct().Skip(own.HasLeader ? 0 : 1).Select(other => ConnectToOther(other, isCritical: true))];
     }
 
     /// <summary>Connects to a specific manager, even if it has no leader.</summary>
@@ -118,7 +118,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
 
         return manager.Length > 0
             ? context.CreateConnector().Connect(manager, SwarmRoleNames.Manager)
-            : own.ConnectInProcess(isVital: false)
+            : own.ConnectInProcess(isCritical: false)
                 ?? throw new SwarmException(SwarmErrorCode.Unavailable, "this node's manager is not running");
     }
 
@@ -141,14 +141,14 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         return context.State.UnhandledError.Length > 0 || (own.HasLeader ? used != own.Manager : used is not null && own.IsDemoted);
     }
 
-    private Route ConnectToOther(string manager, bool isVital)
+    private Route ConnectToOther(string manager, bool isCritical)
     {
-        IRpcConnector connector = isVital ? context.CreateVitalConnector() : context.CreateConnector();
-        return new Route(connector.Connect(manager, SwarmRoleNames.Manager), Own: null, context.Credentials.Current?.NodeId, manager);
+        IRpcConnector connector = isCritical ? context.CreateCriticalConnector() : context.CreateConnector();
+        return new Route(connector.Connect(manager, SwarmRoleNames.Manager), LocalManager: null, context.Credentials.Current?.NodeId, manager);
     }
 
-    private Route? ConnectToOwn(bool isVital) =>
-        own.Manager is { } manager && own.ConnectInProcess(isVital) is { } connection
+    private Route? ConnectToLocal(bool isCritical) =>
+        own.Manager is { } manager && own.ConnectInProcess(isCritical) is { } connection
             ? new Route(connection, manager, context.Credentials.Current?.NodeId, "the manager on this host")
             : null;
 
@@ -172,7 +172,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
         );
     }
 
-    private sealed record Route(IRpcConnection Connection, SwarmManager? Own, string? NodeId, string Name) : IRpcConnection
+    private sealed record Route(IRpcConnection Connection, SwarmManager? LocalManager, string? NodeId, string Name) : IRpcConnection
     {
         public CallInvoker Invoker => Connection.Invoker;
 
@@ -187,7 +187,7 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     {
         public IRpcConnection Connect(string address, string serverName)
         {
-            IRpcConnection? inProcess = ownAddress.IsOwn(address) ? own.ConnectInProcess(isVital: true) : null;
+            IRpcConnection? inProcess = ownAddress.IsLocalManager(address) ? own.ConnectInProcess(isCritical: true) : null;
             return inProcess ?? network.Connect(address, serverName);
         }
     }

@@ -97,13 +97,13 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         );
         meter.CreateObservableGauge(
             "swarm.cluster.scaling.replicas",
-            ScaledReplicasOfServices,
+            ScaledReplicasPerService,
             "{task}",
             "Replica count chosen by the autoscaler, per service"
         );
         meter.CreateObservableGauge(
             "swarm.cluster.host.certificate.remaining",
-            RemainingOfHosts,
+            RemainingPerHost,
             "s",
             "Time until each host name's certificate expires"
         );
@@ -120,7 +120,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         }
     }
 
-    private IEnumerable<Measurement<long>> ScaledReplicasOfServices() =>
+    private IEnumerable<Measurement<long>> ScaledReplicasPerService() =>
         manager() is { Writer.IsLeading: true } leader
             ? leader
                 .Writer.Committed.All<Service>()
@@ -128,7 +128,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
                 .Select(s => new Measurement<long>((long)s.Spec.Replicated.Replicas, [.. node(), new("service", s.Spec.Annotations.Name)]))
             : [];
 
-    private IEnumerable<Measurement<double>> RemainingOfHosts()
+    private IEnumerable<Measurement<double>> RemainingPerHost()
     {
         if (manager() is not { Writer.IsLeading: true } leader)
         {

@@ -46,7 +46,7 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>Gets the recorder that measures task startup latency on the leader.</summary>
     public TaskStarts TaskStarts { get; }
 
-    private LoadMonitor Load => _node.Life.Load;
+    private LoadMonitor Load => _node.Lifecycle.Load;
 
     /// <summary>Adds the observable instruments. Call once the node is fully constructed.</summary>
     public void Observe()
@@ -152,7 +152,7 @@ internal sealed class NodeTelemetry : IDisposable
         _node.Status is { Phase: not SwarmNodePhase.Stopped } status ? [new Measurement<long>(status.IsReady ? 1 : 0, NodeTags())] : [];
 
     private IEnumerable<Measurement<long>> Tasks() =>
-        _node.Life.Agent is not { } agent
+        _node.Lifecycle.Agent is not { } agent
             ? []
             : agent.TaskCounts.Select(c => new Measurement<long>(
                 c.Value,

@@ -63,7 +63,7 @@ internal sealed class ConnectionRules : IDisposable
             {
                 CertificateDigest = PemCertificates.GetDigest(ToPem(certificate)),
                 NotBefore = certificate.NotBefore.ToUniversalTime(),
-                IsLastCertificate = certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
+                IsLatestCertificate = certificate.NotAfter.ToUniversalTime() < _options.Time.GetUtcNow() && IsLastCertificate(certificate),
             };
     }
 
@@ -77,7 +77,7 @@ internal sealed class ConnectionRules : IDisposable
     public IDisposable WatchCertificate(PeerIdentity peer, Action close)
     {
         // Give a node with an expired certificate time to renew it.
-        TimeSpan half = peer.IsLastCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
+        TimeSpan half = peer.IsLatestCertificate ? RenewalTime : (peer.NotAfter - _options.Time.GetUtcNow()) / 2;
         TimeSpan delay = TimeSpan.FromTicks(Math.Clamp(half.Ticks, 0, MaxConnectionAge.Ticks));
         return new Watch(
             _options.Time.CreateTimer(_ => close(), null, delay, Timeout.InfiniteTimeSpan),
@@ -121,7 +121,7 @@ internal sealed class ConnectionRules : IDisposable
     // A node that was offline for a long time may have an expired certificate or have missed a root rotation, and clients never renew after
     // a rotation. Both must present the exact certificate that the cluster issued to them, so holding an old root key is not enough.
     private bool IsLastCertificate(X509Certificate certificate) =>
-        certificate is X509Certificate2 sent && _options.IsLastCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
+        certificate is X509Certificate2 sent && _options.IsLatestCertificate(CertificateSubject.Read(sent).CommonName, ToPem(sent));
 
     private void OnReplaced(object? sender, EventArgs e)
     {

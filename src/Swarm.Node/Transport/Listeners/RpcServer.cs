@@ -42,8 +42,8 @@ public sealed class RpcServer : IAsyncDisposable
     private readonly ILogger _logger;
     private readonly List<WebApplication> _listeners = [];
     private readonly CallerAuthorizer _authorizer;
-    private readonly ConnectionQuota _handshakesOfNodes;
-    private readonly ConnectionQuota _handshakesOfStrangers;
+    private readonly ConnectionQuota _nodeHandshakes;
+    private readonly ConnectionQuota _unknownPeerHandshakes;
     private readonly HandshakeQueue _handshakeQueue;
     private readonly ConnectionQuota _anonymousConnections;
     private readonly ConnectionRules _rules;
@@ -66,8 +66,8 @@ public sealed class RpcServer : IAsyncDisposable
         _loggers = DeferredLoggerFactory.Wrap(loggers);
         _logger = _loggers.CreateLogger<RpcServer>();
         _authorizer = new CallerAuthorizer(options, credentials, options.Time);
-        _handshakesOfNodes = new ConnectionQuota(options.MaxHandshakes);
-        _handshakesOfStrangers = new ConnectionQuota(options.MaxHandshakes);
+        _nodeHandshakes = new ConnectionQuota(options.MaxHandshakes);
+        _unknownPeerHandshakes = new ConnectionQuota(options.MaxHandshakes);
         _handshakeQueue = new HandshakeQueue(2 * Environment.ProcessorCount, options.HandshakeTimeout, options.Time);
         _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections);
         _rules = new ConnectionRules(options, credentials, _logger);
@@ -177,7 +177,7 @@ public sealed class RpcServer : IAsyncDisposable
             await ServeRemoteAsync(_port, cancellationToken);
         }
 
-        RpcLog.RemoteListens(_logger, _options.RemoteApiName, RemoteEndPoint);
+        RpcLog.RemoteListening(_logger, _options.RemoteApiName, RemoteEndPoint);
     }
 
     private async Task ServeOnDemandAsync(OpenPort port)
@@ -251,7 +251,7 @@ public sealed class RpcServer : IAsyncDisposable
             throw Explain(e, $"cannot create the control socket {path}", _options.ControlSocketPathSetting);
         }
 
-        RpcLog.ControlListens(_logger, path);
+        RpcLog.ControlListening(_logger, path);
     }
 
     private static SwarmException Explain(Exception error, string problem, string setting)
@@ -342,7 +342,7 @@ public sealed class RpcServer : IAsyncDisposable
     private bool IsNodeAddress(EndPoint? peer) =>
         peer is IPEndPoint { Address: var address } && _options.IsNodeAddress(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
 
-    private ConnectionQuota SelectHandshakes(EndPoint? peer) => IsNodeAddress(peer) ? _handshakesOfNodes : _handshakesOfStrangers;
+    private ConnectionQuota SelectHandshakes(EndPoint? peer) => IsNodeAddress(peer) ? _nodeHandshakes : _unknownPeerHandshakes;
 
     private IDisposable Enter(ConnectionQuota quota, ConnectionContext connection) =>
         Enter(quota, connection.RemoteEndPoint, () =>
@@ -375,11 +375,11 @@ public sealed class RpcServer : IAsyncDisposable
         context.GetHttpContext().Features.Get<PeerIdentity>()
         ?? throw new InvalidOperationException("the call's connection has no peer identity");
 
-    private sealed record HandshakeInProgress(IDisposable Place, IDisposable Slot) : IDisposable
+    private sealed record HandshakeInProgress(IDisposable Reservation, IDisposable Slot) : IDisposable
     {
         public void Dispose()
         {
-            Place.Dispose();
+            Reservation.Dispose();
             Slot.Dispose();
         }
     }

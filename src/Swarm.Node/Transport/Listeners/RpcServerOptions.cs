@@ -66,13 +66,13 @@ public sealed class RpcServerOptions : CallerRules
     /// Gets or sets the maximum number of connections per listener. On the remote API, only node connections count. The default is 16,384
     /// or three quarters of the process's open file limit, whichever is less.
     /// </summary>
-    public long MaxConnections { get; set; } = Math.Min(16_384, OpenFiles.ForNodes);
+    public long MaxConnections { get; set; } = Math.Min(16_384, FileDescriptorBudget.ForNodes);
 
     /// <summary>
     /// Gets or sets the maximum number of pending TLS handshakes on the remote API. When it is exceeded, the server closes the oldest
     /// connection from the address that has the most. The default is 2,048, or less if the open file limit is low.
     /// </summary>
-    internal int MaxHandshakes { get; set; } = OpenFiles.ForListener;
+    internal int MaxHandshakes { get; set; } = FileDescriptorBudget.ForListener;
 
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
     public AnonymousCallerLimits AnonymousCallers { get; set; } = new();

@@ -40,7 +40,7 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => inner.BeginScope(state);
 
-        public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(Lowered(logLevel));
+        public bool IsEnabled(LogLevel logLevel) => inner.IsEnabled(DowngradeLevel(logLevel));
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -48,7 +48,7 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => inner.Log(IsCancellation(exception) ? LogLevel.Debug : Lowered(logLevel), eventId, state, exception, formatter);
+        ) => inner.Log(IsCancellation(exception) ? LogLevel.Debug : DowngradeLevel(logLevel), eventId, state, exception, formatter);
 
         // The caller canceled or disconnected, and sees the error on its side. Kestrel has no exception type for a stream reset, so match
         // the message.
@@ -59,6 +59,6 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
                     or IOException { InnerException: OperationCanceledException }
                     or IOException { Message: "The client reset the request stream." };
 
-        private LogLevel Lowered(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
+        private LogLevel DowngradeLevel(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
     }
 }

@@ -21,7 +21,7 @@ public static class SwarmListenOptionsExtensions
     {
         ArgumentNullException.ThrowIfNull(listen);
         ArgumentOutOfRangeException.ThrowIfLessThan(max ?? 1, 1, nameof(max));
-        var quota = new ConnectionQuota(max ?? OpenFiles.ForListener);
+        var quota = new ConnectionQuota(max ?? FileDescriptorBudget.ForListener);
         listen.Use(next =>
             async connection =>
             {

@@ -182,7 +182,7 @@ internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage
         if (snapshot.Index >= core.SnapshotIndex)
         {
             ulong keepFrom = core.KeepFrom(snapshot.Index, Volatile.Read(ref _keepEntries), node.Options.KeepBytes);
-            keepFrom = Math.Min(keepFrom, core.KeepForFollowers(snapshot.Index, CatchUpBytes));
+            keepFrom = Math.Min(keepFrom, core.GetFirstIndexNeededByFollowers(snapshot.Index, CatchUpBytes));
             core.Compact(snapshot, keepFrom);
             node.Writing.PostCompaction(keepFrom);
         }

@@ -29,7 +29,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     private const int NonceBytes = 12;
     private readonly Lock _lock = new();
     private readonly IRandomBytes _random;
-    private readonly ulong _maxTexts;
+    private readonly ulong _maxEncryptions;
 
     // These fields are replaced, never modified, so readers need no lock.
     private volatile Dictionary<uint, LogDataKey> _keys = [];
@@ -39,14 +39,14 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     /// Creates a cipher with no keys. Call <see cref="Add"/> for each key, then <see cref="Use"/> to select the current one.
     /// </summary>
     public AesGcmLogCipher()
-        : this(null, LogDataKey.MaxTexts) { }
+        : this(null, LogDataKey.MaxEncryptions) { }
 
     /// <summary>Creates a cipher with no keys and a custom salt generator.</summary>
     /// <param name="random">The salt generator, or null to use the system's random number generator.</param>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public AesGcmLogCipher(IRandomBytes? random)
-        : this(random, LogDataKey.MaxTexts) { }
+        : this(random, LogDataKey.MaxEncryptions) { }
 
     /// <summary>Creates a cipher that encrypts with the given key.</summary>
     /// <param name="keyId">The nonzero key id.</param>
@@ -59,10 +59,10 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         Use(keyId);
     }
 
-    internal AesGcmLogCipher(IRandomBytes? random, ulong maxTexts)
+    internal AesGcmLogCipher(IRandomBytes? random, ulong maxEncryptions)
     {
         _random = random ?? SystemRandomBytes.Instance;
-        _maxTexts = maxTexts;
+        _maxEncryptions = maxEncryptions;
     }
 
     /// <summary>Gets the combined size of the salt, counter and tag, which is 40 bytes.</summary>
@@ -95,7 +95,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
                 return;
             }
 
-            _keys = new Dictionary<uint, LogDataKey>(_keys) { [keyId] = new LogDataKey(keyId, key, _random, _maxTexts) };
+            _keys = new Dictionary<uint, LogDataKey>(_keys) { [keyId] = new LogDataKey(keyId, key, _random, _maxEncryptions) };
         }
     }
 

@@ -8,23 +8,23 @@ namespace Swarm.Raft.Storage;
 internal sealed class LogDataKey : IDisposable
 {
     // NIST SP 800-38D §8.3 allows 2^32 encryptions per key.
-    internal const ulong MaxTexts = 1UL << 32;
+    internal const ulong MaxEncryptions = 1UL << 32;
 
     // Limits the session key cache. The log has one session per restart since its oldest record; evicted keys are simply derived again.
     private const int MaxOpened = 64;
     private readonly Lock _lock = new();
     private readonly byte[] _material;
     private readonly IRandomBytes _random;
-    private readonly ulong _maxTexts;
+    private readonly ulong _maxEncryptions;
     private volatile LogKeySession? _encrypting;
     private volatile LogKeySession[] _opened = [];
 
-    internal LogDataKey(uint id, ReadOnlySpan<byte> material, IRandomBytes random, ulong maxTexts)
+    internal LogDataKey(uint id, ReadOnlySpan<byte> material, IRandomBytes random, ulong maxEncryptions)
     {
         Id = id;
         _material = material.ToArray();
         _random = random;
-        _maxTexts = maxTexts;
+        _maxEncryptions = maxEncryptions;
     }
 
     internal uint Id { get; }
@@ -38,7 +38,7 @@ internal sealed class LogDataKey : IDisposable
         {
             LogKeySession session = _encrypting ?? Begin(null);
             number = session.NextNumber();
-            if (number <= _maxTexts)
+            if (number <= _maxEncryptions)
             {
                 return session;
             }

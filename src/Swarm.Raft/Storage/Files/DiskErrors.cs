@@ -14,7 +14,7 @@ internal static class DiskErrors
     /// <summary>
     /// Returns whether an exception represents a file I/O error. .NET reports "file too large" as <c>ArgumentOutOfRangeException</c>.
     /// </summary>
-    internal static bool IsDisk(Exception e) =>
+    internal static bool IsDiskError(Exception e) =>
         e is (IOException and not LogIOException) or UnauthorizedAccessException or ArgumentOutOfRangeException or NotSupportedException;
 
     internal static LogIOException From(Exception e, DiskOperation operation, string path, long offset = 0)

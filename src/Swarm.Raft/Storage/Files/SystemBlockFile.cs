@@ -19,7 +19,7 @@ internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFi
             {
                 return RandomAccess.GetLength(_handle);
             }
-            catch (Exception e) when (DiskErrors.IsDisk(e))
+            catch (Exception e) when (DiskErrors.IsDiskError(e))
             {
                 throw DiskErrors.From(e, DiskOperation.Read, Path);
             }
@@ -42,7 +42,7 @@ internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFi
                 read += more;
             }
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.Read, Path, offset + read);
         }
@@ -56,7 +56,7 @@ internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFi
         {
             RandomAccess.Write(_handle, data, offset);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.Write, Path, offset);
         }
@@ -80,7 +80,7 @@ internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFi
         {
             RandomAccess.FlushToDisk(_handle);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.Flush, Path);
         }
@@ -92,7 +92,7 @@ internal sealed class SystemBlockFile(string path, FileStream stream) : IBlockFi
         {
             RandomAccess.SetLength(_handle, length);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.SetLength, Path, length);
         }

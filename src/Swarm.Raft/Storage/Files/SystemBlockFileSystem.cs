@@ -31,7 +31,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         {
             PrivateFiles.CreateDirectory(full);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.Create, full);
         }
@@ -51,7 +51,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
                 ? [.. Directory.EnumerateFiles(directory).Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal)]
                 : [];
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.List, directory);
         }
@@ -74,7 +74,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         {
             PrivateFiles.Move(from, to, overwrite: true);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.Rename, from);
         }
@@ -87,7 +87,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         {
             File.Delete(path);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.Delete, path);
         }
@@ -100,7 +100,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         {
             PrivateFiles.SyncDirectory(path);
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, DiskOperation.SyncDirectory, path);
         }
@@ -138,7 +138,7 @@ public sealed class SystemBlockFileSystem : IBlockFileSystem
         {
             return new SystemBlockFile(path, PrivateFiles.Open(path, mode, access, share));
         }
-        catch (Exception e) when (DiskErrors.IsDisk(e))
+        catch (Exception e) when (DiskErrors.IsDiskError(e))
         {
             throw DiskErrors.From(e, operation, path);
         }

@@ -58,14 +58,14 @@ internal static class BatchCodec
             uint type = from.ReadUInt32();
             if (flags > HasHardState || type > (uint)EntryType.ConfChangeV2 || index == 0)
             {
-                throw from.Wrong($"a batch contains an invalid entry: index {index}, type {type}");
+                throw from.CreateCorruptionError($"a batch contains an invalid entry: index {index}, type {type}");
             }
 
             ArraySegment<byte> data = from.ReadBytes(length);
             entries.Add(new LogEntry(term, index, data, (EntryType)type));
         }
 
-        from.End();
+        from.EnsureConsumed();
         return hard;
     }
 }

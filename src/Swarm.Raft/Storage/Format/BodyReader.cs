@@ -11,7 +11,7 @@ internal struct BodyReader(ArraySegment<byte> body, string file, long offset)
 {
     private ArraySegment<byte> _rest = body;
 
-    internal readonly int Left => _rest.Count;
+    internal readonly int Remaining => _rest.Count;
 
     internal uint ReadUInt32() => BinaryPrimitives.ReadUInt32LittleEndian(ReadBytes(4));
 
@@ -21,7 +21,7 @@ internal struct BodyReader(ArraySegment<byte> body, string file, long offset)
     {
         if (count < 0 || count > _rest.Count)
         {
-            throw Wrong($"a record is {count - _rest.Count} bytes too short");
+            throw CreateCorruptionError($"a record is {count - _rest.Count} bytes too short");
         }
 
         ArraySegment<byte> bytes = _rest[..(int)count];
@@ -29,13 +29,13 @@ internal struct BodyReader(ArraySegment<byte> body, string file, long offset)
         return bytes;
     }
 
-    internal readonly void End()
+    internal readonly void EnsureConsumed()
     {
         if (_rest.Count != 0)
         {
-            throw Wrong($"a record is {_rest.Count} bytes too long");
+            throw CreateCorruptionError($"a record is {_rest.Count} bytes too long");
         }
     }
 
-    internal readonly LogCorruptedException Wrong(string finding) => new(file, offset, finding);
+    internal readonly LogCorruptedException CreateCorruptionError(string detail) => new(file, offset, detail);
 }

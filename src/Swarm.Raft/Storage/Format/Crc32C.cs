@@ -30,7 +30,7 @@ public static class Crc32C
             data = data[(words.Length * sizeof(ulong))..];
             for (; words.Length >= 3 * Block; words = words[(3 * Block)..])
             {
-                crc = Three(crc, words[..Block], words.Slice(Block, Block), words.Slice(2 * Block, Block));
+                crc = AppendThreeBlocks(crc, words[..Block], words.Slice(Block, Block), words.Slice(2 * Block, Block));
             }
 
             foreach (ulong word in words)
@@ -47,7 +47,7 @@ public static class Crc32C
         return crc;
     }
 
-    private static uint Three(uint crc, ReadOnlySpan<ulong> first, ReadOnlySpan<ulong> second, ReadOnlySpan<ulong> third)
+    private static uint AppendThreeBlocks(uint crc, ReadOnlySpan<ulong> first, ReadOnlySpan<ulong> second, ReadOnlySpan<ulong> third)
     {
         uint two = 0,
             three = 0;

@@ -37,7 +37,7 @@ internal readonly record struct Preamble(LogIdentity Identity, HardState HardSta
         ulong index = from.ReadUInt64();
         ulong term = from.ReadUInt64();
         string cluster = Encoding.UTF8.GetString(from.ReadBytes(from.ReadUInt32()));
-        from.End();
+        from.EnsureConsumed();
         return new Preamble(new LogIdentity(cluster, member), hard, mark, index, term);
     }
 

@@ -42,9 +42,9 @@ internal static class SnapshotHead
         var lists = new ulong[counts.Length][];
         for (int i = 0; i < lists.Length; i++)
         {
-            if (counts[i] > from.Left / sizeof(ulong))
+            if (counts[i] > from.Remaining / sizeof(ulong))
             {
-                throw from.Wrong($"a snapshot record is too short for its {counts[i]} members");
+                throw from.CreateCorruptionError($"a snapshot record is too short for its {counts[i]} members");
             }
 
             lists[i] = new ulong[counts[i]];
@@ -54,7 +54,7 @@ internal static class SnapshotHead
             }
         }
 
-        from.End();
+        from.EnsureConsumed();
         return new SnapshotMetadata(index, term, new ConfState(lists[0], lists[1], lists[2], lists[3], autoLeave));
     }
 

@@ -27,6 +27,6 @@ internal readonly record struct SnapshotMark(ulong Index, ulong Term, ulong Keep
         var mark = new SnapshotMark(from.ReadUInt64(), from.ReadUInt64(), from.ReadUInt64(), from.ReadUInt64() != 0);
         return mark.KeepFrom >= 1 && mark.KeepFrom <= mark.Index + 1
             ? mark
-            : throw from.Wrong($"a snapshot mark is inconsistent: {mark}");
+            : throw from.CreateCorruptionError($"a snapshot mark is inconsistent: {mark}");
     }
 }

@@ -33,7 +33,7 @@ internal sealed class EntrySizes
             Reserve(entries.Length);
             foreach (ref readonly LogEntry entry in entries)
             {
-                _ring[Place(entry.Index)] = BatchCodec.EntryOverhead + entry.Data.Length;
+                _ring[GetSlot(entry.Index)] = BatchCodec.EntryOverhead + entry.Data.Length;
                 _count++;
             }
 
@@ -100,9 +100,9 @@ internal sealed class EntrySizes
         }
     }
 
-    private int At(ulong index) => index >= _first && index < _first + (ulong)_count ? _ring[Place(index)] : 0;
+    private int At(ulong index) => index >= _first && index < _first + (ulong)_count ? _ring[GetSlot(index)] : 0;
 
-    private int Place(ulong index) => (int)(index & (ulong)(_ring.Length - 1));
+    private int GetSlot(ulong index) => (int)(index & (ulong)(_ring.Length - 1));
 
     private void Reserve(int more)
     {
@@ -121,7 +121,7 @@ internal sealed class EntrySizes
         _ring = new int[length];
         for (ulong i = 0; i < (ulong)_count; i++)
         {
-            _ring[Place(_first + i)] = old[(int)((_first + i) & (ulong)(old.Length - 1))];
+            _ring[GetSlot(_first + i)] = old[(int)((_first + i) & (ulong)(old.Length - 1))];
         }
     }
 }

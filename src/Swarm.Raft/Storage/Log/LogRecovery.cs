@@ -14,14 +14,14 @@ internal sealed class LogRecovery
 {
     private const int WindowBytes = 1024 * 1024;
 
-    private readonly bool _acceptsLostEnd;
+    private readonly bool _allowLostTail;
     private readonly LogEnd? _end;
     private bool _hasReachedEnd;
 
-    private LogRecovery(LogEnd? end, bool acceptsLostEnd)
+    private LogRecovery(LogEnd? end, bool allowLostTail)
     {
         _end = end;
-        _acceptsLostEnd = acceptsLostEnd;
+        _allowLostTail = allowLostTail;
     }
 
     internal LogReplay Replay { get; } = new();
@@ -53,7 +53,7 @@ internal sealed class LogRecovery
     internal long PreparedLength { get; private set; }
 
     /// <summary>The tail corruption that was tolerated, if any.</summary>
-    internal LogCorruptedException? LostEnd { get; private set; }
+    internal LogCorruptedException? LostTail { get; private set; }
 
     internal uint Seed { get; private set; }
 
@@ -66,7 +66,7 @@ internal sealed class LogRecovery
         string directory,
         IReadOnlyList<string> names,
         ILogCipher cipher,
-        bool acceptsLostEnd
+        bool allowLostTail
     )
     {
         LogEnd? end = LogEnd.Read(files, directory);
@@ -89,7 +89,7 @@ internal sealed class LogRecovery
             return end is { } missing && missing != LogEnd.Start ? throw CreateMissingSegment(directory, missing) : null;
         }
 
-        var recovery = new LogRecovery(end, acceptsLostEnd);
+        var recovery = new LogRecovery(end, allowLostTail);
         int first = numbers.Count - 1;
         while (first > 0 && numbers[first - 1] == numbers[first] - 1)
         {
@@ -121,15 +121,15 @@ internal sealed class LogRecovery
         SegmentInfo last = Segments[^1];
         if (last.Number < end.Segment)
         {
-            OnLostEnd(CreateMissingSegment(directory, end));
+            OnLostTail(CreateMissingSegment(directory, end));
         }
         else if (FileLength < PreparedLength)
         {
-            OnLostEnd(new LogCorruptedException(last.Path, FileLength, $"the file ends here, but it was {PreparedLength} bytes long"));
+            OnLostTail(new LogCorruptedException(last.Path, FileLength, $"the file ends here, but it was {PreparedLength} bytes long"));
         }
         else if (end.Segment >= Segments[0].Number && !_hasReachedEnd)
         {
-            OnLostEnd(
+            OnLostTail(
                 new LogCorruptedException(
                     last.Path,
                     End,
@@ -139,13 +139,13 @@ internal sealed class LogRecovery
         }
         else if (_end is null)
         {
-            OnLostEnd(
+            OnLostTail(
                 new LogCorruptedException(Path.Combine(directory, FileNames.End), 0, "the log cannot be verified without this file")
             );
         }
     }
 
-    private void OnLostEnd(LogCorruptedException damage) => LostEnd = _acceptsLostEnd ? damage : throw damage;
+    private void OnLostTail(LogCorruptedException damage) => LostTail = _allowLostTail ? damage : throw damage;
 
     private void ReadSegment(IBlockFileSystem files, string path, ulong number, bool first, bool last, ILogCipher cipher)
     {
@@ -193,7 +193,7 @@ internal sealed class LogRecovery
             {
                 string finding =
                     $"the record at this offset is corrupt, but it was already durable when the record at offset {witness} was written";
-                OnLostEnd(new LogCorruptedException(path, End, finding));
+                OnLostTail(new LogCorruptedException(path, End, finding));
             }
 
             GarbageStart = reader.SkipZeros(End);

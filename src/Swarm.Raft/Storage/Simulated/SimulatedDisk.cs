@@ -137,18 +137,18 @@ public sealed class SimulatedDisk : IBlockFileSystem
     /// of the file.
     /// </summary>
     /// <param name="path">The file.</param>
-    /// <param name="damage">The type of corruption.</param>
-    /// <param name="earlier">A <see cref="Copy"/> of this disk. Only <see cref="FileDamage.OlderVersion"/> uses it.</param>
+    /// <param name="corruption">The type of corruption.</param>
+    /// <param name="earlier">A <see cref="Copy"/> of this disk. Only <see cref="FileCorruption.OlderVersion"/> uses it.</param>
     /// <exception cref="LogIOException">The file does not exist.</exception>
-    public void Damage(string path, FileDamage damage, SimulatedDisk earlier)
+    public void Corrupt(string path, FileCorruption corruption, SimulatedDisk earlier)
     {
         ArgumentNullException.ThrowIfNull(earlier);
         byte[] content = ReadAll(path);
-        byte[]? older = damage == FileDamage.OlderVersion && earlier.Exists(path) ? earlier.ReadAll(path) : null;
+        byte[]? older = corruption == FileCorruption.OlderVersion && earlier.Exists(path) ? earlier.ReadAll(path) : null;
         path = Normalize(path);
         lock (_lock)
         {
-            byte[]? result = damage is FileDamage.Deleted or FileDamage.OlderVersion ? older : Spoil(content, damage);
+            byte[]? result = corruption is FileCorruption.Deleted or FileCorruption.OlderVersion ? older : CorruptContent(content, corruption);
             _pending.RemoveAll(change => change.To == path);
             if (result is null)
             {
@@ -372,7 +372,7 @@ public sealed class SimulatedDisk : IBlockFileSystem
 
     private static string DirectoryOf(string path) => Normalize(Path.GetDirectoryName(path) ?? "");
 
-    private byte[] Spoil(byte[] content, FileDamage damage)
+    private byte[] CorruptContent(byte[] content, FileCorruption corruption)
     {
         if (content.Length == 0)
         {
@@ -387,12 +387,12 @@ public sealed class SimulatedDisk : IBlockFileSystem
             1 => used - 1 - _random.Next(Math.Min(used, SectorBytes)),
             _ => _random.Next(used),
         };
-        if (damage == FileDamage.Shortened)
+        if (corruption == FileCorruption.Truncated)
         {
             return content[..position];
         }
 
-        if (damage == FileDamage.FlippedBit)
+        if (corruption == FileCorruption.FlippedBit)
         {
             content[position] ^= (byte)(1 << _random.Next(8));
             return content;

@@ -180,7 +180,7 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
     }
 
     /// <summary>Unregisters a writer that has completed or been disposed.</summary>
-    internal void OnEnded(SnapshotWriteStream writer)
+    internal void OnWriterClosed(SnapshotWriteStream writer)
     {
         lock (_lock)
         {

@@ -172,7 +172,7 @@ public sealed class SnapshotWriteStream : Stream
         }
         finally
         {
-            _store?.OnEnded(this);
+            _store?.OnWriterClosed(this);
         }
     }
 
@@ -214,7 +214,7 @@ public sealed class SnapshotWriteStream : Stream
             }
             finally
             {
-                _store?.OnEnded(this);
+                _store?.OnWriterClosed(this);
             }
         }
 

@@ -14,18 +14,18 @@ internal static class CertificateSignature
     private const int MinRsaBits = 2048;
     private const int MaxVerified = 32_768;
 
-    private static readonly ConditionalWeakTable<X509Certificate2, ECDsa> KeptKeys = [];
+    private static readonly ConditionalWeakTable<X509Certificate2, ECDsa> CachedKeys = [];
     private static readonly ConditionalWeakTable<X509Certificate2, HashSet<(UInt128, UInt128)>> Verified = [];
 
     /// <summary>Caches a frequently used root's public key, because loading the key costs more than verifying a signature.</summary>
-    public static void KeepKey(X509Certificate2 root)
+    public static void CacheKey(X509Certificate2 root)
     {
         Verified.TryAdd(root, []);
         try
         {
             if (root.GetECDsaPublicKey() is { } key)
             {
-                KeptKeys.AddOrUpdate(root, key);
+                CachedKeys.AddOrUpdate(root, key);
             }
         }
         catch (Exception e) when (e is CryptographicException or NotSupportedException)
@@ -35,7 +35,7 @@ internal static class CertificateSignature
     }
 
     /// <summary>
-    /// Verifies a signature. Successes are cached for roots passed to <see cref="KeepKey"/>, because all nodes reconnect after an election.
+    /// Verifies a signature. Successes are cached for roots passed to <see cref="CacheKey"/>, because all nodes reconnect after an election.
     /// </summary>
     public static bool Verify(X509Certificate2 child, X509Certificate2 issuer)
     {
@@ -104,7 +104,7 @@ internal static class CertificateSignature
 
     private static bool VerifyEcdsa(X509Certificate2 issuer, ReadOnlySpan<byte> signed, byte[] signature, HashAlgorithmName hash)
     {
-        if (KeptKeys.TryGetValue(issuer, out ECDsa? kept))
+        if (CachedKeys.TryGetValue(issuer, out ECDsa? kept))
         {
             lock (kept)
             {

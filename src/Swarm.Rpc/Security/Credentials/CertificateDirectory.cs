@@ -99,12 +99,12 @@ public sealed class CertificateDirectory
                 missing = RootFile;
             }
 
-            throw Damaged($"the file {missing} is missing");
+            throw CreateCorruptionError($"the file {missing} is missing");
         }
 
-        if (_issuer.FindDamage(root, certificate) is { } damage)
+        if (_issuer.FindCorruption(root, certificate) is { } damage)
         {
-            throw Damaged(damage);
+            throw CreateCorruptionError(damage);
         }
 
         if (expected is not null && !expected.Matches(root) && !ReadFormerRoots().Contains(expected.RootDigest))
@@ -124,7 +124,7 @@ public sealed class CertificateDirectory
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
         {
-            throw Damaged(e.Message, e);
+            throw CreateCorruptionError(e.Message, e);
         }
 
         if (!isCurrent)
@@ -166,7 +166,7 @@ public sealed class CertificateDirectory
         Guard("write", () =>
         {
             MakeDirectory();
-            KeepFormerRoot(credentials.RootPem);
+            RecordFormerRoot(credentials.RootPem);
             SafeFile.WriteNew(File(KeyFile), Protect(credentials.Pair.KeyPem).Span);
             SafeFile.WriteNew(File(RootFile), credentials.RootPem.Span);
             SafeFile.WriteNew(File(CertificateFile), credentials.Pair.CertificatePem.Span);
@@ -205,15 +205,15 @@ public sealed class CertificateDirectory
             return null;
         }
 
-        ByteString root = Read(RootFile) ?? throw Damaged($"the file {RootFile} is missing");
-        if (_issuer.FindDamage(root, null) is { } damage)
+        ByteString root = Read(RootFile) ?? throw CreateCorruptionError($"the file {RootFile} is missing");
+        if (_issuer.FindCorruption(root, null) is { } damage)
         {
-            throw Damaged(damage);
+            throw CreateCorruptionError(damage);
         }
 
-        if (!_issuer.IsKeyOf(root, key))
+        if (!_issuer.MatchesKey(root, key))
         {
-            throw Damaged($"{RootKeyFile} does not match {RootFile}");
+            throw CreateCorruptionError($"{RootKeyFile} does not match {RootFile}");
         }
 
         if (!isCurrent)
@@ -259,14 +259,14 @@ public sealed class CertificateDirectory
         ByteString? root
     )
     {
-        if (certificate is not null && key is not null && _issuer.IsKeyOf(certificate, key))
+        if (certificate is not null && key is not null && _issuer.MatchesKey(certificate, key))
         {
             return (certificate, key, root);
         }
 
         ByteString? newCertificate = Read(CertificateFile + SafeFile.NewSuffix);
         ByteString? newKey = ReadKey(KeyFile + SafeFile.NewSuffix, out _) ?? key;
-        if (newCertificate is null || newKey is null || !_issuer.IsKeyOf(newCertificate, newKey))
+        if (newCertificate is null || newKey is null || !_issuer.MatchesKey(newCertificate, newKey))
         {
             return (certificate, key, root);
         }
@@ -277,7 +277,7 @@ public sealed class CertificateDirectory
 
     private string[] ReadFormerRoots() => (Read(FormerRootsFile)?.ToStringUtf8() ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    private void KeepFormerRoot(ByteString next)
+    private void RecordFormerRoot(ByteString next)
     {
         if (Read(RootFile) is not { } root || root.Equals(next))
         {
@@ -350,7 +350,7 @@ public sealed class CertificateDirectory
 
             if (new FileInfo(path).Length > MaxFileSize)
             {
-                throw Damaged($"the file {name} is larger than {MaxFileSize} bytes");
+                throw CreateCorruptionError($"the file {name} is larger than {MaxFileSize} bytes");
             }
 
             content = ByteString.CopyFrom(System.IO.File.ReadAllBytes(path));
@@ -378,7 +378,7 @@ public sealed class CertificateDirectory
         }
     }
 
-    private SwarmException Damaged(string what, Exception? cause = null) =>
+    private SwarmException CreateCorruptionError(string what, Exception? cause = null) =>
         new(
             SwarmErrorCode.FailedPrecondition,
             $"the certificates in {Path} are corrupt: {what}. Restore the files. "

@@ -61,12 +61,12 @@ public sealed class ClientCredentials : IPeerCredentials
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a client certificate");
         }
 
-        if (issuer.FindDamage(rootPem, pair.CertificatePem) is { } damage)
+        if (issuer.FindCorruption(rootPem, pair.CertificatePem) is { } damage)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, damage);
         }
 
-        return issuer.IsKeyOf(pair.CertificatePem, pair.KeyPem)
+        return issuer.MatchesKey(pair.CertificatePem, pair.KeyPem)
             ? new ClientCredentials(pair, rootPem, info)
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, "the private key does not match the client's certificate");
     }

@@ -68,7 +68,7 @@ public sealed class NodeCredentials : IPeerCredentials
     public static NodeCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {
         NodeCertificateInfo info = issuer.Read(pair.CertificatePem, rootPem);
-        if (!issuer.IsKeyOf(pair.CertificatePem, pair.KeyPem))
+        if (!issuer.MatchesKey(pair.CertificatePem, pair.KeyPem))
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the private key does not match the node's certificate");
         }

@@ -87,7 +87,7 @@ public abstract class CertificateIssuer
     /// <returns>True if they match; false if they do not or either is malformed.</returns>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public abstract bool IsKeyOf(ByteString certificatePem, ByteString keyPem);
+    public abstract bool MatchesKey(ByteString certificatePem, ByteString keyPem);
 
     /// <summary>
     /// Detects corruption by verifying signatures, since a certificate with a flipped bit often still parses. Validity periods are ignored.
@@ -99,34 +99,34 @@ public abstract class CertificateIssuer
     /// <returns>A description of the corruption, or null if none was found. The default implementation returns null.</returns>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public virtual string? FindDamage(ByteString rootPem, ByteString? certificatePem) => null;
+    public virtual string? FindCorruption(ByteString rootPem, ByteString? certificatePem) => null;
 
     /// <summary>Parses a CA certificate without checking whether it is trusted.</summary>
-    /// <param name="authorityPem">The certificate.</param>
+    /// <param name="caPem">The certificate.</param>
     /// <returns>The certificate details.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the input is not a single CA certificate.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public abstract CertificateAuthorityInfo ReadAuthority(ByteString authorityPem);
+    public abstract CertificateAuthorityInfo ReadCaCertificate(ByteString caPem);
 
     /// <summary>Cross-signs another CA's certificate so that peers that trust the signing CA also trust the other.</summary>
     /// <param name="root">The signing CA's certificate and key.</param>
-    /// <param name="authorityPem">The CA certificate to cross-sign.</param>
+    /// <param name="caPem">The CA certificate to cross-sign.</param>
     /// <returns>The PEM-encoded cross certificate, which has the other CA's subject, public key and validity period.</returns>
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: the input is not a CA certificate. FailedPrecondition: the root key does not match the root certificate.
     /// </exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public abstract ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem);
+    public abstract ByteString CrossSign(CertificateKeyPair root, ByteString caPem);
 
     /// <summary>Creates a certificate request with a CA's key and subject, for another CA to sign.</summary>
-    /// <param name="authority">The CA's certificate and key.</param>
+    /// <param name="ca">The CA's certificate and key.</param>
     /// <returns>The PEM-encoded certificate request.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the certificate or the key is not valid.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public abstract ByteString CreateAuthorityRequest(CertificateKeyPair authority);
+    public abstract ByteString CreateCaRequest(CertificateKeyPair ca);
 
     /// <summary>Generates a join token secret.</summary>
     /// <returns><see cref="JoinToken.SecretBytes"/> random bytes.</returns>

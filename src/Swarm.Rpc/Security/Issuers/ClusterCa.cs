@@ -40,7 +40,7 @@ public sealed class ClusterCa
     /// <exception cref="SwarmException">FailedPrecondition: the key does not match the certificate.</exception>
     public ClusterCa(CertificateIssuer issuer, CertificateKeyPair root, ByteString trustedPem, ByteString crossCertificatesPem)
     {
-        if (!issuer.IsKeyOf(root.CertificatePem, root.KeyPem))
+        if (!issuer.MatchesKey(root.CertificatePem, root.KeyPem))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

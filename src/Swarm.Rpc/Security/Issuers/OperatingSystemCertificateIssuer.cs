@@ -147,7 +147,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    public override bool MatchesKey(ByteString certificatePem, ByteString keyPem)
     {
         try
         {
@@ -164,7 +164,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public override string? FindDamage(ByteString rootPem, ByteString? certificatePem)
+    public override string? FindCorruption(ByteString rootPem, ByteString? certificatePem)
     {
         IReadOnlyList<X509Certificate2> roots = [];
         IReadOnlyList<X509Certificate2> chain = [];
@@ -177,7 +177,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
                 return "the root certificate does not have a valid self-signature";
             }
 
-            X509Certificate2[] issuers = [.. chain.Skip(1).Concat(roots).Where(issuer => chain.Count > 0 && NamesIssuer(chain[0], issuer))];
+            X509Certificate2[] issuers = [.. chain.Skip(1).Concat(roots).Where(issuer => chain.Count > 0 && MatchesIssuerKeyId(chain[0], issuer))];
             return issuers.Length > 0 && !issuers.Any(issuer => CertificateSignature.Verify(chain[0], issuer))
                 ? "the certificate does not have a valid signature from its issuer"
                 : null;
@@ -202,25 +202,25 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    public override CertificateAuthorityInfo ReadCaCertificate(ByteString caPem)
     {
-        using X509Certificate2 authority = OpenAuthority(authorityPem);
+        using X509Certificate2 ca = OpenCaCertificate(caPem);
         return new CertificateAuthorityInfo(
-            ByteString.CopyFrom(authority.SubjectName.RawData),
-            ByteString.CopyFrom(authority.PublicKey.ExportSubjectPublicKeyInfo()),
-            authority.NotAfter.ToUniversalTime()
+            ByteString.CopyFrom(ca.SubjectName.RawData),
+            ByteString.CopyFrom(ca.PublicKey.ExportSubjectPublicKeyInfo()),
+            ca.NotAfter.ToUniversalTime()
         );
     }
 
     /// <inheritdoc/>
-    public override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    public override ByteString CrossSign(CertificateKeyPair root, ByteString caPem)
     {
         ArgumentNullException.ThrowIfNull(root);
-        using X509Certificate2 authority = OpenAuthority(authorityPem);
+        using X509Certificate2 ca = OpenCaCertificate(caPem);
         using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
         using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
-        var request = new CertificateRequest(authority.SubjectName, authority.PublicKey, HashAlgorithmName.SHA256);
-        foreach (X509Extension extension in authority.Extensions.Where(static e => e.Oid?.Value != AuthorityKeyIdentifier))
+        var request = new CertificateRequest(ca.SubjectName, ca.PublicKey, HashAlgorithmName.SHA256);
+        foreach (X509Extension extension in ca.Extensions.Where(static e => e.Oid?.Value != AuthorityKeyIdentifier))
         {
             request.CertificateExtensions.Add(extension);
         }
@@ -228,8 +228,8 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         using X509Certificate2 cross = request.Create(
             issuer.SubjectName,
             Generator(signer),
-            authority.NotBefore.ToUniversalTime(),
-            authority.NotAfter.ToUniversalTime(),
+            ca.NotBefore.ToUniversalTime(),
+            ca.NotAfter.ToUniversalTime(),
             NewSerial()
         );
         return CertificateSignature.Verify(cross, issuer)
@@ -238,11 +238,11 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    public override ByteString CreateCaRequest(CertificateKeyPair ca)
     {
-        ArgumentNullException.ThrowIfNull(authority);
-        using X509Certificate2 certificate = OpenAuthority(authority.CertificatePem);
-        using AsymmetricAlgorithm key = OpenKey(authority.KeyPem);
+        ArgumentNullException.ThrowIfNull(ca);
+        using X509Certificate2 certificate = OpenCaCertificate(ca.CertificatePem);
+        using AsymmetricAlgorithm key = OpenKey(ca.KeyPem);
         CertificateRequest request = key is RSA rsa
             ? new CertificateRequest(certificate.SubjectName, rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
             : new CertificateRequest(certificate.SubjectName, (ECDsa)key, HashAlgorithmName.SHA256);
@@ -297,7 +297,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
         // During a root rotation the new root is not yet trusted, so the issuer may be a cross certificate appended to the node
         // certificate.
-        X509Certificate2? issuer = authorities.FirstOrDefault(authority => CertificateSignature.Verify(certificate, authority));
+        X509Certificate2? issuer = authorities.FirstOrDefault(ca => CertificateSignature.Verify(certificate, ca));
         return new NodeCertificateInfo(
             subject.CommonName,
             role,
@@ -310,7 +310,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     }
 
     // All roots share a subject, so only the key identifier distinguishes them.
-    private static bool NamesIssuer(X509Certificate2 certificate, X509Certificate2 issuer) =>
+    private static bool MatchesIssuerKeyId(X509Certificate2 certificate, X509Certificate2 issuer) =>
         certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault()?.KeyIdentifier is { } named
         && issuer
             .Extensions.OfType<X509SubjectKeyIdentifierExtension>()
@@ -514,7 +514,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         }
     }
 
-    private static X509Certificate2 OpenAuthority(ByteString pem)
+    private static X509Certificate2 OpenCaCertificate(ByteString pem)
     {
         IReadOnlyList<X509Certificate2> certificates = PemCertificates.Read(pem, "CA certificate");
         if (

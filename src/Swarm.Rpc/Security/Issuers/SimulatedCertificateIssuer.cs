@@ -55,7 +55,7 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
         ByteString? crossCertificatesPem = null
     )
     {
-        if (!IsKeyOf(root.CertificatePem, root.KeyPem))
+        if (!MatchesKey(root.CertificatePem, root.KeyPem))
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not match the root certificate");
         }
@@ -84,7 +84,7 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
         }
 
         _ = Fields(rootPem, "ROOT", 3, "root certificate");
-        bool known = Blocks(rootPem, "ROOT").Concat(Blocks(certificatePem, "CROSS")).Any(authority => authority[0] == fields[1]);
+        bool known = Blocks(rootPem, "ROOT").Concat(Blocks(certificatePem, "CROSS")).Any(ca => ca[0] == fields[1]);
         return new NodeCertificateInfo(
             fields[4],
             role,
@@ -133,7 +133,7 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    public override bool MatchesKey(ByteString certificatePem, ByteString keyPem)
     {
         string[] certificate = Split(certificatePem);
         string[] key = Split(keyPem);
@@ -141,11 +141,11 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    public override CertificateAuthorityInfo ReadCaCertificate(ByteString caPem)
     {
-        string[] fields = Split(authorityPem) is ["CROSS", ..]
-            ? Fields(authorityPem, "CROSS", 4, "CA certificate")
-            : Fields(authorityPem, "ROOT", 3, "CA certificate");
+        string[] fields = Split(caPem) is ["CROSS", ..]
+            ? Fields(caPem, "CROSS", 4, "CA certificate")
+            : Fields(caPem, "ROOT", 3, "CA certificate");
         return new CertificateAuthorityInfo(
             ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority),
             ByteString.CopyFromUtf8(fields[0]),
@@ -154,23 +154,23 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    public override ByteString CrossSign(CertificateKeyPair root, ByteString caPem)
     {
         ArgumentNullException.ThrowIfNull(root);
-        if (!IsKeyOf(root.CertificatePem, root.KeyPem))
+        if (!MatchesKey(root.CertificatePem, root.KeyPem))
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not match the root certificate");
         }
 
-        string[] authority = Fields(authorityPem, "ROOT", 3, "CA certificate");
-        return Write("CROSS", authority[0], Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0], authority[1], authority[2]);
+        string[] ca = Fields(caPem, "ROOT", 3, "CA certificate");
+        return Write("CROSS", ca[0], Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0], ca[1], ca[2]);
     }
 
     /// <inheritdoc/>
-    public override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    public override ByteString CreateCaRequest(CertificateKeyPair ca)
     {
-        ArgumentNullException.ThrowIfNull(authority);
-        return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "CA certificate")[0]);
+        ArgumentNullException.ThrowIfNull(ca);
+        return Write("REQUEST", Fields(ca.CertificatePem, "ROOT", 3, "CA certificate")[0]);
     }
 
     /// <inheritdoc/>

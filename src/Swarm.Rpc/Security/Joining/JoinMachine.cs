@@ -12,7 +12,7 @@ namespace Swarm.Rpc;
 /// <remarks>
 /// To join, the node fetches the root certificate over an unverified connection and checks it against the token, submits a certificate
 /// request, and polls until the certificate is issued. Renewal skips fetching the root. Each step is attempted up to
-/// <see cref="JoinOptions.MaxTries"/> times.
+/// <see cref="JoinOptions.MaxAttempts"/> times.
 /// </remarks>
 internal sealed class JoinMachine
 {
@@ -208,7 +208,7 @@ internal sealed class JoinMachine
     private JoinStep Retry(SwarmException error)
     {
         _options.CallFailed?.Invoke(error);
-        return ++_failures >= _options.MaxTries ? new JoinStep.Failed(error) : new JoinStep.Pause(_options.RetryDelay, _last!);
+        return ++_failures >= _options.MaxAttempts ? new JoinStep.Failed(error) : new JoinStep.Pause(_options.RetryDelay, _last!);
     }
 
     private static bool IsWaiting(JoinStep step, SwarmException error) =>

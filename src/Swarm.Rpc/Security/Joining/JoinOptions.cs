@@ -17,7 +17,7 @@ public sealed class JoinOptions
     public NodeSpec.Types.Availability Availability { get; set; } = NodeSpec.Types.Availability.Active;
 
     /// <summary>Gets or sets the maximum number of attempts per step. Must be at least 1. The default is 5.</summary>
-    public int MaxTries { get; set; } = 5;
+    public int MaxAttempts { get; set; } = 5;
 
     /// <summary>
     /// Gets or sets the number of manager addresses that are tried in turn. A server that fails authentication is skipped, unless this many
@@ -46,9 +46,9 @@ public sealed class JoinOptions
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     internal void Validate()
     {
-        if (MaxTries < 1 || MaxPolls < 1)
+        if (MaxAttempts < 1 || MaxPolls < 1)
         {
-            throw new ArgumentException($"{nameof(JoinOptions)}: {nameof(MaxTries)} and {nameof(MaxPolls)} must be at least 1.");
+            throw new ArgumentException($"{nameof(JoinOptions)}: {nameof(MaxAttempts)} and {nameof(MaxPolls)} must be at least 1.");
         }
 
         if (CallTimeout <= TimeSpan.Zero || RetryDelay < TimeSpan.Zero)

@@ -22,7 +22,7 @@ public sealed class JoinToken
     private const int DigestLength = 50;
     private const int SecretLength = 25;
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
-    private const string HowToGetOne =
+    private const string TokenHint =
         "Copy the complete token from a manager: 'swarmctl cluster inspect default' (Docker: 'docker swarm join-token worker').";
 
     private JoinToken(string text, string rootDigest)
@@ -142,7 +142,7 @@ public sealed class JoinToken
         new(
             SwarmErrorCode.PermissionDenied,
             "the join token does not belong to this cluster: the manager's root certificate has a different digest. Check the address. "
-                + HowToGetOne
+                + TokenHint
         );
 
     private static void CheckPart(string part, int length, string what)
@@ -166,5 +166,5 @@ public sealed class JoinToken
 
     private static string Shorten(string text) => text.Length <= 8 ? $"'{text}'" : $"'{text[..8]}…'";
 
-    private static SwarmException Invalid(string what) => new(SwarmErrorCode.InvalidArgument, $"{what}. {HowToGetOne}");
+    private static SwarmException Invalid(string what) => new(SwarmErrorCode.InvalidArgument, $"{what}. {TokenHint}");
 }

@@ -58,7 +58,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         CancellationToken cancellationToken
     )
     {
-        await using var authority = new AuthorityConnection(transport, current);
+        await using var authority = new CaConnection(transport, current);
         JoinStep step = machine.Start();
         string? working = null;
         while (true)
@@ -87,7 +87,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private async Task<JoinOutcome> CallAsync(
         JoinStep step,
         string address,
-        AuthorityConnection authority,
+        CaConnection authority,
         CancellationToken cancellationToken
     )
     {
@@ -108,7 +108,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
             // The connection may be at fault, so reconnect on the next attempt.
             await authority.DisposeAsync();
             SwarmException error = Explain(e, address);
-            RpcLog.EnrolStepFailed(_logger, Describe(step), address, error.Message);
+            RpcLog.EnrollStepFailed(_logger, Describe(step), address, error.Message);
             return new JoinOutcome.CallFailed(error);
         }
     }
@@ -143,7 +143,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private async Task<JoinOutcome> FetchRootAsync(
         JoinStep.FetchRoot step,
         string address,
-        AuthorityConnection authority,
+        CaConnection authority,
         CancellationToken cancellationToken
     )
     {
@@ -158,7 +158,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private async Task<JoinOutcome> RequestAsync(
         JoinStep.RequestCertificate step,
         string address,
-        AuthorityConnection authority,
+        CaConnection authority,
         CancellationToken cancellationToken
     )
     {
@@ -173,7 +173,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private async Task<JoinOutcome> PollAsync(
         JoinStep.PollStatus step,
         string address,
-        AuthorityConnection authority,
+        CaConnection authority,
         CancellationToken cancellationToken
     )
     {
@@ -188,7 +188,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
 
     // Calls to the same manager share a connection, because a TLS handshake costs the manager more than issuing the certificate. The root
     // does not change during a join.
-    private sealed class AuthorityConnection(IRpcTransport transport, NodeCredentialsSource? current) : IAsyncDisposable
+    private sealed class CaConnection(IRpcTransport transport, NodeCredentialsSource? current) : IAsyncDisposable
     {
         private IRpcConnection? _connection;
         private PendingRoot? _pendingRoot;
@@ -199,7 +199,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         {
             _address = address;
             _pendingRoot = new PendingRoot();
-            _connection = transport.CreateConnector(RpcTrust.Later(_pendingRoot)).Connect(address, SwarmRoleNames.CertificateAuthority);
+            _connection = transport.CreateConnector(RpcTrust.Deferred(_pendingRoot)).Connect(address, SwarmRoleNames.CertificateAuthority);
             return new CA.CAClient(_connection.Invoker);
         }
 

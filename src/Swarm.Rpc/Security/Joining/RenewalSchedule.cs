@@ -15,8 +15,8 @@ public static class RenewalSchedule
     /// <summary>The latest renewal time, as a fraction of the certificate's lifetime.</summary>
     internal const double Latest = 0.8;
 
-    private static readonly TimeSpan RetryFirst = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan RetryLast = TimeSpan.FromHours(1);
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromHours(1);
 
     /// <summary>Picks a random time between 50% and 80% of the certificate's lifetime, so that nodes don't all renew together.</summary>
     /// <param name="notBefore">The start of the validity period.</param>
@@ -39,5 +39,5 @@ public static class RenewalSchedule
     /// <summary>Gets the retry delay after a failed renewal. It starts at 5 seconds and doubles with each failure, up to 1 hour.</summary>
     /// <param name="failures">The number of consecutive failures, at least 1.</param>
     /// <returns>The delay.</returns>
-    public static TimeSpan RetryAfter(int failures) => ExponentialBackoff.GetDelay(RetryFirst, RetryLast, failures);
+    public static TimeSpan RetryAfter(int failures) => ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures);
 }

@@ -18,7 +18,7 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
 
     private const string Prefix = "SWMKEY-1-";
     private const int EncodedLength = 43;
-    private const string HowToGetIt =
+    private const string KeyHint =
         "Copy the complete key from a running manager: 'swarmctl cluster unlock-key default' (Docker: 'docker swarm unlock-key').";
 
     private readonly byte[] _bytes;
@@ -59,29 +59,29 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
         string trimmed = text?.Trim() ?? "";
         if (trimmed.Length == 0)
         {
-            throw Invalid($"the unlock key is empty. {HowToGetIt}");
+            throw Invalid($"the unlock key is empty. {KeyHint}");
         }
 
         if (trimmed.StartsWith("SWMTKN-", StringComparison.Ordinal))
         {
-            throw Invalid($"this is a join token, but an unlock key starts with {Prefix}. {HowToGetIt}");
+            throw Invalid($"this is a join token, but an unlock key starts with {Prefix}. {KeyHint}");
         }
 
         if (!trimmed.StartsWith(Prefix, StringComparison.Ordinal))
         {
-            throw Invalid($"this is not an unlock key because it does not start with {Prefix}. {HowToGetIt}");
+            throw Invalid($"this is not an unlock key because it does not start with {Prefix}. {KeyHint}");
         }
 
         string encoded = trimmed[Prefix.Length..];
         if (encoded.Length != EncodedLength)
         {
-            throw Invalid($"an unlock key has {EncodedLength} characters after {Prefix}, but this key has {encoded.Length}. {HowToGetIt}");
+            throw Invalid($"an unlock key has {EncodedLength} characters after {Prefix}, but this key has {encoded.Length}. {KeyHint}");
         }
 
         byte[] bytes = new byte[KeyBytes];
         return encoded.All(IsBase64) && Convert.TryFromBase64String(encoded + "=", bytes, out int written) && written == KeyBytes
             ? new UnlockKey(bytes)
-            : throw Invalid($"after {Prefix}, an unlock key contains only letters, digits, '+' and '/'. {HowToGetIt}");
+            : throw Invalid($"after {Prefix}, an unlock key contains only letters, digits, '+' and '/'. {KeyHint}");
     }
 
     /// <summary>Gets the key bytes as stored in the cluster object.</summary>

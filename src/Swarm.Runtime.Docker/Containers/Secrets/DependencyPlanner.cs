@@ -11,8 +11,8 @@ namespace Swarm.Runtime.Docker.Secrets;
 /// <summary>Plans a task's secret and config files.</summary>
 internal static class DependencyPlanner
 {
-    private const string SecretsInside = "/run/secrets/";
-    private const string ConfigsInside = "/";
+    private const string ContainerSecretsPath = "/run/secrets/";
+    private const string ContainerConfigsPath = "/";
 
     /// <summary>Gets the files in spec order, secrets first.</summary>
     /// <exception cref="TaskControllerException">Fatal: a target is not a valid file name. Temporary: a
@@ -26,7 +26,7 @@ internal static class DependencyPlanner
             string what = $"secret {reference.SecretName}";
             FileTarget target = reference.File ?? throw new TaskControllerException($"{what} has no target file");
             Secret secret = dependencies.GetSecret(reference.SecretId) ?? throw Missing(what, reference.SecretId);
-            files.Add(File(context, task.Id, files.Count, what, target, SecretsInside, secret.Spec.Data));
+            files.Add(File(context, task.Id, files.Count, what, target, ContainerSecretsPath, secret.Spec.Data));
         }
 
         // Configs that the runtime consumes directly, such as credential specs, need no file.
@@ -35,7 +35,7 @@ internal static class DependencyPlanner
             string what = $"config {reference.ConfigName}";
             FileTarget target = reference.File ?? throw new TaskControllerException($"{what} has no target file");
             Config config = dependencies.GetConfig(reference.ConfigId) ?? throw Missing(what, reference.ConfigId);
-            files.Add(File(context, task.Id, files.Count, what, target, ConfigsInside, config.Spec.Data));
+            files.Add(File(context, task.Id, files.Count, what, target, ContainerConfigsPath, config.Spec.Data));
         }
 
         return files;
@@ -62,7 +62,7 @@ internal static class DependencyPlanner
         string? directory = context.SecretsDirectory is { } root ? DirectoryOf(root, taskId) : null;
         return new DependencyFile(
             directory is null ? null : Path.Combine(directory, index.ToString(CultureInfo.InvariantCulture)),
-            Inside(target.Name, inside, what),
+            ResolveContainerPath(target.Name, inside, what),
             data,
             Number(target.Uid, what),
             Number(target.Gid, what),
@@ -72,7 +72,7 @@ internal static class DependencyPlanner
 
     // As in Docker, the secret target ../x resolves to /run/x. Avoid System.IO.Path, which follows the host's path rules rather than the
     // container's.
-    private static string Inside(string name, string inside, string what)
+    private static string ResolveContainerPath(string name, string inside, string what)
     {
         if (name.TrimEnd('/').Split('/')[^1] is "" or "." or ".." || name.Contains('\0', StringComparison.Ordinal))
         {

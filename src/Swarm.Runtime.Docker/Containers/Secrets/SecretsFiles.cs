@@ -13,16 +13,16 @@ namespace Swarm.Runtime.Docker.Secrets;
 internal static class SecretsFiles
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private const int WriteAndEnter = 3;
+    private const int WriteAndExecute = 3;
 
     // Keeps cleanup from deleting a newly created directory while it is still empty.
     private static readonly Lock CreationLock = new();
 
     /// <summary>Gets a tmpfs-backed directory path for a node, or null if none is available.</summary>
     /// <param name="nodeKey">A key that is unique on this host, such as the node ID. It can contain letters, digits, '-' and '_'.</param>
-    public static string? FindMemory(string nodeKey) =>
+    public static string? FindTmpfsDirectory(string nodeKey) =>
         new[] { "/run", "/dev/shm" }
-            .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndEnter) == 0)
+            .Where(static root => LibC.FileSystemType(root) == Linux.TMPFS_MAGIC && LibC.access(root, WriteAndExecute) == 0)
             .Select(root => DependencyPlanner.DirectoryOf(root, $"swarm-docker-{LibC.geteuid()}-{nodeKey}"))
             .FirstOrDefault();
 
@@ -71,7 +71,7 @@ internal static class SecretsFiles
         _ = DependencyPlanner.DirectoryOf(root, taskId);
         try
         {
-            using DirectoryHandle? own = FindOwn(root);
+            using DirectoryHandle? own = FindPrivateDirectory(root);
             own?.Delete(taskId);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -86,7 +86,7 @@ internal static class SecretsFiles
     {
         try
         {
-            using DirectoryHandle? own = FindOwn(root);
+            using DirectoryHandle? own = FindPrivateDirectory(root);
             if (own is null)
             {
                 return;
@@ -120,10 +120,10 @@ internal static class SecretsFiles
         {
             if (above is not null)
             {
-                CreateOwn(above).Dispose();
+                CreatePrivateDirectory(above).Dispose();
             }
 
-            own = CreateOwn(root);
+            own = CreatePrivateDirectory(root);
             own.Delete(taskId);
             return own.CreateDirectory(taskId, OwnerOnly);
         }
@@ -167,7 +167,7 @@ internal static class SecretsFiles
 
     // The parent may be world-writable, so another user could have created this path. Require a directory that we own and that no other
     // user can write to.
-    private static DirectoryHandle CreateOwn(string root)
+    private static DirectoryHandle CreatePrivateDirectory(string root)
     {
         if (!Directory.Exists(root))
         {
@@ -176,7 +176,7 @@ internal static class SecretsFiles
 
         try
         {
-            return DirectoryHandle.OpenOwn(root, OwnerOnly);
+            return DirectoryHandle.OpenPrivate(root, OwnerOnly);
         }
         catch (UnauthorizedAccessException e)
         {
@@ -188,11 +188,11 @@ internal static class SecretsFiles
     }
 
     // A directory owned by another user cannot contain our files.
-    private static DirectoryHandle? FindOwn(string root)
+    private static DirectoryHandle? FindPrivateDirectory(string root)
     {
         try
         {
-            return Directory.Exists(root) ? DirectoryHandle.OpenOwn(root, OwnerOnly) : null;
+            return Directory.Exists(root) ? DirectoryHandle.OpenPrivate(root, OwnerOnly) : null;
         }
         catch (UnauthorizedAccessException)
         {

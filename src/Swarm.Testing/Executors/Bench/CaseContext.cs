@@ -9,10 +9,10 @@ namespace Swarm.Testing;
 /// <summary>The context for one test case: an executor, its tasks and a per-call timeout.</summary>
 internal sealed class CaseContext
 {
-    private static readonly TimeSpan LookDelay = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan ShortDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly List<TestedTask> _subjects = [];
+    private readonly List<TaskUnderTest> _subjects = [];
     private bool _detached;
 
     private CaseContext(IExecutorConformanceTarget target, IExecutor executor, CancellationToken cancellation)
@@ -35,7 +35,7 @@ internal sealed class CaseContext
 
     public bool Has(ConformanceFeatures features) => (Target.Features & features) == features;
 
-    public TestedTask NewTask(ConformanceWork? work = null, ITaskDependencies? dependencies = null)
+    public TaskUnderTest NewTask(ConformanceWork? work = null, ITaskDependencies? dependencies = null)
     {
         string id = SystemIdGenerator.Instance.NewId();
         work ??= ConformanceWork.UntilStopped;
@@ -51,7 +51,7 @@ internal sealed class CaseContext
             Endpoint = work.Port is { } port ? Published((uint)port) : null,
             DesiredState = TaskState.Running,
         };
-        var subject = new TestedTask(this, task, dependencies ?? NoTaskDependencies.Instance);
+        var subject = new TaskUnderTest(this, task, dependencies ?? NoTaskDependencies.Instance);
         _subjects.Add(subject);
         return subject;
     }
@@ -72,17 +72,17 @@ internal sealed class CaseContext
         };
     }
 
-    public async Task<TestedTask> StartNewTaskAsync(ConformanceWork? work = null)
+    public async Task<TaskUnderTest> StartNewTaskAsync(ConformanceWork? work = null)
     {
-        TestedTask subject = NewTask(work);
+        TaskUnderTest subject = NewTask(work);
         await subject.PrepareAsync();
         await subject.StartAsync();
         return subject;
     }
 
-    public async Task<TestedTask> StartTaskIgnoringStopAsync(TimeSpan grace)
+    public async Task<TaskUnderTest> StartTaskIgnoringStopAsync(TimeSpan grace)
     {
-        TestedTask subject = await StartNewTaskAsync(ConformanceWork.UntilStopped with { IgnoresStop = true, StopGracePeriod = grace });
+        TaskUnderTest subject = await StartNewTaskAsync(ConformanceWork.UntilStopped with { IgnoresStop = true, StopGracePeriod = grace });
         await subject.ExpectRunningAsync();
         return subject;
     }
@@ -91,7 +91,7 @@ internal sealed class CaseContext
     /// <param name="callInProgress">An in-flight call from the old agent, which is awaited before the new agent starts.</param>
     public async Task CrashAsync(Task? callInProgress = null)
     {
-        foreach (TestedTask subject in _subjects)
+        foreach (TaskUnderTest subject in _subjects)
         {
             subject.DropController();
         }
@@ -99,14 +99,14 @@ internal sealed class CaseContext
         await ExpectSuccessAsync("detaching the executor", Target.DetachAsync(Executor, Cancellation).AsTask());
         if (callInProgress is not null)
         {
-            await EndAsync("the crashed agent's call", callInProgress);
+            await WaitForCompletionAsync("the crashed agent's call", callInProgress);
         }
 
         Executor = await Target.CreateExecutorAsync(Cancellation);
     }
 
     /// <summary>Waits up to the timeout for a call to complete. Inspect the task for its outcome.</summary>
-    public async Task EndAsync(string what, Task call)
+    public async Task WaitForCompletionAsync(string what, Task call)
     {
         try
         {
@@ -122,17 +122,17 @@ internal sealed class CaseContext
         }
     }
 
-    public async Task<CallEnd> CallAsync(string what, Func<CancellationToken, Task> call, CancellationToken cancel = default)
+    public async Task<CallOutcome> CallAsync(string what, Func<CancellationToken, Task> call, CancellationToken cancel = default)
     {
         Task pending = Begin(call, cancel);
-        await EndAsync(what, pending);
-        return CallEnd.Of(pending);
+        await WaitForCompletionAsync(what, pending);
+        return CallOutcome.Of(pending);
     }
 
     public async Task ExpectSuccessAsync(string what, Task call)
     {
-        await EndAsync(what, call);
-        Require(CallEnd.Of(call), CallEndKind.Succeeded, what);
+        await WaitForCompletionAsync(what, call);
+        Require(CallOutcome.Of(call), CallOutcomeKind.Succeeded, what);
     }
 
     /// <summary>Invokes executor code, converting a synchronous exception into a faulted task.</summary>
@@ -148,7 +148,7 @@ internal sealed class CaseContext
         }
     }
 
-    public static void Require(CallEnd end, CallEndKind allowed, string what)
+    public static void Require(CallOutcome end, CallOutcomeKind allowed, string what)
     {
         if ((end.Kind & allowed) == 0)
         {
@@ -171,17 +171,17 @@ internal sealed class CaseContext
         while (!await holds())
         {
             Require(Time.GetElapsedTime(begin) < Target.Timeout, $"{what}: still not true after {Target.Timeout.TotalSeconds:0.###} s");
-            await Task.Delay(LookDelay, Time, Cancellation);
+            await Task.Delay(PollInterval, Time, Cancellation);
         }
     }
 
     /// <summary>Waits briefly to give the executor a chance to misbehave.</summary>
-    public Task WaitShortlyAsync() => Task.Delay(Moment, Time, Cancellation);
+    public Task WaitBrieflyAsync() => Task.Delay(ShortDelay, Time, Cancellation);
 
     /// <summary>Removes all tasks and detaches the executor. A failure here also fails the case.</summary>
     public async Task CloseAsync()
     {
-        foreach (TestedTask subject in _subjects)
+        foreach (TaskUnderTest subject in _subjects)
         {
             await subject.RemoveAgainAsync();
         }
@@ -194,7 +194,7 @@ internal sealed class CaseContext
     public async Task TryCloseAsync()
     {
         Cancellation = CancellationToken.None;
-        foreach (TestedTask subject in _subjects)
+        foreach (TaskUnderTest subject in _subjects)
         {
             try
             {
@@ -208,7 +208,7 @@ internal sealed class CaseContext
 
         if (!_detached)
         {
-            await EndAsync("detaching the executor", Target.DetachAsync(Executor, Cancellation).AsTask());
+            await WaitForCompletionAsync("detaching the executor", Target.DetachAsync(Executor, Cancellation).AsTask());
         }
     }
 }

@@ -8,7 +8,7 @@ namespace Swarm.Testing;
 internal static class CancellationCases
 {
     private const int Moments = 6;
-    private const CallEndKind Either = CallEndKind.Succeeded | CallEndKind.Cancelled;
+    private const CallOutcomeKind SucceededOrCanceled = CallOutcomeKind.Succeeded | CallOutcomeKind.Cancelled;
     private static readonly TimeSpan LongGrace = TimeSpan.FromHours(1);
 
     public static void AddTo(CaseList cases)
@@ -40,41 +40,41 @@ internal static class CancellationCases
         TimeSpan whole = await DurationAsync(bench, call);
         for (int moment = 0; moment <= Moments; moment++)
         {
-            TestedTask subject = await BeforeAsync(bench, call);
+            TaskUnderTest subject = await BeforeAsync(bench, call);
             using CancellationTokenSource cancel = moment == 0 ? new() : new(whole * moment / Moments, bench.Time);
             if (moment == 0)
             {
                 cancel.Cancel();
             }
 
-            CaseContext.Require(await subject.CallAsync(call, cancel.Token), Either, $"the canceled {call}");
-            await subject.ContinueAsync(call, firstStart: CallEndKind.Succeeded);
+            CaseContext.Require(await subject.CallAsync(call, cancel.Token), SucceededOrCanceled, $"the canceled {call}");
+            await subject.ContinueAsync(call, firstStart: CallOutcomeKind.Succeeded);
         }
     }
 
     private static async Task<TimeSpan> DurationAsync(CaseContext bench, string call)
     {
-        TestedTask subject = await BeforeAsync(bench, call);
+        TaskUnderTest subject = await BeforeAsync(bench, call);
         long begin = bench.Time.GetTimestamp();
-        await subject.ExpectAsync(call, CallEndKind.Succeeded);
+        await subject.ExpectAsync(call, CallOutcomeKind.Succeeded);
         return bench.Time.GetElapsedTime(begin);
     }
 
-    private static async Task<TestedTask> BeforeAsync(CaseContext bench, string call)
+    private static async Task<TaskUnderTest> BeforeAsync(CaseContext bench, string call)
     {
-        TestedTask subject = bench.NewTask();
+        TaskUnderTest subject = bench.NewTask();
         await subject.RunUpToAsync(call);
         return subject;
     }
 
     private static async Task WaitAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync();
+        TaskUnderTest subject = await bench.StartNewTaskAsync();
         using var cancelled = new CancellationTokenSource();
         cancelled.Cancel();
         CaseContext.Require(
             await subject.CallAsync("wait", cancelled.Token),
-            CallEndKind.Cancelled,
+            CallOutcomeKind.Cancelled,
             "the wait that was canceled before it started"
         );
         for (int times = 0; times < 3; times++)
@@ -84,24 +84,24 @@ internal static class CancellationCases
             await wait.CancelAsync();
         }
 
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         await subject.ExpectRunningAsync();
         var last = PendingWait.Begin(bench, subject);
         await subject.ShutdownAsync();
-        await last.ExpectEndAsync();
+        await last.ExpectCompletionAsync();
     }
 
     private static async Task IgnoringStopAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartTaskIgnoringStopAsync(LongGrace);
+        TaskUnderTest subject = await bench.StartTaskIgnoringStopAsync(LongGrace);
         using var cancel = new CancellationTokenSource();
         Task shutdown = subject.Begin("shutdown", cancel.Token);
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         CaseContext.Require(!shutdown.IsCompleted,
             "shutdown completed before the grace period elapsed, even though the work ignores the stop request");
         cancel.Cancel();
-        await bench.EndAsync("the canceled shutdown", shutdown);
-        CaseContext.Require(CallEnd.Of(shutdown), CallEndKind.Cancelled, "the canceled shutdown");
+        await bench.WaitForCompletionAsync("the canceled shutdown", shutdown);
+        CaseContext.Require(CallOutcome.Of(shutdown), CallOutcomeKind.Cancelled, "the canceled shutdown");
         await subject.TerminateAsync();
         await subject.ExpectStoppedAsync("terminate");
     }

@@ -61,7 +61,7 @@ internal static class ContractCases
             Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "no-such-runtime" } },
         };
         CaseContext.Require(!bench.Executor.CanRun(foreign), "CanRun is true for a task of kind 'no-such-runtime'");
-        CallEnd end = await bench.CallAsync("CreateController", _ =>
+        CallOutcome end = await bench.CallAsync("CreateController", _ =>
         {
             bench.Executor.CreateController(foreign, NoTaskDependencies.Instance);
             return Task.CompletedTask;
@@ -76,16 +76,16 @@ internal static class ContractCases
 
     private static async Task CreateAsync(CaseContext bench)
     {
-        TestedTask subject = bench.NewTask();
+        TaskUnderTest subject = bench.NewTask();
         _ = subject.Controller;
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         await subject.ExpectUnstartedAsync("creating a controller");
         await subject.ExpectRemovedAsync("creating a controller");
     }
 
     private static async Task ConfigureAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync();
+        TaskUnderTest subject = await bench.StartNewTaskAsync();
         var node = new Node
         {
             Id = bench.Target.NodeId,

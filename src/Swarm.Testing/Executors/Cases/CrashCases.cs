@@ -16,7 +16,7 @@ internal static class CrashCases
                 Adoption,
                 $"Crash_During{char.ToUpperInvariant(call[0])}{call[1..]}_TaskContinues",
                 $"If the agent crashes during {call}, the next agent resumes the task. The work is started at most once.",
-                bench => DuringAsync(bench, call)
+                bench => CrashDuringCallAsync(bench, call)
             );
         }
 
@@ -24,19 +24,19 @@ internal static class CrashCases
             Adoption,
             "Crash_Repeated_WorkContinues",
             "After any number of agent crashes, exactly one instance of the work is still running.",
-            AgainAsync
+            CrashRepeatedlyAsync
         );
         cases.Add(
             Exits,
             "Crash_WorkEndedMeanwhile_ExitCodeIsKnown",
             "If work exits while no agent is running, its exit code is still reported.",
-            bench => MeanwhileAsync(bench, waitsFirst: false)
+            bench => ExitWhileAgentDownAsync(bench, waitsFirst: false)
         );
         cases.Add(
             Exits,
             "Crash_AfterTheEnd_ExitCodeIsKnown",
             "If work exited before the agent crashed, its exit code is still reported.",
-            bench => MeanwhileAsync(bench, waitsFirst: true)
+            bench => ExitWhileAgentDownAsync(bench, waitsFirst: true)
         );
         if ((cases.Features & Adoption) == 0)
         {
@@ -54,12 +54,12 @@ internal static class CrashCases
         );
     }
 
-    private static async Task DuringAsync(CaseContext bench, string call)
+    private static async Task CrashDuringCallAsync(CaseContext bench, string call)
     {
         TimeSpan whole = TimeSpan.Zero;
         for (int moment = 0; moment <= Moments; moment++)
         {
-            TestedTask subject = bench.NewTask();
+            TaskUnderTest subject = bench.NewTask();
             await subject.RunUpToAsync(call);
             using var dies = new CancellationTokenSource();
             long begin = bench.Time.GetTimestamp();
@@ -67,7 +67,7 @@ internal static class CrashCases
             if (moment == 0)
             {
                 // Let the first call finish to measure how long it takes.
-                await bench.EndAsync(call, under);
+                await bench.WaitForCompletionAsync(call, under);
                 whole = bench.Time.GetElapsedTime(begin);
             }
             else
@@ -77,36 +77,36 @@ internal static class CrashCases
 
             dies.Cancel();
             await bench.CrashAsync(under);
-            await subject.ContinueAsync(call, firstStart: CallEndKind.Succeeded | CallEndKind.AlreadyStarted);
+            await subject.ContinueAsync(call, firstStart: CallOutcomeKind.Succeeded | CallOutcomeKind.AlreadyStarted);
         }
     }
 
-    private static async Task AgainAsync(CaseContext bench)
+    private static async Task CrashRepeatedlyAsync(CaseContext bench)
     {
-        TestedTask[] subjects = [await bench.StartNewTaskAsync(), await bench.StartNewTaskAsync()];
+        TaskUnderTest[] subjects = [await bench.StartNewTaskAsync(), await bench.StartNewTaskAsync()];
         for (int times = 0; times < 3; times++)
         {
             await bench.CrashAsync();
-            foreach (TestedTask subject in subjects)
+            foreach (TaskUnderTest subject in subjects)
             {
-                await subject.ExpectAsync("start", CallEndKind.AlreadyStarted);
+                await subject.ExpectAsync("start", CallOutcomeKind.AlreadyStarted);
                 await subject.ExpectRunningAsync();
             }
         }
 
         var wait = PendingWait.Begin(bench, subjects[0]);
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         wait.ExpectPending();
         await subjects[0].ShutdownAsync();
         await subjects[0].ExpectStoppedAsync("shutdown");
-        await wait.ExpectEndAsync();
+        await wait.ExpectCompletionAsync();
         await subjects[1].ExpectRunningAsync();
     }
 
-    private static async Task MeanwhileAsync(CaseContext bench, bool waitsFirst)
+    private static async Task ExitWhileAgentDownAsync(CaseContext bench, bool waitsFirst)
     {
         const int code = 7;
-        TestedTask subject = await bench.StartNewTaskAsync(ConformanceWork.UntilStopped with { ExitCode = code });
+        TaskUnderTest subject = await bench.StartNewTaskAsync(ConformanceWork.UntilStopped with { ExitCode = code });
         if (waitsFirst)
         {
             await subject.ExpectExitAsync(code);
@@ -115,7 +115,7 @@ internal static class CrashCases
         for (int times = 0; times < 2; times++)
         {
             await bench.CrashAsync();
-            await subject.ExpectAsync("start", CallEndKind.AlreadyStarted);
+            await subject.ExpectAsync("start", CallOutcomeKind.AlreadyStarted);
             await subject.ExpectExitAsync(code);
         }
 
@@ -126,21 +126,21 @@ internal static class CrashCases
     // The restarted agent has the task stored as RUNNING, so its first call is wait.
     private static async Task LostAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync();
+        TaskUnderTest subject = await bench.StartNewTaskAsync();
         await subject.ExpectRunningAsync();
         await bench.CrashAsync();
         CaseContext.Require(
             (await subject.ObserveAsync()).Running == 0,
             "the work is still running after the crash. Stop it in DetachAsync, or add ConformanceFeatures.Adoption to the target"
         );
-        await subject.ExpectAsync("wait", CallEndKind.Exited | CallEndKind.Fatal);
+        await subject.ExpectAsync("wait", CallOutcomeKind.Exited | CallOutcomeKind.Fatal);
     }
 
     private static async Task ReconcileAsync(CaseContext bench)
     {
-        TestedTask kept = await bench.StartNewTaskAsync();
-        TestedTask unknown = await bench.StartNewTaskAsync();
-        TestedTask prepared = bench.NewTask();
+        TaskUnderTest kept = await bench.StartNewTaskAsync();
+        TaskUnderTest unknown = await bench.StartNewTaskAsync();
+        TaskUnderTest prepared = bench.NewTask();
         await prepared.PrepareAsync();
         if (bench.Has(Adoption))
         {

@@ -20,7 +20,7 @@ internal static class LogCases
     private static readonly string[] Out = ["first", "", "  with blanks  ", "überall ☃", "last"];
     private static readonly string[] Err = ["wrong", "very wrong"];
 
-    private static ConformanceWork Talks => ConformanceWork.UntilStopped with { OutputLines = Out, ErrorLines = Err };
+    private static ConformanceWork WorkWithOutput => ConformanceWork.UntilStopped with { OutputLines = Out, ErrorLines = Err };
 
     private static IEnumerable<string> Lines => [.. Out.Select(static l => "Stdout " + l), .. Err.Select(static l => "Stderr " + l)];
 
@@ -51,7 +51,7 @@ internal static class LogCases
 
     private static async Task RunningAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync(Talks);
+        TaskUnderTest subject = await bench.StartNewTaskAsync(WorkWithOutput);
         await AllWrittenAsync(bench, subject);
         ExpectLines(Lines, await ReadAsync(bench, subject));
         await subject.ShutdownAsync();
@@ -60,7 +60,7 @@ internal static class LogCases
 
     private static async Task EndedAsync(CaseContext bench)
     {
-        TestedTask subject = await EndedAsync(bench, Talks);
+        TaskUnderTest subject = await EndedAsync(bench, WorkWithOutput);
         ExpectLines(Lines, await ReadAsync(bench, subject));
         await subject.ReopenAsync();
         List<TaskLogLine> lines = await ReadRawAsync(bench, subject, new LogSubscriptionOptions());
@@ -75,13 +75,13 @@ internal static class LogCases
     private static async Task ManyAsync(CaseContext bench)
     {
         string[] many = [.. Enumerable.Range(1, Many).Select(static i => string.Create(CultureInfo.InvariantCulture, $"line {i}"))];
-        TestedTask subject = await EndedAsync(bench, ConformanceWork.UntilStopped with { OutputLines = many });
+        TaskUnderTest subject = await EndedAsync(bench, ConformanceWork.UntilStopped with { OutputLines = many });
         ExpectLines(many.Select(static l => "Stdout " + l), await ReadAsync(bench, subject));
     }
 
     private static async Task TailAsync(CaseContext bench)
     {
-        TestedTask subject = await EndedAsync(bench, ConformanceWork.UntilStopped with { OutputLines = Out });
+        TaskUnderTest subject = await EndedAsync(bench, ConformanceWork.UntilStopped with { OutputLines = Out });
         foreach (int count in new[] { 0, 1, 3, 100 })
         {
             var options = new LogSubscriptionOptions { Tail = -(count + 1) };
@@ -91,7 +91,7 @@ internal static class LogCases
 
     private static async Task StreamsAsync(CaseContext bench)
     {
-        TestedTask subject = await EndedAsync(bench, Talks);
+        TaskUnderTest subject = await EndedAsync(bench, WorkWithOutput);
         foreach (LogStream stream in new[] { LogStream.Stdout, LogStream.Stderr })
         {
             var options = new LogSubscriptionOptions { Streams = { stream } };
@@ -102,7 +102,7 @@ internal static class LogCases
 
     private static async Task SinceAsync(CaseContext bench)
     {
-        TestedTask subject = await EndedAsync(bench, Talks);
+        TaskUnderTest subject = await EndedAsync(bench, WorkWithOutput);
         List<TaskLogLine> all = await ReadRawAsync(bench, subject, new LogSubscriptionOptions());
         CaseContext.Require(all.Count > 0, "there are no lines");
         DateTimeOffset last = all.Max(static l => l.Timestamp);
@@ -115,7 +115,7 @@ internal static class LogCases
 
     private static async Task FollowExitAsync(CaseContext bench)
     {
-        TestedTask subject = bench.NewTask(Talks with { ExitCode = 0 });
+        TaskUnderTest subject = bench.NewTask(WorkWithOutput with { ExitCode = 0 });
         await subject.PrepareAsync();
         Task<List<string>> follow = ReadAsync(bench, subject, new LogSubscriptionOptions { Follow = true });
         await subject.StartAsync();
@@ -126,7 +126,7 @@ internal static class LogCases
 
     private static async Task FollowAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync(Talks);
+        TaskUnderTest subject = await bench.StartNewTaskAsync(WorkWithOutput);
         using var cancel = CancellationTokenSource.CreateLinkedTokenSource(bench.Cancellation);
         var all = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var seen = new List<string>();
@@ -143,18 +143,18 @@ internal static class LogCases
             cancel.Token
         );
         await bench.ExpectSuccessAsync("following the logs of running work", all.Task);
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         CaseContext.Require(!follow.IsCompleted, "following the logs completed, but the work is still running");
         cancel.Cancel();
-        await bench.EndAsync("following the logs after cancellation", follow);
-        CaseContext.Require(CallEnd.Of(follow), CallEndKind.Cancelled | CallEndKind.Succeeded, "following the logs after cancellation");
+        await bench.WaitForCompletionAsync("following the logs after cancellation", follow);
+        CaseContext.Require(CallOutcome.Of(follow), CallOutcomeKind.Cancelled | CallOutcomeKind.Succeeded, "following the logs after cancellation");
         ExpectLines(Lines, seen);
         await subject.ExpectRunningAsync();
     }
 
     private static async Task CrashAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync(Talks);
+        TaskUnderTest subject = await bench.StartNewTaskAsync(WorkWithOutput);
         for (int times = 0; times < 3; times++)
         {
             await bench.CrashAsync();
@@ -166,7 +166,7 @@ internal static class LogCases
         ExpectLines(Lines, await ReadAsync(bench, subject));
     }
 
-    private static async Task AllWrittenAsync(CaseContext bench, TestedTask subject)
+    private static async Task AllWrittenAsync(CaseContext bench, TaskUnderTest subject)
     {
         List<string> seen = [];
         try
@@ -183,17 +183,17 @@ internal static class LogCases
         }
     }
 
-    private static async Task<TestedTask> EndedAsync(CaseContext bench, ConformanceWork work)
+    private static async Task<TaskUnderTest> EndedAsync(CaseContext bench, ConformanceWork work)
     {
-        TestedTask subject = await bench.StartNewTaskAsync(work with { ExitCode = 0 });
+        TaskUnderTest subject = await bench.StartNewTaskAsync(work with { ExitCode = 0 });
         await subject.ExpectExitAsync(0);
         return subject;
     }
 
-    private static async Task<List<string>> ReadAsync(CaseContext bench, TestedTask subject, LogSubscriptionOptions? options = null) =>
+    private static async Task<List<string>> ReadAsync(CaseContext bench, TaskUnderTest subject, LogSubscriptionOptions? options = null) =>
         [.. (await ReadRawAsync(bench, subject, options ?? new LogSubscriptionOptions())).Select(Text)];
 
-    private static async Task<List<TaskLogLine>> ReadRawAsync(CaseContext bench, TestedTask subject, LogSubscriptionOptions options)
+    private static async Task<List<TaskLogLine>> ReadRawAsync(CaseContext bench, TaskUnderTest subject, LogSubscriptionOptions options)
     {
         var lines = new List<TaskLogLine>();
         Task reading = CollectAsync(Source(subject), options, lines.Add, bench.Cancellation);
@@ -201,7 +201,7 @@ internal static class LogCases
         return lines;
     }
 
-    private static Task FollowAsync(TestedTask subject, Action<string> line, CancellationToken cancellation) =>
+    private static Task FollowAsync(TaskUnderTest subject, Action<string> line, CancellationToken cancellation) =>
         CollectAsync(Source(subject), new LogSubscriptionOptions { Follow = true }, raw => line(Text(raw)), cancellation);
 
     private static async Task CollectAsync(
@@ -218,7 +218,7 @@ internal static class LogCases
         }
     }
 
-    private static ITaskLogSource Source(TestedTask subject) =>
+    private static ITaskLogSource Source(TaskUnderTest subject) =>
         subject.Controller as ITaskLogSource
         ?? throw new ConformanceException("the target declares the Logs feature, but its controllers do not implement ITaskLogSource");
 

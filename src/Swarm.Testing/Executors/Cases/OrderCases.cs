@@ -8,7 +8,7 @@ internal static class OrderCases
 {
     public static void AddTo(CaseList cases)
     {
-        List<CallerAction[]> walks = OrderCover.CreateSequences((cases.Features & ConformanceFeatures.Adoption) != 0);
+        List<CallerAction[]> walks = CallOrderCoverage.CreateSequences((cases.Features & ConformanceFeatures.Adoption) != 0);
         for (int at = 0; at < walks.Count; at++)
         {
             CallerAction[] walk = walks[at];

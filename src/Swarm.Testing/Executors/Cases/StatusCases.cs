@@ -43,7 +43,7 @@ internal static class StatusCases
 
     private static async Task PortAsync(CaseContext bench, bool crash)
     {
-        TestedTask subject = await bench.StartNewTaskAsync(ConformanceWork.UntilStopped with { Port = Port });
+        TaskUnderTest subject = await bench.StartNewTaskAsync(ConformanceWork.UntilStopped with { Port = Port });
         await ExpectPortAsync(bench, subject);
         if (crash)
         {
@@ -52,7 +52,7 @@ internal static class StatusCases
         }
     }
 
-    private static async Task ExpectPortAsync(CaseContext bench, TestedTask subject)
+    private static async Task ExpectPortAsync(CaseContext bench, TaskUnderTest subject)
     {
         IPortStatusSource source =
             subject.Controller as IPortStatusSource
@@ -72,16 +72,16 @@ internal static class StatusCases
 
     private static async Task NoPortAsync(CaseContext bench)
     {
-        TestedTask subject = await bench.StartNewTaskAsync();
+        TaskUnderTest subject = await bench.StartNewTaskAsync();
         await subject.ExpectRunningAsync();
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         PortStatus? status = subject.Controller is IPortStatusSource source ? await source.GetPortStatusAsync(bench.Cancellation) : null;
         CaseContext.Require(status is null or { Ports.Count: 0 }, $"the work is not listening on a port, but its port status is {status}");
     }
 
     private static async Task StatusAsync(CaseContext bench)
     {
-        TestedTask subject = bench.NewTask();
+        TaskUnderTest subject = bench.NewTask();
         if (subject.Controller is not IContainerStatusSource source)
         {
             return;
@@ -101,8 +101,8 @@ internal static class StatusCases
     private static async Task SecretAsync(CaseContext bench)
     {
         var dependencies = new Dependencies();
-        TestedTask subject = bench.NewTask(ConformanceWork.UntilStopped with { SecretId = SecretId }, dependencies);
-        await subject.ExpectAsync("prepare", CallEndKind.Temporary);
+        TaskUnderTest subject = bench.NewTask(ConformanceWork.UntilStopped with { SecretId = SecretId }, dependencies);
+        await subject.ExpectAsync("prepare", CallOutcomeKind.Temporary);
         await subject.ExpectUnstartedAsync("prepare");
         dependencies.Secret = new Secret
         {

@@ -100,9 +100,9 @@ internal static class StreamCases
             cases.Add(needs, name, description, bench => bench.ExpectSuccessAsync("the case", run(bench)));
     }
 
-    private static async Task<TestedTask> EchoAsync(CaseContext bench, byte[] input)
+    private static async Task<TaskUnderTest> EchoAsync(CaseContext bench, byte[] input)
     {
-        TestedTask subject = await PrepareAsync(bench, Echo, MaxOutput);
+        TaskUnderTest subject = await PrepareAsync(bench, Echo, MaxOutput);
         ExpectEcho(input, await RunAsync(bench, subject, input));
         return subject;
     }
@@ -117,7 +117,7 @@ internal static class StreamCases
 
     private static async Task ReplayExitedAsync(CaseContext bench)
     {
-        TestedTask subject = await EchoAsync(bench, Payload);
+        TaskUnderTest subject = await EchoAsync(bench, Payload);
         for (int times = 0; times < 2; times++)
         {
             await bench.CrashAsync();
@@ -128,7 +128,7 @@ internal static class StreamCases
 
     private static async Task ReplayRunningAsync(CaseContext bench)
     {
-        TestedTask subject = await PrepareAsync(bench, Echo with { ExitCode = null }, MaxOutput);
+        TaskUnderTest subject = await PrepareAsync(bench, Echo with { ExitCode = null }, MaxOutput);
         using var detach = CancellationTokenSource.CreateLinkedTokenSource(bench.Cancellation);
         Task first = ReadAsync(await AttachAsync(subject, Payload, detach.Token));
         await subject.StartAsync();
@@ -137,7 +137,7 @@ internal static class StreamCases
         await bench.CrashAsync(first);
 
         Task<(byte[], byte[])> replay = ReadAsync(await AttachAsync(subject, [], bench.Cancellation));
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         await subject.ExpectRunningAsync();
         CaseContext.Require(!replay.IsCompletedSuccessfully, "the output completed while the program was still running");
         await subject.TerminateAsync();
@@ -147,7 +147,7 @@ internal static class StreamCases
     private static async Task TreeAsync(CaseContext bench, bool crashes)
     {
         const UnixFileMode Executable = (UnixFileMode)0b111_101_101;
-        TestedTask subject = await PrepareAsync(bench, ConformanceWork.UntilStopped);
+        TaskUnderTest subject = await PrepareAsync(bench, ConformanceWork.UntilStopped);
         await WriteAsync(bench, subject, NewFile("tree/sub dir/ü", Payload), NewFile("tree/short", Payload), NewFile("tree-sibling", [1]));
         await subject.StartAsync();
         await WriteAsync(
@@ -173,7 +173,7 @@ internal static class StreamCases
 
     private static async Task InputFileAsync(CaseContext bench)
     {
-        TestedTask subject = await PrepareAsync(bench, Echo with { PrintsFile = "in/data" }, MaxOutput);
+        TaskUnderTest subject = await PrepareAsync(bench, Echo with { PrintsFile = "in/data" }, MaxOutput);
         await WriteAsync(bench, subject, NewFile("in/data", Payload));
         await subject.ExpectUnstartedAsync("writing files");
         ExpectEcho(Payload, await RunAsync(bench, subject, []));
@@ -188,7 +188,7 @@ internal static class StreamCases
 
     private static async Task LinkAsync(CaseContext bench)
     {
-        TestedTask subject = await PrepareAsync(bench, new ConformanceWork { CreatesLink = "out/link" });
+        TaskUnderTest subject = await PrepareAsync(bench, new ConformanceWork { CreatesLink = "out/link" });
         await WriteAsync(bench, subject, NewFile("out/data", [1]));
         await subject.StartAsync();
         await subject.ExpectRunningAsync();
@@ -200,7 +200,7 @@ internal static class StreamCases
     private static async Task ConnectAsync(CaseContext bench, bool crashes)
     {
         int port = bench.Target.GetFreePort();
-        TestedTask subject = await StartAsync(bench, new ConformanceWork { EchoPort = port });
+        TaskUnderTest subject = await StartAsync(bench, new ConformanceWork { EchoPort = port });
         if (crashes)
         {
             await bench.CrashAsync();
@@ -210,7 +210,7 @@ internal static class StreamCases
         Task<TaskConnection> attempt = null!;
         await bench.EventuallyAsync("the port accepts a connection", async () =>
         {
-            CallEnd end = await bench.CallAsync("connect", token => attempt = source.ConnectAsync(port, token), bench.Cancellation);
+            CallOutcome end = await bench.CallAsync("connect", token => attempt = source.ConnectAsync(port, token), bench.Cancellation);
             return end.Error is not SwarmException { Code: SwarmErrorCode.FailedPrecondition };
         });
         await using TaskConnection first = await attempt;
@@ -233,9 +233,9 @@ internal static class StreamCases
         await ExpectErrorAsync(bench, SwarmErrorCode.FailedPrecondition, attempt);
     }
 
-    private static async Task<(TestedTask Subject, string Id)> CommandAsync(CaseContext bench, byte[] input)
+    private static async Task<(TaskUnderTest Subject, string Id)> CommandAsync(CaseContext bench, byte[] input)
     {
-        TestedTask subject = await StartAsync(bench, ConformanceWork.UntilStopped);
+        TaskUnderTest subject = await StartAsync(bench, ConformanceWork.UntilStopped);
         await using ITaskCommand command = await StartCommandAsync(bench, subject, Echo, input);
         ExpectEcho(input, await ReadAsync(command.ReadOutputAsync(bench.Cancellation)));
         await ExpectExitAsync(bench, command);
@@ -246,7 +246,7 @@ internal static class StreamCases
 
     private static async Task KillAsync(CaseContext bench, bool crashes)
     {
-        TestedTask subject = await StartAsync(bench, ConformanceWork.UntilStopped);
+        TaskUnderTest subject = await StartAsync(bench, ConformanceWork.UntilStopped);
         ITaskCommand command = await StartCommandAsync(bench, subject, ConformanceWork.UntilStopped, []);
         if (crashes)
         {
@@ -258,10 +258,10 @@ internal static class StreamCases
         await using ITaskCommand running = command;
         Task output = ReadAsync(running.ReadOutputAsync(bench.Cancellation));
         Task<int> exit = running.WaitAsync(bench.Cancellation);
-        await bench.WaitShortlyAsync();
+        await bench.WaitBrieflyAsync();
         CaseContext.Require(!exit.IsCompleted, "the wait completed before the command was killed");
         await running.KillAsync(bench.Cancellation);
-        await bench.EndAsync("reading the killed command's output", output);
+        await bench.WaitForCompletionAsync("reading the killed command's output", output);
         int code = await exit;
         CaseContext.Require(code > 128, $"the killed command has exit code {code}, instead of 128 plus a signal number");
         await subject.ExpectRunningAsync();
@@ -271,11 +271,11 @@ internal static class StreamCases
     {
         // With more input than a pipe holds, an executor may have to report the command as lost.
         byte[] input = Payload[..4096];
-        (TestedTask subject, string id) = await CommandAsync(bench, input);
+        (TaskUnderTest subject, string id) = await CommandAsync(bench, input);
         await using ITaskCommand command = await FindAfterCrashAsync(bench, subject, id);
         Task<(byte[], byte[])> replay = ReadAsync(command.ReadOutputAsync(bench.Cancellation));
-        await bench.EndAsync("replaying the command's output", replay);
-        if (CallEnd.Of(replay).Error is null or ConformanceException)
+        await bench.WaitForCompletionAsync("replaying the command's output", replay);
+        if (CallOutcome.Of(replay).Error is null or ConformanceException)
         {
             ExpectEcho(input, await replay);
         }
@@ -287,16 +287,16 @@ internal static class StreamCases
 
     private static async Task StoppedAsync(CaseContext bench)
     {
-        TestedTask subject = await StartAsync(bench, ConformanceWork.UntilStopped);
+        TaskUnderTest subject = await StartAsync(bench, ConformanceWork.UntilStopped);
         await subject.TerminateAsync();
-        CallEnd end = await bench.CallAsync("starting a command", _ => StartCommandAsync(bench, subject, Echo, []));
-        CaseContext.Require(end, CallEndKind.Fatal, "starting a command in a stopped task");
+        CallOutcome end = await bench.CallAsync("starting a command", _ => StartCommandAsync(bench, subject, Echo, []));
+        CaseContext.Require(end, CallOutcomeKind.Fatal, "starting a command in a stopped task");
     }
 
     // Executors may treat runs and sandboxes specially, so the task must look like one.
-    private static async Task<TestedTask> PrepareAsync(CaseContext bench, ConformanceWork work, int? maxOutput = null)
+    private static async Task<TaskUnderTest> PrepareAsync(CaseContext bench, ConformanceWork work, int? maxOutput = null)
     {
-        TestedTask subject = bench.NewTask(work);
+        TaskUnderTest subject = bench.NewTask(work);
         subject.Task.ServiceId = "";
         subject.Task.Slot = 0;
         subject.Task.ServiceAnnotations.Labels[TaskSettings.HoldLabel] = "true";
@@ -310,15 +310,15 @@ internal static class StreamCases
         return subject;
     }
 
-    private static async Task<TestedTask> StartAsync(CaseContext bench, ConformanceWork work)
+    private static async Task<TaskUnderTest> StartAsync(CaseContext bench, ConformanceWork work)
     {
-        TestedTask subject = await PrepareAsync(bench, work);
+        TaskUnderTest subject = await PrepareAsync(bench, work);
         await subject.StartAsync();
         await subject.ExpectRunningAsync();
         return subject;
     }
 
-    private static async Task<(byte[], byte[])> RunAsync(CaseContext bench, TestedTask subject, byte[] input)
+    private static async Task<(byte[], byte[])> RunAsync(CaseContext bench, TaskUnderTest subject, byte[] input)
     {
         Task<(byte[], byte[])> output = ReadAsync(await AttachAsync(subject, input, bench.Cancellation));
         await subject.StartAsync();
@@ -326,19 +326,19 @@ internal static class StreamCases
         return await output;
     }
 
-    private static T Get<T>(TestedTask subject)
+    private static T Get<T>(TaskUnderTest subject)
         where T : class => subject.Controller as T ?? throw new ConformanceException($"the controller does not implement {typeof(T).Name}");
 
-    private static Task<IAsyncEnumerable<ExecChunk>> AttachAsync(TestedTask subject, byte[] input, CancellationToken detach) =>
+    private static Task<IAsyncEnumerable<ExecChunk>> AttachAsync(TaskUnderTest subject, byte[] input, CancellationToken detach) =>
         Get<ITaskAttachSource>(subject).AttachAsync(input, TaskSettings.GetMaxOutput(subject.Task)!.Value, detach);
 
-    private static Task<ITaskCommand> StartCommandAsync(CaseContext bench, TestedTask subject, ConformanceWork work, byte[] input)
+    private static Task<ITaskCommand> StartCommandAsync(CaseContext bench, TaskUnderTest subject, ConformanceWork work, byte[] input)
     {
         var start = new ExecStart { TaskId = subject.Task.Id, Command = { bench.Target.BuildCommand(work) } };
         return Get<ITaskCommandSource>(subject).StartCommandAsync(start, input, MaxOutput, bench.Cancellation);
     }
 
-    private static async Task<ITaskCommand> FindAfterCrashAsync(CaseContext bench, TestedTask subject, string id)
+    private static async Task<ITaskCommand> FindAfterCrashAsync(CaseContext bench, TaskUnderTest subject, string id)
     {
         await bench.CrashAsync();
         return await Get<ITaskCommandSource>(subject).FindCommandAsync(id, bench.Cancellation)
@@ -358,10 +358,10 @@ internal static class StreamCases
     private static TaskFile NewFile(string path, byte[] content) =>
         new(path) { Content = new MemoryStream(content), Length = content.Length };
 
-    private static Task WriteAsync(CaseContext bench, TestedTask subject, params TaskFile[] files) =>
+    private static Task WriteAsync(CaseContext bench, TaskUnderTest subject, params TaskFile[] files) =>
         Get<ITaskFileSource>(subject).WriteFilesAsync(files.ToAsyncEnumerable(), bench.Cancellation);
 
-    private static async Task<SortedDictionary<string, Entry>> ReadTreeAsync(CaseContext bench, TestedTask subject, string path)
+    private static async Task<SortedDictionary<string, Entry>> ReadTreeAsync(CaseContext bench, TaskUnderTest subject, string path)
     {
         var tree = new SortedDictionary<string, Entry>(StringComparer.Ordinal);
         await foreach (TaskFile file in Get<ITaskFileSource>(subject).ReadFilesAsync(path, bench.Cancellation))
@@ -406,8 +406,8 @@ internal static class StreamCases
 
     private static async Task ExpectErrorAsync(CaseContext bench, SwarmErrorCode code, Task call)
     {
-        await bench.EndAsync("the call", call);
-        var end = CallEnd.Of(call);
+        await bench.WaitForCompletionAsync("the call", call);
+        var end = CallOutcome.Of(call);
         CaseContext.Require((end.Error as SwarmException)?.Code == code, $"expected a SwarmException with the code {code}, but got {end}");
     }
 

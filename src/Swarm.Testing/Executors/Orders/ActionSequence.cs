@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing;
 
-/// <summary>Runs a sequence of actions, checking each outcome and the resulting workload state against <c>OrderRules</c>.</summary>
+/// <summary>Runs a sequence of actions, checking each outcome and the resulting workload state against <c>CallOrderRules</c>.</summary>
 internal sealed class ActionSequence(CaseContext bench)
 {
     private static readonly string[] Calls = ["update", "prepare", "start", "wait", "shutdown", "terminate", "remove", "close"];
 
-    private readonly TestedTask _subject = bench.NewTask();
+    private readonly TaskUnderTest _subject = bench.NewTask();
     private Phase _phase = Phase.New;
     private PendingWait? _wait;
 
@@ -50,16 +50,16 @@ internal sealed class ActionSequence(CaseContext bench)
                 _wait = PendingWait.Begin(bench, _subject);
                 break;
             default:
-                await _subject.ExpectAsync(Name(move), OrderRules.Expected(_phase, move));
+                await _subject.ExpectAsync(Name(move), CallOrderRules.Expected(_phase, move));
                 break;
         }
 
         bool stops = _phase == Phase.Running && move is CallerAction.Shutdown or CallerAction.Terminate or CallerAction.Remove;
-        _phase = OrderRules.After(_phase, move);
+        _phase = CallOrderRules.After(_phase, move);
         if (stops && _wait is { } wait)
         {
             _wait = null;
-            await wait.ExpectEndAsync();
+            await wait.ExpectCompletionAsync();
         }
 
         await CheckWorkAsync(Name(move));
@@ -84,7 +84,7 @@ internal sealed class ActionSequence(CaseContext bench)
         await _subject.CloseAsync();
         foreach (string call in Calls)
         {
-            await _subject.ExpectAsync(call, call == "close" ? CallEndKind.Succeeded : CallEndKind.Closed);
+            await _subject.ExpectAsync(call, call == "close" ? CallOutcomeKind.Succeeded : CallOutcomeKind.Closed);
         }
 
         _subject.DropController();

@@ -11,7 +11,7 @@ namespace Swarm.Testing;
 public sealed class SimulatedHost : IMailboxFactory
 {
     private readonly List<SimulatedMailbox> _mailboxes = [];
-    private int _made;
+    private int _createdCount;
 
     internal SimulatedHost(SimulationLoop loop, string name, int id, TimeSpan clockOffset)
     {
@@ -20,10 +20,10 @@ public sealed class SimulatedHost : IMailboxFactory
         Id = id;
         ClockOffset = clockOffset;
         Load = new SimulatedLoad(this);
-        Time = new SimulatedTimeProvider(this, isVital: false);
-        VitalTime = new SimulatedTimeProvider(this, isVital: true);
+        Time = new SimulatedTimeProvider(this, isDedicated: false);
+        DedicatedTime = new SimulatedTimeProvider(this, isDedicated: true);
         TimerContext = (SimulatedMailbox)Create("timers");
-        VitalTimerContext = (SimulatedMailbox)CreateVital("timers");
+        DedicatedTimerContext = (SimulatedMailbox)CreateDedicated("timers");
     }
 
     /// <summary>Gets the simulation this host belongs to.</summary>
@@ -56,10 +56,10 @@ public sealed class SimulatedHost : IMailboxFactory
     // Timer callbacks that await something continue in this mailbox, not on the thread pool.
     internal SimulatedMailbox TimerContext { get; }
 
-    internal SimulatedMailbox VitalTimerContext { get; }
+    internal SimulatedMailbox DedicatedTimerContext { get; }
 
     // A clock whose timers fire even while the thread pool is blocked.
-    internal TimeProvider VitalTime { get; }
+    internal TimeProvider DedicatedTime { get; }
 
     internal SimulatedLoad Load { get; }
 
@@ -70,7 +70,7 @@ public sealed class SimulatedHost : IMailboxFactory
     public Mailbox Create(string name) => Create(name, MailboxKind.ThreadPool);
 
     /// <inheritdoc/>
-    public Mailbox CreateVital(string name) => Create(name, name is "raft-log" or "raft-snapshot" ? MailboxKind.Disk : MailboxKind.Vital);
+    public Mailbox CreateDedicated(string name) => Create(name, name is "raft-log" or "raft-snapshot" ? MailboxKind.Disk : MailboxKind.Dedicated);
 
     ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) => IsMeasured ? Load.Usage : null;
 
@@ -129,13 +129,13 @@ public sealed class SimulatedHost : IMailboxFactory
 
     private SimulatedMailbox Create(string name, MailboxKind kind)
     {
-        TimeProvider time = kind == MailboxKind.ThreadPool ? Time : VitalTime;
+        TimeProvider time = kind == MailboxKind.ThreadPool ? Time : DedicatedTime;
         if (name == MailboxWithoutSkips)
         {
             time = new SimulatedTimeProvider(this, kind != MailboxKind.ThreadPool, countsSkips: false);
         }
 
-        var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++, time, kind);
+        var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _createdCount++, time, kind);
         _mailboxes.Add(mailbox);
         return mailbox;
     }

@@ -11,7 +11,7 @@ internal sealed class SimulatedLoad(SimulatedHost host)
 
     private readonly List<SimulatedMailbox> _waiting = [];
     private DateTimeOffset _poolFreeAt;
-    private DateTimeOffset _vitalFreeAt;
+    private DateTimeOffset _dedicatedFreeAt;
     private TimeSpan _cpuTime;
 
     /// <summary>Gets or sets how long each work item waits in the thread pool queue.</summary>
@@ -61,9 +61,9 @@ internal sealed class SimulatedLoad(SimulatedHost host)
 
         _cpuTime += cpuTime;
         _poolFreeAt = Max(_poolFreeAt, Now) + (cpuTime / cpus);
-        if (Now > _vitalFreeAt)
+        if (Now > _dedicatedFreeAt)
         {
-            _vitalFreeAt = Now + (cpuTime / cpus * host.CountWaitingForPool());
+            _dedicatedFreeAt = Now + (cpuTime / cpus * host.CountWaitingForPool());
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class SimulatedLoad(SimulatedHost host)
         Cpus = null;
         PoolBlockedUntil = default;
         _poolFreeAt = default;
-        _vitalFreeAt = default;
+        _dedicatedFreeAt = default;
         _waiting.ToList().ForEach(Continue);
     }
 
@@ -85,7 +85,7 @@ internal sealed class SimulatedLoad(SimulatedHost host)
     {
         TimeSpan delay = mailbox.Kind switch
         {
-            MailboxKind.Vital => hasWaited ? TimeSpan.Zero : _vitalFreeAt - Now,
+            MailboxKind.Dedicated => hasWaited ? TimeSpan.Zero : _dedicatedFreeAt - Now,
             MailboxKind.Disk => hasWaited ? TimeSpan.Zero : DiskDelay,
             _ => Max(_poolFreeAt, hasWaited ? Now : Now + PoolDelay) - Now,
         };
@@ -101,7 +101,7 @@ internal sealed class SimulatedLoad(SimulatedHost host)
 
         mailbox.Delay();
         _waiting.Add(mailbox);
-        host.VitalTime.CreateTimer(_ => Continue(mailbox), null, delay, Timeout.InfiniteTimeSpan);
+        host.DedicatedTime.CreateTimer(_ => Continue(mailbox), null, delay, Timeout.InfiniteTimeSpan);
         return true;
     }
 

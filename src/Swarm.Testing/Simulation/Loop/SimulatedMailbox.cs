@@ -43,7 +43,7 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
     public void Block(TimeSpan time)
     {
         _isBlocked = true;
-        host.VitalTime.CreateTimer(static state => ((SimulatedMailbox)state!).Unblock(), this, time, Timeout.InfiniteTimeSpan);
+        host.DedicatedTime.CreateTimer(static state => ((SimulatedMailbox)state!).Unblock(), this, time, Timeout.InfiniteTimeSpan);
     }
 
     public void RunOne()
@@ -104,6 +104,6 @@ internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, 
 internal enum MailboxKind
 {
     ThreadPool,
-    Vital,
+    Dedicated,
     Disk,
 }

@@ -2,7 +2,7 @@
 namespace Swarm.Testing;
 
 /// <summary>A simulated host's clock.</summary>
-internal sealed class SimulatedTimeProvider(SimulatedHost host, bool isVital, bool countsSkips = true) : TimeProvider
+internal sealed class SimulatedTimeProvider(SimulatedHost host, bool isDedicated, bool countsSkips = true) : TimeProvider
 {
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -14,14 +14,14 @@ internal sealed class SimulatedTimeProvider(SimulatedHost host, bool isVital, bo
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new SimulatedTimer(host, isVital, callback, state);
+        var timer = new SimulatedTimer(host, isDedicated, callback, state);
         timer.Change(dueTime, period);
         return timer;
     }
 }
 
 /// <summary>A timer on a simulated host. It stops firing when the host crashes.</summary>
-internal sealed class SimulatedTimer(SimulatedHost host, bool isVital, TimerCallback callback, object? state) : ITimer
+internal sealed class SimulatedTimer(SimulatedHost host, bool isDedicated, TimerCallback callback, object? state) : ITimer
 {
     private DateTimeOffset? _due;
     private TimeSpan _period = Timeout.InfiniteTimeSpan;
@@ -30,7 +30,7 @@ internal sealed class SimulatedTimer(SimulatedHost host, bool isVital, TimerCall
 
     public TimeSpan Delay { get; private set; }
 
-    public SimulatedMailbox Context => isVital ? host.VitalTimerContext : host.TimerContext;
+    public SimulatedMailbox Context => isDedicated ? host.DedicatedTimerContext : host.TimerContext;
 
     // Rescheduling leaves a stale entry in the loop's queue. Only the entry that matches the current due time is valid.
     public bool IsDue(DateTimeOffset entry) => !host.Crashed && _due == entry;
@@ -44,7 +44,7 @@ internal sealed class SimulatedTimer(SimulatedHost host, bool isVital, TimerCall
             return;
         }
 
-        if (!isVital && host.Load.PoolBlockedUntil > host.Loop.Now)
+        if (!isDedicated && host.Load.PoolBlockedUntil > host.Loop.Now)
         {
             Arm(host.Load.PoolBlockedUntil - host.Loop.Now);
             return;

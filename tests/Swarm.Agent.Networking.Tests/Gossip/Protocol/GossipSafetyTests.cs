@@ -27,7 +27,7 @@ public sealed class GossipSafetyTests
                     o.SyncInterval = TimeSpan.FromSeconds(5)
                 );
                 group.Loss = group.Next(20);
-                group.Damage = group.Next(8);
+                group.Corruption = group.Next(8);
                 group.Replay = group.Next(10);
                 for (int step = 0; step < 12; step++)
                 {
@@ -36,7 +36,7 @@ public sealed class GossipSafetyTests
                 }
 
                 group.Loss = 0;
-                group.Damage = 0;
+                group.Corruption = 0;
                 group.Replay = 0;
                 group.Sides.Clear();
                 for (int second = 0; group.FindDifference().Length > 0; second++)
@@ -60,7 +60,7 @@ public sealed class GossipSafetyTests
             {
                 if (kind is MessageKind.Dead or MessageKind.Suspect)
                 {
-                    var accusation = Accusation.Read(MessageBody.Read(content, out _));
+                    var accusation = FailureReport.Read(MessageBody.Read(content, out _));
                     Assert.Equal(MessageKind.Suspect, kind);
                     Assert.Equal("member05", accusation.Member);
                     suspectedAt ??= group.Now;
@@ -153,7 +153,7 @@ public sealed class GossipSafetyTests
         Assert.Empty(machine.TakeOutputs().OfType<GossipOutput.Connect>());
 
         IPEndPoint address = IPEndPoint.Parse("10.0.0.8:7946");
-        var record = new MemberAnnouncement("docker2", address, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default);
+        var record = new MemberAnnouncement("docker2", address, 1, MemberState.Alive, MemberAnnouncement.LocalVersions, default);
         machine.OnPacket(record.ToAlive(), Docker, now);
 
         GossipOutput.Connect response = Assert.Single(machine.TakeOutputs().OfType<GossipOutput.Connect>());
@@ -220,7 +220,7 @@ public sealed class GossipSafetyTests
         GossipMachine machine = Create(now);
 
         machine.OnPacket(
-            new MemberAnnouncement("docker2", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions[..versions], default).ToAlive(),
+            new MemberAnnouncement("docker2", Docker, 1, MemberState.Alive, MemberAnnouncement.LocalVersions[..versions], default).ToAlive(),
             Docker,
             now
         );
@@ -271,7 +271,7 @@ public sealed class GossipSafetyTests
         machine.OnTimer(now += TimeSpan.FromMilliseconds(100));
         Assert.Empty(GetNetworks(machine.TakeOutputs()));
 
-        machine.OnPacket(new Accusation(6, "ours", "docker2").ToMessage(MessageKind.Dead), Docker, now);
+        machine.OnPacket(new FailureReport(6, "ours", "docker2").ToMessage(MessageKind.Dead), Docker, now);
         machine.OnTimer(now += TimeSpan.FromSeconds(2));
 
         IReadOnlyList<GossipOutput> outputs = machine.TakeOutputs();
@@ -287,7 +287,7 @@ public sealed class GossipSafetyTests
         GossipMachine machine = CreateJoined(out DateTimeOffset now);
         machine.TakeOutputs();
 
-        machine.OnPacket(new Accusation(6, "ours", "docker1").ToMessage(MessageKind.Suspect), Docker, now);
+        machine.OnPacket(new FailureReport(6, "ours", "docker1").ToMessage(MessageKind.Suspect), Docker, now);
         machine.OnTimer(now += TimeSpan.FromSeconds(5));
 
         var alive = new List<uint>();
@@ -345,7 +345,7 @@ public sealed class GossipSafetyTests
 
     private static void Join(GossipMachine machine, DateTimeOffset now)
     {
-        var docker = new MemberAnnouncement("docker1", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default);
+        var docker = new MemberAnnouncement("docker1", Docker, 1, MemberState.Alive, MemberAnnouncement.LocalVersions, default);
         byte[] networks = new Data
         {
             Kind = DataKind.AttachmentList,

@@ -278,7 +278,7 @@ public sealed class GossipWireTests
 
     private static ReadOnlyMemory<byte> Exchange() =>
         new ExchangeMessage(
-            [new MemberAnnouncement("dock", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default)],
+            [new MemberAnnouncement("dock", Docker, 1, MemberState.Alive, MemberAnnouncement.LocalVersions, default)],
             default,
             IsJoin: true
         ).ToMessage();

@@ -7,7 +7,7 @@ public sealed class LzwTests
     [InlineData("00830404", "A")]
     [InlineData("00a93c1152e48914274fa80824687061c183090302", "TOBEORNOTTOBEORTOBEORNOT")]
     public void Expand_KnownData_ReturnsTheOriginal(string compressed, string text) =>
-        Assert.Equal(text, System.Text.Encoding.ASCII.GetString(Lzw.Expand(Convert.FromHexString(compressed), 100).Span));
+        Assert.Equal(text, System.Text.Encoding.ASCII.GetString(Lzw.Decompress(Convert.FromHexString(compressed), 100).Span));
 
     [Theory]
     [InlineData(0, 1)]
@@ -20,7 +20,7 @@ public sealed class LzwTests
         var random = new Random(length + values);
         byte[] data = [.. Enumerable.Range(0, length).Select(_ => (byte)random.Next(values))];
 
-        Assert.Equal(data, Lzw.Expand(Compress(data), length).ToArray());
+        Assert.Equal(data, Lzw.Decompress(Compress(data), length).ToArray());
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class LzwTests
         byte[] bomb = Compress(new byte[10_000_000]);
         Assert.InRange(bomb.Length, 1, 30_000);
 
-        Assert.Throws<InvalidDataException>(() => Lzw.Expand(bomb, 9_999_999));
+        Assert.Throws<InvalidDataException>(() => Lzw.Decompress(bomb, 9_999_999));
     }
 
     [Fact]
@@ -47,7 +47,7 @@ public sealed class LzwTests
 
             try
             {
-                Assert.InRange(Lzw.Expand(damaged, 20_000).Length, 0, 20_000);
+                Assert.InRange(Lzw.Decompress(damaged, 20_000).Length, 0, 20_000);
             }
             catch (InvalidDataException)
             {

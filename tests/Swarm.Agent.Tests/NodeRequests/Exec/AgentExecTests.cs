@@ -44,9 +44,9 @@ public sealed class AgentExecTests
         Assert.Equal(["ls", "<100x50>", "<end>"], exec.Inputs);
         Assert.Equal(("file-1", "warning"), (call.Output, call.Messages[2].ErrorData.ToStringUtf8()));
 
-        exec.End(3);
+        exec.Exit(3);
         _world.Until(() => call.ExitCode == 3, "the exit code");
-        Assert.False(call.Requests.IsOver, "the node must not end the call before the manager");
+        Assert.False(call.Requests.IsCompleted, "the node must not end the call before the manager");
         call.Requests.End(StatusCode.OK);
         _world.Until(() => exec.IsDisposed, "the end of the program");
     }
@@ -97,7 +97,7 @@ public sealed class AgentExecTests
             call.Requests.Send(new TaskFrame { Data = ByteString.CopyFrom(new byte[TaskChannel.MaxDataBytes]) });
         }
 
-        _world.Until(() => call.Requests.IsOver && exec.IsDisposed, "the disconnect", TimeSpan.FromSeconds(1));
+        _world.Until(() => call.Requests.IsCompleted && exec.IsDisposed, "the disconnect", TimeSpan.FromSeconds(1));
     }
 
     [Fact]
@@ -109,15 +109,15 @@ public sealed class AgentExecTests
 
         _world.Until(() => exec.IsDisposed && call.Result is not null, "the result");
         Assert.Equal(TaskChannel.TaskGoneReason, call.Result?.Reason);
-        Assert.False(_manager.Dials!.IsOver);
-        _world.Until(() => _manager.Dials.IsOver, "the listener to close", TimeSpan.FromSeconds(61));
+        Assert.False(_manager.Dials!.IsCompleted);
+        _world.Until(() => _manager.Dials.IsCompleted, "the listener to close", TimeSpan.FromSeconds(61));
     }
 
     [Fact]
     public void Exec_TaskHasStopped_FailsWithTheReason()
     {
         StartAgent();
-        _world.Executor.World["t1"].End(0);
+        _world.Executor.World["t1"].Exit(0);
         _world.UntilReported("t1", TaskState.Complete);
 
         FakeExecCall call = Connect("t1", "sh");

@@ -34,9 +34,9 @@ public sealed class LoadReporterTests
         Assert.Single(_manager.LoadReports);
 
         FakeStream<NodeRequest> first = _manager.Requests!;
-        _manager.Session.EndAll(StatusCode.Unavailable, "the manager restarts");
+        _manager.Session.CloseStreams(StatusCode.Unavailable, "the manager restarts");
         _world.Until(() => _manager.Requests != first, "a new stream");
-        Assert.False(_manager.Followed!.HasScaledServices);
+        Assert.False(_manager.LastFollowRequest!.HasScaledServices);
         SendList();
 
         _world.Until(() => _manager.LoadReports.Count == 3, "two more reports");

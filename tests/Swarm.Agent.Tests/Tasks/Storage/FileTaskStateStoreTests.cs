@@ -71,7 +71,7 @@ public sealed class FileTaskStateStoreTests : IDisposable
         await store.WriteAsync([Put("a", null)], Cancelled);
         foreach (string file in Directory.GetFiles(Path.GetDirectoryName(FilePath)!))
         {
-            Assert.True(FileRights.IsPrivate(file));
+            Assert.True(TestFilePermissions.IsPrivate(file));
         }
     }
 

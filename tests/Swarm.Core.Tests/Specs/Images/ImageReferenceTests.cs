@@ -22,7 +22,7 @@ public class ImageReferenceTests
     public void Parse_GoodReference_MakesItWhole(string text, string familiar, string canonical)
     {
         ImageReference image = ImageReference.Parse(text);
-        Assert.Null(ImageReference.FindProblem(text));
+        Assert.Null(ImageReference.FindError(text));
         Assert.Equal(familiar, image.Familiar);
         Assert.Equal(canonical, image.Canonical);
     }
@@ -41,7 +41,7 @@ public class ImageReferenceTests
     [InlineData("a@md5:" + Hex, "not a valid digest")]
     [InlineData(Hex, "it is an image ID")]
     public void FindProblem_BadReference_SaysWhatIsWrong(string text, string why) =>
-        Assert.Contains(why, ImageReference.FindProblem(text), StringComparison.Ordinal);
+        Assert.Contains(why, ImageReference.FindError(text), StringComparison.Ordinal);
 
     // Managers accept what the grammar allows, because other engines can know other algorithms.
     [Fact]
@@ -55,7 +55,7 @@ public class ImageReferenceTests
             .Seeded()
             .Sample(static text =>
             {
-                if (ImageReference.FindProblem(text) is not null)
+                if (ImageReference.FindError(text) is not null)
                 {
                     return;
                 }

@@ -149,7 +149,7 @@ internal sealed class FirstStartWorld
         }
         else if (machine.Start is not null || machine.Found.Contains(machine.Address))
         {
-            machine.Start ??= new FirstStartMachine($"{++_ids}", machine.Address, machine.Stored);
+            machine.Start ??= new BootstrapMachine($"{++_ids}", machine.Address, machine.Stored);
             IReadOnlyList<string> peers = machine.Start.BeginRound(machine.Found);
             machine.Served ??= machine.Start.State;
             machine.Next = () => Ask(machine, peers, new PeerReply[peers.Count], _random.Next(_all.Length), peers.Count);
@@ -196,17 +196,17 @@ internal sealed class FirstStartWorld
 
         switch (machine.Start!.EndRound(replies))
         {
-            case FirstStartStep.Agree agree:
+            case BootstrapStep.Agree agree:
                 machine.Next = () =>
                 {
                     machine.Stored = agree.Peers;
                     machine.Served = machine.Start.State;
                 };
                 break;
-            case FirstStartStep.Create:
+            case BootstrapStep.Create:
                 StopServing(machine, () => Enter(machine, $"cluster {++_ids}", isManager: true));
                 break;
-            case FirstStartStep.Join join:
+            case BootstrapStep.Join join:
                 string cluster = join.Managers[0].State!.ClusterId;
                 StopServing(machine, () =>
                     machine.Next = HasManager(machine, cluster) ? () => Enter(machine, cluster, isManager: false) : null
@@ -255,7 +255,7 @@ internal sealed class FirstStartWorld
 
         public bool IsUp { get; set; }
 
-        public FirstStartMachine? Start { get; set; }
+        public BootstrapMachine? Start { get; set; }
 
         public PeerStateResponse? Served { get; set; }
 

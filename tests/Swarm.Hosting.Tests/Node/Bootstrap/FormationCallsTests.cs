@@ -46,7 +46,7 @@ public sealed class FormationCallsTests
         );
         await using IAsyncDisposable listener = _host.Listen("middle:1", [Formation.BindService(middle)], _attacker, _mailbox);
 
-        IReadOnlyList<PeerReply> replies = await _calls.AskAsync(["real:1", "middle:1"], TestContext.Current.CancellationToken);
+        IReadOnlyList<PeerReply> replies = await _calls.QueryPeersAsync(["real:1", "middle:1"], TestContext.Current.CancellationToken);
 
         Assert.Equal("token", replies[0].State?.JoinToken);
         Assert.Null(replies[1].State);
@@ -71,7 +71,7 @@ public sealed class FormationCallsTests
         var recorder = new Middle(_manager.Current!.RootPem, new Formation.FormationClient(onward.Invoker));
         await using IAsyncDisposable listener = _host.Listen("recorder:1", [Formation.BindService(recorder)], _manager, _mailbox);
 
-        await _calls.AskAsync(["recorder:1"], TestContext.Current.CancellationToken);
+        await _calls.QueryPeersAsync(["recorder:1"], TestContext.Current.CancellationToken);
 
         Assert.Equal((1, null), (recorder.Proofs, recorder.Received));
     }

@@ -24,7 +24,7 @@ public sealed class JoinFuzzTests
 
     private sealed class FormationFeature(ServerServiceDefinition service) : BuiltInFeature
     {
-        public override void AddTo(BuiltInContext manager) => manager.OwnServices.Add(service);
+        public override void AddTo(BuiltInContext manager) => manager.PerManagerServices.Add(service);
     }
 
     // The first byte selects the call.

@@ -9,7 +9,7 @@ namespace Swarm.Hosting.Tests;
 /// <summary>Tests the options of peers, and how a node finds its own entry. No machine has an address of 192.0.2.0/24 (RFC 5737).</summary>
 public sealed class PeerListTests
 {
-    private static readonly UsedAddresses Defaults = UsedAddresses.Of(new SwarmNodeOptions());
+    private static readonly EffectiveAddresses Defaults = EffectiveAddresses.Of(new SwarmNodeOptions());
 
     [Theory]
     [InlineData("10.0.0.1", PeersTests.Secret, "", "contains only 10.0.0.1:4242. List all machines")]
@@ -47,9 +47,9 @@ public sealed class PeerListTests
         string? expected
     )
     {
-        UsedAddresses addresses = Defaults with { Advertise = advertise, Listen = listen.Length > 0 ? listen : Defaults.Listen };
+        EffectiveAddresses addresses = Defaults with { Advertise = advertise, Listen = listen.Length > 0 ? listen : Defaults.Listen };
 
-        OwnPeer? own = await Create(peers).FindOwnAsync(addresses, host, TestContext.Current.CancellationToken);
+        LocalPeer? own = await Create(peers).FindLocalPeerAsync(addresses, host, TestContext.Current.CancellationToken);
 
         Assert.Equal(expected, own is null ? null : $"{own.Entry} {own.Listen} {own.Advertise}");
     }
@@ -58,14 +58,14 @@ public sealed class PeerListTests
     public async Task FindOwn_PeersHaveOnlyIPv6_ListensOnIPv6() =>
         Assert.Equal(
             "[::]:4242",
-            (await Create("self six").FindOwnAsync(Defaults, "this-host", TestContext.Current.CancellationToken))?.Listen
+            (await Create("self six").FindLocalPeerAsync(Defaults, "this-host", TestContext.Current.CancellationToken))?.Listen
         );
 
     [Fact]
     public async Task FindOwn_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
     {
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
-            Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(Defaults, "this-host", TestContext.Current.CancellationToken)
+            Create("127.0.0.1:5000 127.0.0.1:5001").FindLocalPeerAsync(Defaults, "this-host", TestContext.Current.CancellationToken)
         );
 
         Assert.Contains("set Addresses.Listen to the IP address and port of its entry", e.Message, StringComparison.Ordinal);

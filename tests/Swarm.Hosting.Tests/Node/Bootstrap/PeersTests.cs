@@ -288,7 +288,7 @@ public sealed class PeersTests : IDisposable
             Start(1, Peers(2));
             SwarmNode second = Start(2, Peers(2), configure: Ephemeral);
 
-            await WaitsAsync(second, $"the connection was lost. {PeerMembership.IfAllManagersAreLost}");
+            await WaitsAsync(second, $"the connection was lost. {PeerMembership.AllManagersLostAdvice}");
         });
 
     [Fact]

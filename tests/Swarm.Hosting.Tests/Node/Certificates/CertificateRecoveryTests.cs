@@ -165,7 +165,7 @@ public sealed class CertificateRecoveryTests : IDisposable
             CertificateKeyPair root = TestIssuer.Instance.CreateRoot(_world.Time.GetUtcNow());
             var config = new CAConfig
             {
-                SigningCaCert = ByteString.CopyFromUtf8(TestAuthority.DamageSignature(root.CertificatePem.ToStringUtf8())),
+                SigningCaCert = ByteString.CopyFromUtf8(TestCertificateAuthority.CorruptSignature(root.CertificatePem.ToStringUtf8())),
                 SigningCaKey = root.KeyPem,
             };
 

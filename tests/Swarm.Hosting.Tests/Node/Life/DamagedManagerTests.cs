@@ -21,17 +21,17 @@ public sealed class DamagedManagerTests : IDisposable
 
     [Theory]
     [Slow(KeepFirstRow = true)]
-    [InlineData("last segment", FileDamage.Shortened)]
-    [InlineData("last segment", FileDamage.Deleted)]
-    [InlineData("last segment", FileDamage.OlderVersion)]
-    [InlineData("/state/manager-keys", FileDamage.FlippedBit)]
-    [InlineData("/state/manager-keys", FileDamage.Deleted)]
-    public void OneIsBehind_OneIsOff_OneIsDamaged_TheClusterWaitsAndSaysWhy_AndThenHealsWithAllRequests(string file, FileDamage damage)
+    [InlineData("last segment", FileCorruption.Truncated)]
+    [InlineData("last segment", FileCorruption.Deleted)]
+    [InlineData("last segment", FileCorruption.OlderVersion)]
+    [InlineData("/state/manager-keys", FileCorruption.FlippedBit)]
+    [InlineData("/state/manager-keys", FileCorruption.Deleted)]
+    public void OneIsBehind_OneIsOff_OneIsDamaged_TheClusterWaitsAndSaysWhy_AndThenHealsWithAllRequests(string file, FileCorruption damage)
     {
         (SimulatedMachine intact, SimulatedMachine damaged, SimulatedMachine behind) = StoreOnTwo(out SimulatedDisk earlier);
         _world.Stop(damaged);
         _world.Kill(intact);
-        damaged.Directory.Disk.Damage(file.StartsWith('/') ? file : LastSegment(damaged), damage, earlier);
+        damaged.Directory.Disk.Corrupt(file.StartsWith('/') ? file : LastSegment(damaged), damage, earlier);
 
         _world.Start(damaged);
         _world.Start(behind);
@@ -64,19 +64,19 @@ public sealed class DamagedManagerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(FileDamage.FlippedBit)]
-    [InlineData(FileDamage.Shortened)]
-    [InlineData(FileDamage.Deleted)]
-    public void ListOfMembers_IsDamaged_TheManagerTakesItFromItsLog(FileDamage damage)
+    [InlineData(FileCorruption.FlippedBit)]
+    [InlineData(FileCorruption.Truncated)]
+    [InlineData(FileCorruption.Deleted)]
+    public void ListOfMembers_IsDamaged_TheManagerTakesItFromItsLog(FileCorruption damage)
     {
         SimulatedMachine damaged = _world.Start().Machines[2];
         _world.Kill(damaged);
-        damaged.Directory.Disk.Damage("/state/raft-members", damage, damaged.Directory.Disk);
+        damaged.Directory.Disk.Corrupt("/state/raft-members", damage, damaged.Directory.Disk);
 
         _world.Start(damaged);
         UntilHealthy();
 
-        Assert.Equal(_world.Leader.Node.Life.Consensus!.Members.All, damaged.Node.Life.Consensus!.Members.All);
+        Assert.Equal(_world.Leader.Node.Lifecycle.Consensus!.Members.All, damaged.Node.Lifecycle.Consensus!.Members.All);
         Assert.Equal(0, _world.Logged("The old files are in"));
     }
 
@@ -99,16 +99,16 @@ public sealed class DamagedManagerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(FileDamage.FlippedBit)]
-    [InlineData(FileDamage.Deleted)]
-    public void SnapshotOfTheLeader_IsDamaged_TheLeaderWritesItAgainForAManagerThatNeedsIt(FileDamage damage)
+    [InlineData(FileCorruption.FlippedBit)]
+    [InlineData(FileCorruption.Deleted)]
+    public void SnapshotOfTheLeader_IsDamaged_TheLeaderWritesItAgainForAManagerThatNeedsIt(FileCorruption damage)
     {
         (SimulatedMachine leader, _, SimulatedMachine behind) = StoreOnTwo(out _);
-        leader.Node.Life.Consensus!.Node.SetSnapshots(entries: 10_000, keepEntries: 0);
-        leader.Node.Life.Consensus.Node.TakeSnapshot();
+        leader.Node.Lifecycle.Consensus!.Node.SetSnapshotLimits(entries: 10_000, keepEntries: 0);
+        leader.Node.Lifecycle.Consensus.Node.TakeSnapshot();
         _world.RunFor(1);
         SimulatedDisk disk = leader.Directory.Disk;
-        disk.Damage($"{Log}/{disk.List(Log).Single(static name => name.EndsWith(".snap", StringComparison.Ordinal))}", damage, disk);
+        disk.Corrupt($"{Log}/{disk.List(Log).Single(static name => name.EndsWith(".snap", StringComparison.Ordinal))}", damage, disk);
 
         _world.Start(behind);
 

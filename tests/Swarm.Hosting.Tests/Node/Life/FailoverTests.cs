@@ -103,7 +103,7 @@ public sealed class FailoverTests
         using var world = new FailoverWorld(seed, workers: 1);
         world.StartLeaderOnlyWork(world.Machines[(int)seed]);
 
-        world.Machines[0].Node.Life.Consensus!.Node.TransferLeadership(world.Machines[1].Node.Life.Consensus!.RaftId);
+        world.Machines[0].Node.Lifecycle.Consensus!.Node.TransferLeadership(world.Machines[1].Node.Lifecycle.Consensus!.RaftId);
         world.Loop.RunFor(Later);
 
         Assert.Equal(world.Machines[1], world.Leader);

@@ -7,72 +7,72 @@ namespace Swarm.Hosting.Tests.Life;
 /// <content>The operations that the state machine requests, and how they end.</content>
 internal sealed partial class NodeLifeWorld
 {
-    private void Execute(NodeLifeOutput output)
+    private void Execute(NodeLifecycleOutput output)
     {
         switch (output)
         {
-            case NodeLifeOutput.LoadIdentity:
+            case NodeLifecycleOutput.LoadIdentity:
                 _isCancelled = false;
                 IdentityOrigin origin = _hasData ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded;
-                _results.Add(_certificate is { } role ? new NodeLifeInput.Entered(origin, role, _hasData) : new NodeLifeInput.NoIdentity());
+                _results.Add(_certificate is { } role ? new NodeLifecycleInput.Entered(origin, role, _hasData) : new NodeLifecycleInput.NoIdentity());
                 break;
-            case NodeLifeOutput.CreateIdentity { Kind: EntryKind.Create }:
-                _results.Add(new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager));
+            case NodeLifecycleOutput.CreateIdentity { Kind: EntryKind.Create }:
+                _results.Add(new NodeLifecycleInput.Entered(IdentityOrigin.Created, NodeRole.Manager));
                 _isNewCluster = true;
                 break;
-            case NodeLifeOutput.CreateIdentity { Kind: EntryKind.Join }:
-                _results.Add(new NodeLifeInput.Entered(IdentityOrigin.Joined, _random.Next(2) == 0 ? NodeRole.Manager : NodeRole.Worker));
+            case NodeLifecycleOutput.CreateIdentity { Kind: EntryKind.Join }:
+                _results.Add(new NodeLifecycleInput.Entered(IdentityOrigin.Joined, _random.Next(2) == 0 ? NodeRole.Manager : NodeRole.Worker));
                 break;
-            case NodeLifeOutput.StartAgent:
+            case NodeLifecycleOutput.StartAgent:
                 Require(_agent == PartState.Off, "the agent already exists");
                 _agent = PartState.Starting;
-                _results.Add(new NodeLifeInput.AgentStarted());
+                _results.Add(new NodeLifecycleInput.AgentStarted());
                 break;
-            case NodeLifeOutput.StopAgent:
+            case NodeLifecycleOutput.StopAgent:
                 Require(_agent == PartState.On, "there is no agent to stop");
                 _agent = PartState.Stopping;
-                _results.Add(new NodeLifeInput.AgentStopped());
+                _results.Add(new NodeLifecycleInput.AgentStopped());
                 break;
-            case NodeLifeOutput.StartManager:
+            case NodeLifecycleOutput.StartManager:
                 Require(_manager == PartState.Off && !_isDeleting, "the manager part already exists, or its data is being deleted");
                 _manager = PartState.Starting;
                 _isStartCancelled = false;
                 _waitsForLeader = false;
-                _results.Add(new NodeLifeInput.ManagerStarted());
+                _results.Add(new NodeLifecycleInput.ManagerStarted());
                 break;
-            case NodeLifeOutput.CancelManagerStart:
+            case NodeLifecycleOutput.CancelManagerStart:
                 CancelManagerStart();
                 break;
-            case NodeLifeOutput.StopManager:
+            case NodeLifecycleOutput.StopManager:
                 Require(_manager == PartState.On, "there is no manager part to stop");
                 _manager = PartState.Stopping;
-                _results.Add(new NodeLifeInput.ManagerStopped());
+                _results.Add(new NodeLifecycleInput.ManagerStopped());
                 break;
-            case NodeLifeOutput.DeleteManagerData:
+            case NodeLifecycleOutput.DeleteManagerData:
                 Require(_manager == PartState.Off && !_isDeleting, "the data is still in use");
                 _isDeleting = true;
-                _results.Add(new NodeLifeInput.ManagerDataDeleted());
+                _results.Add(new NodeLifecycleInput.ManagerDataDeleted());
                 break;
-            case NodeLifeOutput.RenewCertificate:
-                _results.Add(new NodeLifeInput.CertificateRenewed(_role));
+            case NodeLifecycleOutput.RenewCertificate:
+                _results.Add(new NodeLifecycleInput.CertificateRenewed(_role));
                 break;
-            case NodeLifeOutput.Demote:
+            case NodeLifecycleOutput.Demote:
                 SetRole(NodeRole.Worker);
                 break;
-            case NodeLifeOutput.CancelAll:
+            case NodeLifecycleOutput.CancelAll:
                 _isCancelled = true;
-                _results.RemoveAll(static r => r is NodeLifeInput.CertificateRenewed);
+                _results.RemoveAll(static r => r is NodeLifecycleInput.CertificateRenewed);
                 CancelManagerStart();
                 break;
-            case NodeLifeOutput.DeleteIdentity:
+            case NodeLifecycleOutput.DeleteIdentity:
                 _certificate = null;
                 break;
-            case NodeLifeOutput.Close close:
+            case NodeLifecycleOutput.Close close:
                 Require(_agent == PartState.Off && _manager == PartState.Off && !_isDeleting && !_isClosing, "something is still running");
                 _isClosing = true;
-                _results.RemoveAll(static r => r is NodeLifeInput.CertificateRenewed);
+                _results.RemoveAll(static r => r is NodeLifecycleInput.CertificateRenewed);
                 (_certificate, _hasData) = close.DeletesState ? (null, false) : (_certificate, _hasData);
-                _results.Add(new NodeLifeInput.Closed());
+                _results.Add(new NodeLifecycleInput.Closed());
                 break;
             default:
                 break;
@@ -87,7 +87,7 @@ internal sealed partial class NodeLifeWorld
             if (_waitsForLeader)
             {
                 _waitsForLeader = false;
-                _results.Add(new NodeLifeInput.ManagerStarted());
+                _results.Add(new NodeLifecycleInput.ManagerStarted());
             }
         }
     }
@@ -98,7 +98,7 @@ internal sealed partial class NodeLifeWorld
         if (_results.Count > 0)
         {
             int index = _random.Next(_results.Count);
-            NodeLifeInput result = _results[index];
+            NodeLifecycleInput result = _results[index];
             _results.RemoveAt(index);
             if (End(result, fails: _hasFaults && _random.Next(5) == 0) is { } input)
             {
@@ -108,42 +108,42 @@ internal sealed partial class NodeLifeWorld
     }
 
     // Changes the world as the operation did, and returns its result. Null if the operation continues.
-    private NodeLifeInput? End(NodeLifeInput result, bool fails)
+    private NodeLifecycleInput? End(NodeLifecycleInput result, bool fails)
     {
         switch (result)
         {
-            case NodeLifeInput.Entered { Origin: IdentityOrigin.Loaded or IdentityOrigin.LoadedAsMember }:
+            case NodeLifecycleInput.Entered { Origin: IdentityOrigin.Loaded or IdentityOrigin.LoadedAsMember }:
                 return result;
-            case NodeLifeInput.Entered when _isCancelled || fails:
+            case NodeLifecycleInput.Entered when _isCancelled || fails:
                 _isNewCluster = false;
-                return new NodeLifeInput.EntryFailed(_isCancelled ? new OperationCanceledException() : Late);
-            case NodeLifeInput.Entered entered:
+                return new NodeLifecycleInput.EntryFailed(_isCancelled ? new OperationCanceledException() : Late);
+            case NodeLifecycleInput.Entered entered:
                 _role = entered.Role;
                 _isMember = _isNewCluster;
                 _certificate = entered.Role;
                 return entered;
-            case NodeLifeInput.AgentStarted when fails:
+            case NodeLifecycleInput.AgentStarted when fails:
                 _agent = PartState.Off;
-                return new NodeLifeInput.AgentFailed(Late);
-            case NodeLifeInput.AgentStarted:
+                return new NodeLifecycleInput.AgentFailed(Late);
+            case NodeLifecycleInput.AgentStarted:
                 _agent = PartState.On;
                 return result;
-            case NodeLifeInput.AgentStopped:
+            case NodeLifecycleInput.AgentStopped:
                 _agent = PartState.Off;
                 return result;
-            case NodeLifeInput.ManagerStarted:
+            case NodeLifecycleInput.ManagerStarted:
                 return EndManagerStart(fails);
-            case NodeLifeInput.ManagerStopped:
+            case NodeLifecycleInput.ManagerStopped:
                 _manager = PartState.Off;
                 return result;
-            case NodeLifeInput.ManagerDataDeleted:
+            case NodeLifecycleInput.ManagerDataDeleted:
                 _isDeleting = false;
                 _hasData = _hasData && fails;
-                return new NodeLifeInput.ManagerDataDeleted(fails ? DiskFull : null);
-            case NodeLifeInput.CertificateRenewed:
+                return new NodeLifecycleInput.ManagerDataDeleted(fails ? DiskFull : null);
+            case NodeLifecycleInput.CertificateRenewed:
                 _certificate = _role;
-                return new NodeLifeInput.CertificateRenewed(_role);
-            case NodeLifeInput.Closed:
+                return new NodeLifecycleInput.CertificateRenewed(_role);
+            case NodeLifecycleInput.Closed:
                 _isClosing = false;
                 return result;
             default:
@@ -151,7 +151,7 @@ internal sealed partial class NodeLifeWorld
         }
     }
 
-    private NodeLifeInput? EndManagerStart(bool fails)
+    private NodeLifecycleInput? EndManagerStart(bool fails)
     {
         if (_isStartCancelled || fails || (_isNewCluster && _role != NodeRole.Manager))
         {
@@ -165,7 +165,7 @@ internal sealed partial class NodeLifeWorld
 
             _manager = PartState.Off;
             _isNewCluster = false;
-            return new NodeLifeInput.ManagerFailed(_isStartCancelled ? new OperationCanceledException() : Late, KnowsOthers: true);
+            return new NodeLifecycleInput.ManagerFailed(_isStartCancelled ? new OperationCanceledException() : Late, KnowsOtherManagers: true);
         }
 
         if (_hasData && !_isMember)
@@ -178,7 +178,7 @@ internal sealed partial class NodeLifeWorld
         if (_role != NodeRole.Manager)
         {
             _manager = PartState.Off;
-            return new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true);
+            return new NodeLifecycleInput.ManagerFailed(Rejected, KnowsOtherManagers: true);
         }
 
         if (!_hasData && !_isNewCluster)
@@ -186,13 +186,13 @@ internal sealed partial class NodeLifeWorld
             // The other managers accept this manager. It then receives the cluster state.
             _hasData = true;
             _isMember = true;
-            _results.Add(new NodeLifeInput.ManagerStarted());
-            return new NodeLifeInput.ManagerAccepted();
+            _results.Add(new NodeLifecycleInput.ManagerStarted());
+            return new NodeLifecycleInput.ManagerAccepted();
         }
 
         _manager = PartState.On;
         _hasData = true;
         _isNewCluster = false;
-        return new NodeLifeInput.ManagerStarted();
+        return new NodeLifecycleInput.ManagerStarted();
     }
 }

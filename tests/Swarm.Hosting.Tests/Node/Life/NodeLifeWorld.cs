@@ -17,9 +17,9 @@ internal sealed partial class NodeLifeWorld(ulong seed)
     private static readonly SwarmException Late = new(SwarmErrorCode.DeadlineExceeded, "no response in time");
     private static readonly SwarmException Rejected = new(SwarmErrorCode.FailedPrecondition, "the node was demoted");
     private readonly SeededRandom _random = new(seed);
-    private readonly List<NodeLifeInput> _results = [];
+    private readonly List<NodeLifecycleInput> _results = [];
     private readonly Queue<object> _trace = new();
-    private NodeLifeMachine _machine = Create();
+    private NodeLifecycleMachine _machine = Create();
     private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
 
     // The disk of the node. It survives a restart.
@@ -50,21 +50,21 @@ internal sealed partial class NodeLifeWorld(ulong seed)
         {
             case 0 or 1 when _machine.CanEnter:
                 Give(
-                    new NodeLifeInput.Enter((EntryKind)_random.Next(3))
+                    new NodeLifecycleInput.Enter((EntryKind)_random.Next(3))
                     {
-                        JoinsAgain = _random.Next(2) == 0,
+                        RejoinsAutomatically = _random.Next(2) == 0,
                         WaitsForCluster = _random.Next(2) == 0,
                     }
                 );
                 break;
             case 2:
-                Give(new NodeLifeInput.Leave(Force: _random.Next(2) == 0));
+                Give(new NodeLifecycleInput.Leave(Force: _random.Next(2) == 0));
                 break;
             case 3 when _random.Next(4) == 0:
-                Give(new NodeLifeInput.Cancel(_random.Next(2) == 0 ? UserCall.Enter : UserCall.Leave));
+                Give(new NodeLifecycleInput.Cancel(_random.Next(2) == 0 ? UserCall.Enter : UserCall.Leave));
                 break;
             case 4 when _random.Next(8) == 0:
-                Give(new NodeLifeInput.Stop(EndTasks: true));
+                Give(new NodeLifecycleInput.Stop(StopTasks: true));
                 break;
             case 4 when _random.Next(4) == 0 || _machine.IsStopped:
                 Restart();
@@ -76,19 +76,19 @@ internal sealed partial class NodeLifeWorld(ulong seed)
                 _isMember = false;
                 break;
             case 6 when _manager == PartState.On:
-                Give(new NodeLifeInput.ManagerLogFailed(DiskFull));
+                Give(new NodeLifecycleInput.ManagerLogFailed(DiskFull));
                 break;
             case 7 when HasLostMembership:
-                Give(new NodeLifeInput.MemberRemoved(WithNode: false));
+                Give(new NodeLifecycleInput.MemberRemoved(WithNode: false));
                 break;
             case 8:
                 Pass(TimeSpan.FromSeconds(_random.Next(100)));
                 break;
             case 9 when _agent == PartState.On && _certificate != _role:
-                _results.Add(new NodeLifeInput.CertificateRenewed(_role));
+                _results.Add(new NodeLifecycleInput.CertificateRenewed(_role));
                 break;
             case 10 when _agent == PartState.On && !_isCancelled && !_isNewCluster:
-                Give(_random.Next(2) == 0 ? new NodeLifeInput.AddressChanged() : new NodeLifeInput.CopyFound());
+                Give(_random.Next(2) == 0 ? new NodeLifecycleInput.AddressChanged() : new NodeLifecycleInput.CopyFound());
                 break;
             default:
                 EndOperation();
@@ -110,11 +110,11 @@ internal sealed partial class NodeLifeWorld(ulong seed)
             else if (_agent == PartState.On && _certificate != _role)
             {
                 // The agent receives the role of the node, and the node renews its certificate.
-                _results.Add(new NodeLifeInput.CertificateRenewed(_role));
+                _results.Add(new NodeLifecycleInput.CertificateRenewed(_role));
             }
             else if (HasLostMembership)
             {
-                Give(new NodeLifeInput.MemberRemoved(WithNode: false));
+                Give(new NodeLifecycleInput.MemberRemoved(WithNode: false));
             }
             else if (_machine.NextDue is { } due)
             {
@@ -124,7 +124,7 @@ internal sealed partial class NodeLifeWorld(ulong seed)
             {
                 isStarted = true;
                 Restart();
-                Give(new NodeLifeInput.Enter(EntryKind.None));
+                Give(new NodeLifecycleInput.Enter(EntryKind.None));
             }
             else
             {
@@ -146,7 +146,7 @@ internal sealed partial class NodeLifeWorld(ulong seed)
         Require((isIn && _role == NodeRole.Manager) == _hasData, "only a manager must have the data of a manager");
     }
 
-    private static NodeLifeMachine Create() => new(TimeSpan.FromSeconds(60));
+    private static NodeLifecycleMachine Create() => new(TimeSpan.FromSeconds(60));
 
     // The process ends without a stop, and starts again with the same disk.
     private void Restart()
@@ -178,14 +178,14 @@ internal sealed partial class NodeLifeWorld(ulong seed)
         _now += time;
         if (_machine.NextDue <= _now)
         {
-            Give(new NodeLifeInput.Ticked());
+            Give(new NodeLifecycleInput.Ticked());
         }
     }
 
-    private void Give(NodeLifeInput input)
+    private void Give(NodeLifecycleInput input)
     {
         Log(input);
-        foreach (NodeLifeOutput output in _machine.Step(input, _now))
+        foreach (NodeLifecycleOutput output in _machine.Step(input, _now))
         {
             Log(output);
             Execute(output);

@@ -45,13 +45,13 @@ public sealed class SeveralClustersTests : IDisposable
             SimulatedMachine machine = _world.AddMachine("a");
             SwarmNode a = await _world.StartAsync(machine);
             SwarmNode b = await _world.JoinAsync(_world.AddMachine("b"), a, machine, NodeRole.Worker);
-            await using IRpcConnection connection = b.Life.Router.Connect(failures: 0, isVital: false);
-            Assert.False(b.Life.Router.IsOutdated(connection));
+            await using IRpcConnection connection = b.Lifecycle.Router.Connect(failures: 0, isCritical: false);
+            Assert.False(b.Lifecycle.Router.IsOutdated(connection));
 
             await b.LeaveAsync(cancellationToken: Cancellation);
             await b.JoinAsync(machine.Endpoint, Token(a, NodeRole.Worker), Cancellation);
 
-            Assert.True(b.Life.Router.IsOutdated(connection));
+            Assert.True(b.Lifecycle.Router.IsOutdated(connection));
         });
 
     [Fact]
@@ -165,7 +165,7 @@ public sealed class SeveralClustersTests : IDisposable
             return Error is null ? Task.CompletedTask : Task.FromException(Error);
         }
 
-        protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
+        protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
             throw new NotSupportedException("this executor gets no tasks");
     }
 }

@@ -96,7 +96,7 @@ public sealed class SingleHostStateTests : IDisposable
         _world.Call(0, c => c.Node.Client.Clusters.UpdateAsync(id, spec => spec.EncryptionConfig = locked));
         _world.RunFor(5);
 
-        ManagerConsensus consensus = _host.Node.Life.Consensus!;
+        ManagerConsensus consensus = _host.Node.Lifecycle.Consensus!;
         using SnapshotReadStream content = consensus.Disk.Backup!.Open(consensus.Keys.Cipher);
         Assert.False(consensus.Keys.IsRotating);
         Assert.Contains(new SnapshotReader(content).ReadObjects().OfType<Cluster>(), c => locked.Equals(c.Spec.EncryptionConfig));
@@ -108,7 +108,7 @@ public sealed class SingleHostStateTests : IDisposable
         StartWithOneJobInTheBackup();
         string id = _world.State.All<Cluster>().Single().Id;
         var locked = new EncryptionConfig { AutoLockManagers = true };
-        ManagerConsensus consensus = _host.Node.Life.Consensus!;
+        ManagerConsensus consensus = _host.Node.Lifecycle.Consensus!;
         Disk.Fault = static (_, path, _) => path.StartsWith(BackupPath + ".", StringComparison.Ordinal) ? NoSpace : 0;
 
         _world.Call(0, c => c.Node.Client.Clusters.UpdateAsync(id, spec => spec.EncryptionConfig = locked));
@@ -139,7 +139,7 @@ public sealed class SingleHostStateTests : IDisposable
         Enqueue();
         _world.Stop(_host);
         string segment = Disk.List(Log).Last(static name => name.EndsWith(".log", StringComparison.Ordinal));
-        Disk.Damage($"{Log}/{segment}", FileDamage.OlderVersion, earlier);
+        Disk.Corrupt($"{Log}/{segment}", FileCorruption.OlderVersion, earlier);
         byte[] damaged = Disk.ReadAll($"{Log}/{segment}");
 
         Recover(FailToStart());
@@ -158,7 +158,7 @@ public sealed class SingleHostStateTests : IDisposable
         StartWithOneJobInTheBackup();
         Enqueue();
         long token = _world.Call(0, static c => c.Locks.AcquireAsync("import")).FencingToken;
-        _host.Node.Life.Consensus!.Node.TakeSnapshot();
+        _host.Node.Lifecycle.Consensus!.Node.TakeSnapshot();
         _world.RunFor(1);
         KillAndDelete(suffix);
 

@@ -428,7 +428,7 @@ public sealed class ManagerLifeTests : IDisposable
         });
 
     [Fact]
-    public void TakenOut_ButStillToBeAManager_JoinsAgain_AsAnotherMember() =>
+    public void ManagerRemoved_ButStillToBeAManager_JoinsAgain_AsAnotherMember() =>
         _world.Run(async () =>
         {
             SimulatedMachine[] machines = [_world.AddMachine("a"), _world.AddMachine("b"), _world.AddMachine("c")];

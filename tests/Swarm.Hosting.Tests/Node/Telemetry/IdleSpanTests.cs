@@ -112,8 +112,8 @@ public sealed class IdleSpanTests : IDisposable
 
         public IRpcConnector CreateConnector(RpcTrust trust) => new Connector(_inner.CreateConnector(trust), this);
 
-        public IRpcConnector CreateVitalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
-            new Connector(_inner.CreateVitalConnector(trust, mailboxes, featureMethods), this);
+        public IRpcConnector CreateCriticalConnector(RpcTrust trust, IMailboxFactory mailboxes, IReadOnlyList<string> featureMethods) =>
+            new Connector(_inner.CreateCriticalConnector(trust, mailboxes, featureMethods), this);
 
         public int SelectPort(IPAddress address, int preferred) => _inner.SelectPort(address, preferred);
 

@@ -33,7 +33,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     private DateTimeOffset Now => hosts.Loop.Now;
 
     /// <summary>Checks the rules that hold at all times.</summary>
-    /// <exception cref="BrokenRuleException">A rule does not hold.</exception>
+    /// <exception cref="InvariantViolationException">A rule does not hold.</exception>
     public void Observe()
     {
         ObserveManagers();
@@ -48,7 +48,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ?? hosts.Sharing.Violation;
         if (problem is not null)
         {
-            throw new BrokenRuleException(problem);
+            throw new InvariantViolationException(problem);
         }
     }
 
@@ -120,13 +120,13 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         if (hosts.FindLeader() is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
-            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
-            hosts.Shop.NoteHolders(leader.Node.Manager.Writer.Committed);
+            _voters = leader.Node.Lifecycle.Consensus!.Node.Members.Voters;
+            hosts.Shop.RecordHolders(leader.Node.Manager.Writer.Committed);
         }
 
         foreach (HostMachine machine in hosts.Machines)
         {
-            if (machine.Responds && !machine.IsIsolated && machine.Node.Life.Consensus is { } member)
+            if (machine.Responds && !machine.IsIsolated && machine.Node.Lifecycle.Consensus is { } member)
             {
                 _lastWorked[member.RaftId] = Now;
             }
@@ -192,7 +192,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             return $"{disguised.Name} has no lease with the identity of its node";
         }
 
-        int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Life.Consensus!.RaftId));
+        int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Lifecycle.Consensus!.RaftId));
         return running == managers && leader.ManagerStatuses.Members.Count == managers
             ? null
             : $"{running} of {managers} managers run: {string.Join(", ", leader.ManagerStatuses.Members)}";

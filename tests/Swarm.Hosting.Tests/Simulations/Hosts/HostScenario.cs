@@ -47,7 +47,7 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
         }
         catch (Exception e)
         {
-            error = e is BrokenRuleException ? e.Message : e.ToString();
+            error = e is InvariantViolationException ? e.Message : e.ToString();
         }
 
         return new SimulatedResult(error, hosts.History, hosts.Effects);

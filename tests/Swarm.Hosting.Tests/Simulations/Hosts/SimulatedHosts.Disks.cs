@@ -27,7 +27,7 @@ internal sealed partial class SimulatedHosts
 
         bool cutsPower = Pick(true, false, false);
         TurnOff(damaged, cutsPower: cutsPower);
-        DiskDamage damage = DiskDamage.Cause(damaged.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, Random);
+        DiskCorruption damage = DiskCorruption.Inject(damaged.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, Random);
         Note($"{damaged.Name}: {damage}");
         if (behind.Length > 0 && !damage.MayBeUndetectable)
         {

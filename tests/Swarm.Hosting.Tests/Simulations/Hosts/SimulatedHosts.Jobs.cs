@@ -82,8 +82,8 @@ internal sealed partial class SimulatedHosts
         Settle(withSchedule: false);
 
         // If other work was on trial on the crashed host, either could be the culprit. The job gets the benefit of the doubt once.
-        int maxCrashes = ClaimLimits.MaxDeaths + Math.Min(_crashesDuringTrials, 1);
-        Require(_crashes >= ClaimLimits.MaxDeaths && _crashes <= maxCrashes, $"the job has crashed {_crashes} processes");
+        int maxCrashes = ClaimLimits.MaxCrashes + Math.Min(_crashesDuringTrials, 1);
+        Require(_crashes >= ClaimLimits.MaxCrashes && _crashes <= maxCrashes, $"the job has crashed {_crashes} processes");
         Require(Machines.All(m => m.Node.ClusterId == cluster), "one job has cost the state of the cluster");
 
         Claim? Find() =>
@@ -102,7 +102,7 @@ internal sealed partial class SimulatedHosts
         }
 
         // Each further factor of eight in the number of suspects costs one more crash.
-        int suspects = Claims().Count(static claim => ClaimRules.Of(claim.Work).IsEndless);
+        int suspects = Claims().Count(static claim => ClaimRules.Of(claim.Work).RunsIndefinitely);
         int maxCrashes = CrashPolicy.IsolateAfter + (int)Math.Ceiling(Math.Log2(suspects) / 3);
         _crashes = 0;
         for (DateTimeOffset start = Loop.Now; !Claims().Any(IsQuarantined); RunFor(CheckInterval / 4))
@@ -135,7 +135,7 @@ internal sealed partial class SimulatedHosts
                     task.DesiredState <= Api.TaskState.Running && ReplicaCrashes.Of(task) is { Phase: not SuspectPhase.Cleared }
                 ) == true;
 
-        static bool IsOnProbation(Claim claim) => claim.Crashes is { IsOnProbation: true } && ClaimRules.Of(claim.Work).IsEndless;
+        static bool IsOnProbation(Claim claim) => claim.Crashes is { IsOnProbation: true } && ClaimRules.Of(claim.Work).RunsIndefinitely;
 
         static bool IsQuarantined(Claim claim) => claim is { State: Claim.Types.State.Failed, Crashes.Quarantines: > 0 };
 

@@ -54,7 +54,7 @@ internal sealed partial class SimulatedHosts
             }
         }
 
-        Broadcast.RequireHeard(healthy, start);
+        Broadcast.RequireDelivered(healthy, start);
         Require(hitsLeader || Term == term, "a fault that spared the leader caused an election");
         if (CanElectWithinALease || !hitsLeader)
         {

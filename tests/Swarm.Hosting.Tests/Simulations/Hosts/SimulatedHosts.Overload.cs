@@ -64,7 +64,7 @@ internal sealed partial class SimulatedHosts
         Machines.ForEach(overload);
         RunFor(Minute / 2);
         Require(
-            problem is null || Machines.All(static m => m.Node.Life.Load.Current.Cause == Api.Ext.Overload.ThreadPool),
+            problem is null || Machines.All(static m => m.Node.Lifecycle.Load.Current.Cause == Api.Ext.Overload.ThreadPool),
             $"a host does not notice that {problem}"
         );
         RunFor(Minute / 2);
@@ -80,13 +80,13 @@ internal sealed partial class SimulatedHosts
         int[] lost = CountLostLeases();
         Machines.ForEach(static m => m.Host.Load.BlockPool(Minute));
         RunFor(Minute / 4);
-        ulong term = leader.Node.Life.Consensus!.Node.Term;
+        ulong term = leader.Node.Lifecycle.Consensus!.Node.Term;
         TurnOff(leader, silently: false);
         RunFor(Minute / 2);
         Require(FindLeader() is not null, "no leader was elected while the pools were blocked");
 
         // Each split vote costs up to 2 s. The page of guarantees names this limit.
-        ulong splitVotes = FindLeader()!.Node.Life.Consensus!.Node.Term - term - 1;
+        ulong splitVotes = FindLeader()!.Node.Lifecycle.Consensus!.Node.Term - term - 1;
         if (CanElectWithinALease && splitVotes < 2)
         {
             RequireLeases(lost, Machines.Where(m => m != leader), permitted: 0);

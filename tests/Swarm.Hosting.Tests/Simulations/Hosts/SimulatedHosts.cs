@@ -79,7 +79,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
     /// <summary>Starts all machines, and waits for a leader.</summary>
     public void StartMachines()
     {
-        TurnOn();
+        PowerOnAll();
         Require(Loop.RunUntil(() => FindLeader() is not null, Limit), "the cluster starts");
     }
 
@@ -180,7 +180,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
     /// <summary>Ends all faults, and waits until all rules hold.</summary>
     /// <param name="withSchedule">True to also wait until a planned time that comes after the faults has run.</param>
-    /// <exception cref="BrokenRuleException">A rule does not hold in time.</exception>
+    /// <exception cref="InvariantViolationException">A rule does not hold in time.</exception>
     public void Settle(bool withSchedule)
     {
         Note("- all faults end");
@@ -282,7 +282,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
     private void Heal()
     {
         StopFaults();
-        TurnOn();
+        PowerOnAll();
     }
 
     // Raft needs a majority with intact disks. So these faults happen to a cluster without other faults, and it must recover from each.
@@ -370,7 +370,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         {
             foreach (string key in work.QuarantinedKeys)
             {
-                if (ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.HasDied) >= ClaimLimits.MaxDeaths)
+                if (ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.WasKilled) >= ClaimLimits.MaxCrashes)
                 {
                     _ = leader.Host.Create("operator").RunAsync(() => leader.Node.Client.Work.RetryAsync(work.Work, key));
                 }

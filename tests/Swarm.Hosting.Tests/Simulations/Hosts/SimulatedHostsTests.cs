@@ -142,7 +142,7 @@ public sealed class SimulatedHostsTests
             .RunAsync(() => SimulatedShop.EnqueueReportAsync(first.Program.Services, "seed", default, crashes: false));
 
         Assert.True(hosts.Loop.RunUntil(() => hosts.Shop.Reports > 0, TimeSpan.FromSeconds(15)));
-        Assert.Equal(3, first.Node.Life.Consensus!.Node.Members.Voters.Count);
+        Assert.Equal(3, first.Node.Lifecycle.Consensus!.Node.Members.Voters.Count);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ internal sealed partial class SimulatedManagers
                 {
                     (RaftMemberStatus.Types.Reachability, bool IsVoter) now = (
                         member.Reachability,
-                        FindLeader()!.Node.Life.Consensus!.Node.Members.Voters.Contains(member.RaftId)
+                        FindLeader()!.Node.Lifecycle.Consensus!.Node.Members.Voters.Contains(member.RaftId)
                     );
                     if (seen.Count == 0 || seen[^1] != now)
                     {

@@ -31,7 +31,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     {
         Limit = TimeSpan.FromMinutes(10);
         _operatorMailbox = Loop.AddHost("operator").Create("operator");
-        _operator = new SimulatedOperator(this, _operatorMailbox, AddComputer("operator", _operatorMailbox));
+        _operator = new SimulatedOperator(this, _operatorMailbox, AddExternalHost("operator", _operatorMailbox));
         Machines.AddRange(
             Enumerable.Range(1, nodes).Select(number => new SimulatedNode(number) { Discovery = hasNameService ? this : null })
         );
@@ -60,7 +60,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     /// <summary>Starts all nodes like <see cref="Start()"/>, but does not wait until they have joined.</summary>
     public void CreateCluster()
     {
-        TurnOn();
+        PowerOnAll();
         SimulatedNode first = Machines[0];
         Loop.Run(
             _operatorMailbox,
@@ -110,7 +110,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
                 break;
             case SimulatedActionKind.Heal:
                 StopFaults();
-                TurnOn();
+                PowerOnAll();
                 break;
             case SimulatedActionKind.JoinAgain:
                 _operator.JoinAgain(node, action.Role);
@@ -150,7 +150,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     {
         Note("- all faults end");
         StopFaults();
-        TurnOn();
+        PowerOnAll();
         DateTimeOffset end = Loop.Now + Limit;
         DateTimeOffset? since = null;
         while (since is null || Loop.Now - since < stable)
@@ -186,7 +186,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
             return false;
         }
 
-        if (node.Node.Life.Consensus is { } member)
+        if (node.Node.Lifecycle.Consensus is { } member)
         {
             _lost.Add(member.RaftId);
         }
@@ -215,7 +215,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         node.Host.MailboxWithoutSkips = RaftClockMailbox;
         if (EndsOldConnections)
         {
-            EndOldConnections(node);
+            CloseStaleConnections(node);
         }
     }
 
@@ -261,19 +261,19 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     private bool CanLoseDirectory(SimulatedNode node)
     {
         int managers = Machines.Count(static n => n.Role == NodeRole.Manager && !n.IsRemoved);
-        ulong own = node.Node.Life.Consensus?.RaftId ?? 0;
+        ulong own = node.Node.Lifecycle.Consensus?.RaftId ?? 0;
         return node.Id.Length > 0
             && !node.IsRemoved
             && FindLeader() is not null
-            && Machines.All(static n => n.Command.IsCompleted && n.Directory.Manager.HasState == n.Node.Life.Consensus is not null)
+            && Machines.All(static n => n.Command.IsCompleted && n.Directory.Manager.HasState == n.Node.Lifecycle.Consensus is not null)
             && Machines
-                .Select(static n => n.Node.Life.Consensus?.Node.Members)
+                .Select(static n => n.Node.Lifecycle.Consensus?.Node.Members)
                 .OfType<ConfState>()
                 .All(group =>
                     group.Learners.Count == 0
                     && group.Voters.Count == managers
                     && !Machines.Any(n =>
-                        n.Role != NodeRole.Manager && n.Node.Life.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId)
+                        n.Role != NodeRole.Manager && n.Node.Lifecycle.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId)
                     )
                     && group.Voters.Count(id => id != own && !_lost.Contains(id)) > managers / 2
                 );

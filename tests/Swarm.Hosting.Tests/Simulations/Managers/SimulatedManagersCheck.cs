@@ -44,7 +44,7 @@ internal static class SimulatedManagersCheck
         }
 
         int members = leader.Node.Manager!.ManagerStatuses.Members.Count;
-        ConfState group = leader.Node.Life.Consensus!.Node.Members;
+        ConfState group = leader.Node.Lifecycle.Consensus!.Node.Members;
         int managers = nodes.Count(static n => !n.IsRemoved && n.Role == NodeRole.Manager);
         return members == managers && group.Voters.Count == managers && group.Learners.Count == 0
             ? null
@@ -132,14 +132,14 @@ internal static class SimulatedManagersCheck
             && node.Node.Manager is { } manager
             && member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable }
             && member.Addr == node.Endpoint
-            && leader.Node.Life.Consensus!.Node.Members.Voters.Contains(member.RaftId)
+            && leader.Node.Lifecycle.Consensus!.Node.Members.Voters.Contains(member.RaftId)
             && manager.Writer.Committed.Index == state.Index
             && manager.ManagerStatuses.Members.Where(static m => m.IsLeader).Select(static m => m.NodeId).SequenceEqual([leader.Id]);
     }
 
     private static string Describe(SimulatedNode node)
     {
-        ManagerConsensus? raft = node.Node.Life.Consensus;
+        ManagerConsensus? raft = node.Node.Lifecycle.Consensus;
         string group = raft is null ? "" : $". Raft id {raft.RaftId}, leader {raft.Node.Leader}, group {raft.Node.Members}";
         return $"The node says {node.Node.Status}{group}";
     }

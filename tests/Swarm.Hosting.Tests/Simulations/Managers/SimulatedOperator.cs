@@ -171,7 +171,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         }
 
         // If the node also has a new address, the managers do not know that it replaces its former member.
-        if (node.Role == NodeRole.Manager && cluster.FindLeader()!.Node.Life.Consensus!.Members.FindByNode(former) is not null)
+        if (node.Role == NodeRole.Manager && cluster.FindLeader()!.Node.Lifecycle.Consensus!.Members.FindByNode(former) is not null)
         {
             cluster.Note($"{former} must be a {NodeRole.Worker}");
             await CallAsync(

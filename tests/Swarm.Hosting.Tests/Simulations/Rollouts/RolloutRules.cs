@@ -70,7 +70,7 @@ internal sealed class RolloutRules
     public SimulatedPod? Leader => Platform.FindLeader();
 
     /// <summary>Gets the pods that can vote, as the last leader knew them.</summary>
-    public SimulatedPod[] Voters => [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Life.Consensus?.RaftId ?? 0))];
+    public SimulatedPod[] Voters => [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Lifecycle.Consensus?.RaftId ?? 0))];
 
     public StoreView State => Leader!.Node.Manager!.Writer.Committed;
 
@@ -106,7 +106,7 @@ internal sealed class RolloutRules
     }
 
     /// <summary>Ends all faults, and waits until all rules hold.</summary>
-    /// <exception cref="BrokenRuleException">A rule does not hold in time.</exception>
+    /// <exception cref="InvariantViolationException">A rule does not hold in time.</exception>
     public void Settle()
     {
         Platform.Note("- all faults end");
@@ -142,7 +142,7 @@ internal sealed class RolloutRules
     {
         if (!holds)
         {
-            throw new BrokenRuleException(problem);
+            throw new InvariantViolationException(problem);
         }
     }
 
@@ -160,14 +160,14 @@ internal sealed class RolloutRules
         if (Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
-            _voters = leader.Node.Life.Consensus!.Node.Members.Voters;
+            _voters = leader.Node.Lifecycle.Consensus!.Node.Members.Voters;
         }
 
         foreach (SimulatedPod pod in Platform.Pods.Where(static pod => pod.Runs))
         {
             if (pod.Started.IsFaulted && !pod.IsDeleted)
             {
-                throw new BrokenRuleException($"the start of {pod.Name} has thrown: {pod.Started.Exception}");
+                throw new InvariantViolationException($"the start of {pod.Name} has thrown: {pod.Started.Exception}");
             }
 
             SwarmNodeStatus status = pod.Node.Status;
@@ -237,7 +237,7 @@ internal sealed class RolloutRules
         {
             string advice = pod.Health.Description ?? "";
             bool explains =
-                advice.Contains(PeerMembership.IfAllManagersAreLost, StringComparison.Ordinal)
+                advice.Contains(PeerMembership.AllManagersLostAdvice, StringComparison.Ordinal)
                 || advice.Contains("a new cluster needs", StringComparison.Ordinal);
             Require(pod.Health.Status == HealthStatus.Unhealthy && explains, $"all managers are lost, but {pod.Name} says: {advice}");
         }

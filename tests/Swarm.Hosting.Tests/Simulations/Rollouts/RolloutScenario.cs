@@ -74,7 +74,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
         }
         catch (Exception e)
         {
-            error = e is BrokenRuleException ? e.Message : e.ToString();
+            error = e is InvariantViolationException ? e.Message : e.ToString();
         }
 
         return new SimulatedResult(error, platform.History, platform.Effects);

@@ -471,7 +471,7 @@ public sealed class RolloutTests : IDisposable
         {
             _world.Settle();
         }
-        catch (BrokenRuleException e)
+        catch (InvariantViolationException e)
         {
             Assert.Fail($"{e.Message}\n{Platform.History}");
         }

@@ -63,7 +63,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
     /// <summary>Creates a client on another machine. It calls the given manager first.</summary>
     public SwarmClient Connect(SimulatedMachine first)
     {
-        IRpcConnector connector = AddComputer("operator", _operator).CreateConnector(RpcTrust.Mutual(first.Node.Credentials));
+        IRpcConnector connector = AddExternalHost("operator", _operator).CreateConnector(RpcTrust.Mutual(first.Node.Credentials));
         string[] managers = [.. Machines.Take(Managers).OrderBy(n => n != first).Select(static n => n.Endpoint)];
         return new SwarmClient(new ClusterConnection(connector, () => managers).Invoker, _operator.Time);
     }
@@ -78,7 +78,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
         {
             LeaderOnlyRunner.Start(
                 ["work"],
-                failures => node.Node.Life.Router.Connect(failures, isVital: true),
+                failures => node.Node.Lifecycle.Router.Connect(failures, isCritical: true),
                 WorkAsync,
                 node.Host,
                 node.Name,

@@ -33,7 +33,7 @@ public sealed class ControlSocketTests : IDisposable
     {
         await using (await ServeAsync())
         {
-            Assert.True(FileRights.IsPrivate(SocketPath));
+            Assert.True(TestFilePermissions.IsPrivate(SocketPath));
         }
 
         Assert.False(File.Exists(SocketPath));

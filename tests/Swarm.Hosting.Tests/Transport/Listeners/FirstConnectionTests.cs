@@ -99,7 +99,7 @@ public sealed class FirstConnectionTests
         var join = new JoinOptions
         {
             Token = _cluster.Ca.CreateToken(),
-            MaxTries = 1,
+            MaxAttempts = 1,
             CallTimeout = TestLimits.Hang,
         };
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>

@@ -26,7 +26,7 @@ public sealed class LastCertificateTests
         await using RpcServer server = await _cluster.ServeAsync(o =>
         {
             o.Time = clock;
-            o.IsLastCertificate = Accept(node);
+            o.IsLatestCertificate = Accept(node);
         });
         await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(node)));
 
@@ -41,7 +41,7 @@ public sealed class LastCertificateTests
         ClusterCa former = _cluster.Rogue();
         NodeCredentials known = _cluster.Foreign(former, "w1", NodeRole.Worker);
         NodeCredentials forged = _cluster.Foreign(former, "w1", NodeRole.Worker);
-        await using RpcServer server = await _cluster.ServeAsync(o => o.IsLastCertificate = Accept(known));
+        await using RpcServer server = await _cluster.ServeAsync(o => o.IsLatestCertificate = Accept(known));
 
         await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(known)));
         Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);

@@ -136,7 +136,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
                 await link.StartAsync(++number, method, headers);
                 await link.SendAsync(FrameType.Complete, number, []);
                 LinkCallStatus? end = await link.ReadEndAsync();
-                bool isVital = VitalMethods.Contains(method, TlsCluster.VitalFeatureMethods);
+                bool isVital = CriticalMethods.Contains(method, TlsCluster.VitalFeatureMethods);
                 Assert.True(isVital || end?.Code == (int)StatusCode.Unimplemented, method);
             }
         }
@@ -179,7 +179,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
         using RawLink link = await ConnectAsync("w1", NodeRole.Worker);
         await link.StartAsync(1, Heartbeat);
 
-        for (int sent = 0; sent <= LinkFrames.MaxRequestSizeOfWorker; sent += LinkFrames.MaxPayloadSize)
+        for (int sent = 0; sent <= LinkFrames.MaxWorkerRequestSize; sent += LinkFrames.MaxPayloadSize)
         {
             await link.SendAsync(FrameType.Part, 1, new byte[LinkFrames.MaxPayloadSize]);
         }
@@ -229,10 +229,10 @@ public sealed class LinkAttackTests : IAsyncLifetime
     public async Task Workers_OpenTooManyLinks_GetNoMore_ButAManagerDoes()
     {
         List<RawLink> links = [];
-        for (int node = 0; node <= LinkListener.MaxLinksOfWorkers / LinkListener.MaxLinksOfWorker; node++)
+        for (int node = 0; node <= LinkListener.MaxTotalWorkerLinks / LinkListener.MaxLinksPerWorker; node++)
         {
             NodeCredentials worker = _cluster.Issue($"w{node}", NodeRole.Worker);
-            for (int i = 0; i <= LinkListener.MaxLinksOfWorker; i++)
+            for (int i = 0; i <= LinkListener.MaxLinksPerWorker; i++)
             {
                 links.Add(await RawLink.ConnectAsync(_server, worker));
             }
@@ -240,8 +240,8 @@ public sealed class LinkAttackTests : IAsyncLifetime
 
         using RawLink manager = await ConnectAsync("m2", NodeRole.Manager);
 
-        Assert.Equal(0u, links[LinkListener.MaxLinksOfWorker].MaxCalls);
-        Assert.Equal(LinkListener.MaxLinksOfWorkers, links.Count(static link => link.MaxCalls > 0));
+        Assert.Equal(0u, links[LinkListener.MaxLinksPerWorker].MaxCalls);
+        Assert.Equal(LinkListener.MaxTotalWorkerLinks, links.Count(static link => link.MaxCalls > 0));
         Assert.Equal(1_000u, manager.MaxCalls);
         links.ForEach(static link => link.Dispose());
     }

@@ -38,7 +38,7 @@ public sealed class LinkTests
         var worker = new NodeCredentialsSource(_cluster.Issue("w1", NodeRole.Worker));
         List<IRpcConnection> connections = [];
         List<string> ways = [];
-        for (int i = 0; i <= LinkListener.MaxLinksOfWorker; i++)
+        for (int i = 0; i <= LinkListener.MaxLinksPerWorker; i++)
         {
             connections.Add(Connect(server, worker));
             ways.Add(await TlsCluster.CallAsync(connections[i], Vital));
@@ -46,7 +46,7 @@ public sealed class LinkTests
 
         AsyncDuplexStreamingCall<byte[], byte[]>[] open = [.. Enumerable.Range(0, 32).Select(_ => Open(connections[0]))];
 
-        Assert.Equal([.. Enumerable.Repeat("w1 link", LinkListener.MaxLinksOfWorker), "w1 http2"], ways);
+        Assert.Equal([.. Enumerable.Repeat("w1 link", LinkListener.MaxLinksPerWorker), "w1 http2"], ways);
         Assert.Equal("w1 http2", await TlsCluster.CallAsync(connections[0], Vital));
         Array.ForEach(open, static call => call.Dispose());
         await Task.WhenAll(connections.Select(static connection => connection.DisposeAsync().AsTask()));
@@ -196,7 +196,7 @@ public sealed class LinkTests
         ServerCallContext context
     )
     {
-        byte[] caller = Encoding.UTF8.GetBytes($"{context.GetCaller().NodeId} {(VitalThread.IsCurrent ? "link" : "http2")}");
+        byte[] caller = Encoding.UTF8.GetBytes($"{context.GetCaller().NodeId} {(DedicatedThread.IsCurrent ? "link" : "http2")}");
         while (await requests.MoveNext())
         {
             await responses.WriteAsync(requests.Current.Length == 0 ? caller : requests.Current);
@@ -221,7 +221,7 @@ public sealed class LinkTests
 
         public override Task<HeartbeatResponse> Heartbeat(HeartbeatRequest request, ServerCallContext context)
         {
-            WasVital = VitalThread.IsCurrent;
+            WasVital = DedicatedThread.IsCurrent;
             return Task.FromResult(new HeartbeatResponse());
         }
     }

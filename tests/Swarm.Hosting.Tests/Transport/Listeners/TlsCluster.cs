@@ -111,7 +111,7 @@ internal sealed class TlsCluster
             : throw new InvalidOperationException("no answer");
     }
 
-    internal static IReadOnlyList<string> VitalFeatureMethods { get; } = new JobsFeature().VitalMethods;
+    internal static IReadOnlyList<string> VitalFeatureMethods { get; } = new JobsFeature().CriticalMethods;
 
     public async Task<RpcServer> ServeAsync(
         Action<RpcServerOptions>? set = null,
@@ -124,7 +124,7 @@ internal sealed class TlsCluster
             RemoteAddress = "127.0.0.1:0",
             RemoteServices = Services(),
             Roles = Roles.Of,
-            VitalFeatureMethods = VitalFeatureMethods,
+            CriticalFeatureMethods = VitalFeatureMethods,
             StopGracePeriod = TimeSpan.Zero,
             HandshakeTimeout = TestLimits.Hang,
         };
@@ -143,7 +143,7 @@ internal sealed class TlsCluster
     public static IRpcConnection ConnectWithLinks(RpcServer server, RpcTrust trust) =>
         new LinkConnector(trust, new RpcClientOptions { ConnectTimeout = TestLimits.Hang }, new ThreadPoolMailboxFactory())
         {
-            VitalFeatureMethods = VitalFeatureMethods,
+            CriticalFeatureMethods = VitalFeatureMethods,
         }.Connect(server.RemoteEndPoint!.ToString(), SwarmRoleNames.Manager);
 
     /// <summary>Gets a method whose messages are not converted.</summary>

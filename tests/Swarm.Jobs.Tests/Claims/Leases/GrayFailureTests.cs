@@ -52,12 +52,12 @@ public sealed class GrayFailureTests
         foreach (ulong seed in TestSeeds.Of(fast: 12, all: 100))
         {
             using ClaimWorld world = Start(seed, roundTripMs: 100);
-            ulong term = world.Leader.Node.Life.Consensus!.Node.Term;
+            ulong term = world.Leader.Node.Lifecycle.Consensus!.Node.Term;
             SimulatedMachine[] healthy = world.Inject(fault, world.Leader, world.Leader);
 
             world.RunFor(8);
 
-            splitVotes += world.Leader.Node.Life.Consensus!.Node.Term > term + 1 ? 1 : 0;
+            splitVotes += world.Leader.Node.Lifecycle.Consensus!.Node.Term > term + 1 ? 1 : 0;
             Check(world, healthy.All(static host => host.LostLeases == 0), "a healthy host lost its lease");
         }
 

@@ -34,7 +34,7 @@ public sealed class LeaseMachineTests
     public void RequestWaits_TheNextOneStartsOnlyAfterTheHedgeDelay()
     {
         Send(0);
-        _lease.Hurry();
+        _lease.Expedite();
 
         Assert.Null(_lease.TryStartCall(At(0.9)));
         Assert.Equal(At(1), _lease.NextTimer);

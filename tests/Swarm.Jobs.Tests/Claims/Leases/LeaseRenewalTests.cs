@@ -57,7 +57,7 @@ public sealed class LeaseRenewalTests
     [Fact]
     public void OneNode_CannotCreateLeasesWithoutEnd()
     {
-        for (int i = 0; i < ClaimLimits.MaxLeasesOfNode; i++)
+        for (int i = 0; i < ClaimLimits.MaxLeasesPerNode; i++)
         {
             Send(Leader, Create($"x{i}"));
         }

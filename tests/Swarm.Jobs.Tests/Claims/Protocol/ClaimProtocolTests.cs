@@ -106,7 +106,7 @@ public sealed class ClaimProtocolTests
 
         private static void NoteHolders(ProtocolWorld world)
         {
-            world.Shop.NoteHolders(world.Leader.Writer.Committed);
+            world.Shop.RecordHolders(world.Leader.Writer.Committed);
             world.After(TimeSpan.FromSeconds(1), () => NoteHolders(world));
         }
 

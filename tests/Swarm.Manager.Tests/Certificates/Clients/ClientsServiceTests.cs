@@ -272,13 +272,13 @@ public sealed class ClientsServiceTests
             _world.Manager.Mailbox.Time.GetUtcNow()
         );
 
-        Assert.True(manager.IsLastCertificate(alice.ClientId, alice.Pair.CertificatePem));
-        Assert.True(manager.IsLastCertificate(bob.ClientId, bob.Pair.CertificatePem));
-        Assert.False(manager.IsLastCertificate(bob.ClientId, forged.Pair.CertificatePem));
+        Assert.True(manager.IsLatestCertificate(alice.ClientId, alice.Pair.CertificatePem));
+        Assert.True(manager.IsLatestCertificate(bob.ClientId, bob.Pair.CertificatePem));
+        Assert.False(manager.IsLatestCertificate(bob.ClientId, forged.Pair.CertificatePem));
         _world.Manager.Loop.RunFor(TimeSpan.FromMinutes(3));
         _world.Revoke("bob");
-        Assert.False(manager.IsLastCertificate(alice.ClientId, alice.Pair.CertificatePem));
-        Assert.False(manager.IsLastCertificate(bob.ClientId, bob.Pair.CertificatePem));
+        Assert.False(manager.IsLatestCertificate(alice.ClientId, alice.Pair.CertificatePem));
+        Assert.False(manager.IsLatestCertificate(bob.ClientId, bob.Pair.CertificatePem));
     }
 
     [Theory]

@@ -116,7 +116,7 @@ public sealed class ForwardedUnaryTests
         Assert.Equal(0, (world.Loop.Now - second).TotalSeconds, 0.2);
 
         // Changes, and reads that need the current state, still need a leader.
-        var options = new CallOptions(EarlierState.Accept(null));
+        var options = new CallOptions(StaleReads.Accept(null));
         Assert.Equal(StatusCode.Unavailable, world.Rejected(client, "x", options).StatusCode);
         Assert.Equal(
             StatusCode.Unavailable,
@@ -135,10 +135,10 @@ public sealed class ForwardedUnaryTests
             using AsyncUnaryCall<string> call = client.AsyncUnaryCall(
                 TalkService.GetWord,
                 null,
-                new CallOptions(EarlierState.Accept(null)),
+                new CallOptions(StaleReads.Accept(null)),
                 words
             );
-            return (world.Get(() => call.ResponseAsync), EarlierState.Find(call.GetTrailers()));
+            return (world.Get(() => call.ResponseAsync), StaleReads.GetNoLeaderSince(call.GetTrailers()));
         }
     }
 

@@ -99,7 +99,7 @@ public sealed class ManagerReadTests
         });
 
         Assert.True(
-            TestSeeds.AreChosen || (writes > 40 * seeds.Length && reads > 40 * seeds.Length),
+            TestSeeds.AreExplicit || (writes > 40 * seeds.Length && reads > 40 * seeds.Length),
             $"There were too few operations: {writes} writes, {reads} reads."
         );
     }

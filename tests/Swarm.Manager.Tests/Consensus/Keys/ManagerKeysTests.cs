@@ -197,7 +197,7 @@ public sealed class ManagerKeysTests
         {
             ManagerKeys.Open(directory, A).Dispose();
             string file = Assert.Single(Directory.GetFiles(directory));
-            Assert.True(FileRights.IsPrivate(file));
+            Assert.True(TestFilePermissions.IsPrivate(file));
 
             using ManagerKeys again = ManagerKeys.Open(directory, A);
             Assert.True(again.IsLocked);

@@ -23,7 +23,7 @@ public sealed class RaftTransportTests
 
         Task<object?>[] answers = [.. Enumerable.Range(1, 200).Select(n => leader.Node.ProposeAsync(Encoding.UTF8.GetBytes($"{n}")))];
         group.Until(() => answers.All(static a => a.IsCompletedSuccessfully));
-        group.Until(() => group.Members.Values.All(static m => m.Machine.Said.Count == 200));
+        group.Until(() => group.Members.Values.All(static m => m.Machine.AppliedCommands.Count == 200));
 
         Assert.All(leader.Kinds, static kind => Assert.Equal(RaftPeerKind.Native, kind.Value));
         Assert.Equal(2, leader.Kinds.Count);
@@ -66,10 +66,10 @@ public sealed class RaftTransportTests
         WireGroup.Member joined = group.Add(4, new MemoryStorage());
         Task<object?> change = leader.Node.ChangeMembersAsync(new ConfChange(ConfChangeType.AddNode, 4));
         group.Until(() => change.IsCompleted);
-        group.Until(() => joined.Machine.Said.Count == 120);
+        group.Until(() => joined.Machine.AppliedCommands.Count == 120);
 
         Assert.True(joined.Machine.Restored >= 1);
-        Assert.Equal(leader.Machine.Said, joined.Machine.Said);
+        Assert.Equal(leader.Machine.AppliedCommands, joined.Machine.AppliedCommands);
     }
 
     [Fact]
@@ -89,7 +89,7 @@ public sealed class RaftTransportTests
 
         group.Network.StopFaults();
         group.Elect();
-        group.Until(() => group.Members.Values.All(m => m.Machine.Said.Count >= answered));
+        group.Until(() => group.Members.Values.All(m => m.Machine.AppliedCommands.Count >= answered));
         Assert.True(answered > 30, $"{answered} of 60");
     }
 

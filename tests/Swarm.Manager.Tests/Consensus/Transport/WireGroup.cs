@@ -128,7 +128,7 @@ internal sealed class WireGroup
             Node = new RaftNode(
                 options,
                 storage.Recover(),
-                new RaftNodeParts
+                new RaftNodeDependencies
                 {
                     Storage = storage,
                     StateMachine = Machine,

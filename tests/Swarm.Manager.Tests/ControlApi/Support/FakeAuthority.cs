@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager.Tests.ControlApi;
 
 /// <summary>An external authority in this process. It signs the certificate of one other authority.</summary>
-internal sealed class FakeAuthority(CertificateIssuer issuer) : IExternalAuthority
+internal sealed class FakeAuthority(CertificateIssuer issuer) : IExternalCaClient
 {
     /// <summary>Gets or sets whether the authority responds.</summary>
     public bool IsReachable { get; set; } = true;

@@ -7,7 +7,7 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <content>
-/// Members that lose their directories. All members start by the same rules as those of <c>AddRaftGroup</c> (<see cref="MemberStart"/>), and
+/// Members that lose their directories. All members start by the same rules as those of <c>AddRaftGroup</c> (<see cref="MemberBootstrap"/>), and
 /// ask each other over the simulated network.
 /// </content>
 public sealed partial class RaftSimulation
@@ -55,7 +55,7 @@ public sealed partial class RaftSimulation
         ulong history = _processes.Values.Select(static p => p.Start).First(static s => s is { IsDecided: true })!.Record.History;
         using (RaftDisk disk = Open(member, out _))
         {
-            var start = new MemberStart(
+            var start = new MemberBootstrap(
                 member.Id,
                 new Dictionary<ulong, string> { [member.Id] = AddressOf(member.Id) },
                 joins: true,
@@ -89,7 +89,7 @@ public sealed partial class RaftSimulation
 
         bool isFirst = _configured.ContainsKey(id);
         IReadOnlyDictionary<ulong, string> configured = isFirst ? _configured : new Dictionary<ulong, string> { [id] = AddressOf(id) };
-        member.Start = new MemberStart(id, configured, !isFirst, record, _random.NextUInt64);
+        member.Start = new MemberBootstrap(id, configured, !isFirst, record, _random.NextUInt64);
         if (member.Start.IsDecided)
         {
             Adopt(member);
@@ -120,7 +120,7 @@ public sealed partial class RaftSimulation
     private void AskAll(SimulatedMember member)
     {
         int life = member.Generation;
-        MemberStart start = member.Start!;
+        MemberBootstrap start = member.Start!;
         HashSet<string> responded = member.Responded = [];
         foreach (ulong peer in _processes.Keys.Where(p => p != member.ConfiguredId))
         {
@@ -159,7 +159,7 @@ public sealed partial class RaftSimulation
         });
     }
 
-    private void Ask(SimulatedMember member, MemberStart start, ulong peer, HashSet<string> responded)
+    private void Ask(SimulatedMember member, MemberBootstrap start, ulong peer, HashSet<string> responded)
     {
         int life = member.Generation;
         int version = start.Version;
@@ -190,7 +190,7 @@ public sealed partial class RaftSimulation
         });
     }
 
-    private void SaveStart(SimulatedMember member, MemberStart start, int version)
+    private void SaveStart(SimulatedMember member, MemberBootstrap start, int version)
     {
         if (start.Version == version)
         {

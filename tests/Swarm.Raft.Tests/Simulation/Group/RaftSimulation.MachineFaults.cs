@@ -169,7 +169,7 @@ public sealed partial class RaftSimulation
 
             bool power = Chance(30);
             Crash(member, power);
-            member.Damage = DiskDamage.Cause(member.Files, [Directory], earlier, afterPowerFailure: power, _random);
+            member.Damage = DiskCorruption.Inject(member.Files, [Directory], earlier, afterPowerFailure: power, _random);
             Fault($"file {member.Damage.Kind}");
             member.Trace($"{member.Damage}");
             RestartLater(member);

@@ -280,7 +280,7 @@ public sealed partial class RaftSimulation
         member.Node = new RaftNode(
             Settings(member),
             state,
-            new RaftNodeParts
+            new RaftNodeDependencies
             {
                 Storage = _options.Wrapper?.Storage(member.Id, storage) ?? storage,
                 StateMachine = member.Machine,

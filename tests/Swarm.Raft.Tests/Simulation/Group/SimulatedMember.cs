@@ -25,7 +25,7 @@ internal sealed class SimulatedMember
     internal ulong ConfiguredId { get; }
 
     /// <summary>Decides how the member starts; null if the simulation does not lose directories, or if the process does not run.</summary>
-    internal MemberStart? Start { get; set; }
+    internal MemberBootstrap? Start { get; set; }
 
     /// <summary>The addresses that responded to the current questions of <see cref="Start"/>.</summary>
     internal HashSet<string> Responded { get; set; } = [];
@@ -62,7 +62,7 @@ internal sealed class SimulatedMember
     internal bool IsRetired { get; set; }
 
     /// <summary>The damage to a file that no start has checked yet; null if there is none.</summary>
-    internal DiskDamage? Damage { get; set; }
+    internal DiskCorruption? Damage { get; set; }
 
     /// <summary>True if this member cannot vote, because of damage to its disk.</summary>
     internal bool IsDamaged => Damage is not null || Shadow.IsRepairing;

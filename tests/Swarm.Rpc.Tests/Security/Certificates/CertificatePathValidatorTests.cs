@@ -31,8 +31,8 @@ public class CertificatePathValidatorTests
     {
         Authority root = Root("CN=swarm-ca");
         Authority other = Root("CN=swarm-ca");
-        CertificateSignature.KeepKey(root.Certificate);
-        CertificateSignature.KeepKey(other.Certificate);
+        CertificateSignature.CacheKey(root.Certificate);
+        CertificateSignature.CacheKey(other.Certificate);
         X509Certificate2 leaf = Sign(root, "CN=node", ECDsa.Create(), authority: false);
         byte[] forged = leaf.RawData;
         forged[^1] ^= 1;

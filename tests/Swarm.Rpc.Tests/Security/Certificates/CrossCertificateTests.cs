@@ -32,7 +32,7 @@ public sealed class CrossCertificateTests
             issuer.Verify(node.Pair.CertificatePem, issuer.CreateRoot(TestTime.Now).CertificatePem, TestTime.Now)
         );
         Assert.Equal(second.CertificatePem, node.RootPem);
-        Assert.Equal(issuer.ReadAuthority(third.CertificatePem).PublicKey, node.TlsInfo.CertIssuerPublicKey);
+        Assert.Equal(issuer.ReadCaCertificate(third.CertificatePem).PublicKey, node.TlsInfo.CertIssuerPublicKey);
         Assert.True(ca.CreateToken().Matches(second.CertificatePem));
     }
 
@@ -43,7 +43,7 @@ public sealed class CrossCertificateTests
         CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         CertificateKeyPair former = CreateRootWithUtf8Name();
         CertificateKeyPair root = issuer.CreateRoot(TestTime.Now);
-        Assert.NotEqual(issuer.ReadAuthority(former.CertificatePem).Subject, issuer.ReadAuthority(root.CertificatePem).Subject);
+        Assert.NotEqual(issuer.ReadCaCertificate(former.CertificatePem).Subject, issuer.ReadCaCertificate(root.CertificatePem).Subject);
 
         ByteString before = Issue(new ClusterCa(issuer, former));
         ByteString after = Issue(new ClusterCa(issuer, root, former.CertificatePem, issuer.CrossSign(former, root.CertificatePem)));
@@ -73,7 +73,7 @@ public sealed class CrossCertificateTests
 
     [Theory]
     [MemberData(nameof(IsSimulated))]
-    public void ReadAuthority_CertificateOfANode_IsRejected(bool isSimulated)
+    public void ReadCaCertificate_CertificateOfANode_IsRejected(bool isSimulated)
     {
         CertificateIssuer issuer = CreateIssuer(isSimulated);
         NodeCredentials node = ClusterCa
@@ -82,7 +82,7 @@ public sealed class CrossCertificateTests
 
         Assert.Equal(
             SwarmErrorCode.InvalidArgument,
-            Assert.Throws<SwarmException>(() => issuer.ReadAuthority(node.Pair.CertificatePem)).Code
+            Assert.Throws<SwarmException>(() => issuer.ReadCaCertificate(node.Pair.CertificatePem)).Code
         );
     }
 

@@ -28,8 +28,8 @@ public sealed class CertificateDirectoryTests : IDisposable
         Assert.Equal(saved.Info, loaded.Info);
         string[] files = Directory.GetFiles(_directory.Path);
         Assert.Equal(["swarm-node.crt", "swarm-node.key", "swarm-root-ca.crt"], files.Select(Path.GetFileName).Order());
-        Assert.All(files, f => Assert.True(FileRights.IsPrivate(f)));
-        Assert.True(FileRights.IsPrivate(_directory.Path));
+        Assert.All(files, f => Assert.True(TestFilePermissions.IsPrivate(f)));
+        Assert.True(TestFilePermissions.IsPrivate(_directory.Path));
     }
 
     [Theory]
@@ -140,7 +140,7 @@ public sealed class CertificateDirectoryTests : IDisposable
         _directory.SaveRoot(new CertificateKeyPair(_ca.CertificatePem, _ca.KeyPem));
         _directory.Save(Credentials("n1"));
         Assert.Equal(_ca.KeyPem, new ClusterCa(Issuer, _directory.LoadRoot()!).KeyPem);
-        Assert.True(FileRights.IsPrivate(Path.Combine(_directory.Path, "swarm-root-ca.key")));
+        Assert.True(TestFilePermissions.IsPrivate(Path.Combine(_directory.Path, "swarm-root-ca.key")));
         _directory.RemoveRootKey();
         Assert.Null(_directory.LoadRoot());
         Assert.NotNull(_directory.Load());

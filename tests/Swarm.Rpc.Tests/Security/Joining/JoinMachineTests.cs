@@ -159,7 +159,7 @@ public class JoinMachineTests
     [InlineData(5, 0)]
     public void Validate_BadOptions_AreRejected(int tries, int timeout) =>
         Assert.Throws<ArgumentException>(() =>
-            new JoinMachine(_issuer, new JoinOptions { MaxTries = tries, CallTimeout = TimeSpan.FromSeconds(timeout) })
+            new JoinMachine(_issuer, new JoinOptions { MaxAttempts = tries, CallTimeout = TimeSpan.FromSeconds(timeout) })
         );
 
     private (JoinMachine Machine, ByteString Csr) Polling(JoinOptions options)

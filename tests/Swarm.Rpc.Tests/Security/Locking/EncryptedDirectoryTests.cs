@@ -59,7 +59,7 @@ public sealed class EncryptedDirectoryTests : IDisposable
             );
             Assert.Equal(saved.Pair.KeyPem, _directory.Load()!.Pair.KeyPem);
             Assert.Equal(_ca.KeyPem, _directory.LoadRoot()!.KeyPem);
-            Assert.True(FileRights.IsPrivate(KeyFile));
+            Assert.True(TestFilePermissions.IsPrivate(KeyFile));
             Assert.Empty(Directory.GetFiles(_directory.Path, "*.new"));
         }
     }

@@ -217,9 +217,9 @@ public class SecretsTests
     [Fact]
     [Needs(TestMachine.Linux)]
     [SupportedOSPlatform("linux")]
-    public void FindMemory_GivesAPlaceOfThisNode()
+    public void FindTmpfsDirectory_GivesAPlaceOfThisNode()
     {
-        if (SecretsFiles.FindMemory("node1") is { } place)
+        if (SecretsFiles.FindTmpfsDirectory("node1") is { } place)
         {
             Assert.EndsWith("-node1", place, StringComparison.Ordinal);
             Assert.False(Directory.Exists(place));

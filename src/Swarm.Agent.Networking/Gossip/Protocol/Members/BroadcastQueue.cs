@@ -10,7 +10,7 @@ namespace Swarm.Agent.Networking;
 /// <param name="maxBytes">The largest message size that fits in a packet. Larger messages are dropped.</param>
 internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
 {
-    private const int SendFactor = 4;
+    private const int RetransmitFactor = 4;
 
     private readonly Dictionary<string, Item> _byName = new(StringComparer.Ordinal);
     private readonly SortedSet<Item> _order = [];
@@ -65,7 +65,7 @@ internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
             }
         }
 
-        int maxSent = SendFactor * CountDigits(members);
+        int maxSent = RetransmitFactor * CountDigits(members);
         foreach (Item item in taken ?? [])
         {
             _order.Remove(item);

@@ -9,67 +9,67 @@ namespace Swarm.Agent.Networking;
 internal sealed class FailureDetector(GossipContext context, MemberList members, Action<Member, ReadOnlyMemory<byte>> connect)
 {
     /// <summary>The number of members asked to probe indirectly.</summary>
-    private const int Helpers = 3;
+    private const int IndirectProbeCount = 3;
 
     /// <summary>The maximum number of possibly failed members to probe per round.</summary>
-    private const int MaxDoubted = 16;
+    private const int MaxPriorityProbes = 16;
 
     private const int MaxRequests = 256;
 
     /// <summary>The number of rounds between probes of unreachable members.</summary>
-    private const int TurnsBetweenLost = 10;
+    private const int RoundsBetweenLostProbes = 10;
 
     private readonly SortedDictionary<uint, Probe> _probes = [];
     private readonly SortedDictionary<uint, Request> _requests = [];
-    private readonly Queue<string> _turn = new();
-    private DateTimeOffset? _nextTurn;
+    private readonly Queue<string> _probeOrder = new();
+    private DateTimeOffset? _nextRound;
     private uint _sequence;
-    private int _turns;
+    private int _rounds;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call.</summary>
     public DateTimeOffset? NextTimer
     {
         get
         {
-            DateTimeOffset? next = _nextTurn;
+            DateTimeOffset? next = _nextRound;
             foreach (Probe probe in _probes.Values)
             {
-                next = Earlier(next, probe.HasHelpers ? probe.EndsAt : probe.AskAt);
+                next = Earlier(next, probe.HasIndirectProbes ? probe.Deadline : probe.IndirectProbeAt);
             }
 
             foreach (Request request in _requests.Values)
             {
-                next = Earlier(next, request.EndsAt);
+                next = Earlier(next, request.Deadline);
             }
 
             return next;
         }
     }
 
-    public void Start() => _nextTurn = context.Now + context.Random.Vary(context.Options.ProbeInterval);
+    public void Start() => _nextRound = context.Now + context.Random.AddJitter(context.Options.ProbeInterval);
 
     /// <summary>Runs any scheduled work that is due.</summary>
     public void OnTimer()
     {
         foreach ((uint sequence, Probe probe) in _probes.ToList())
         {
-            if (context.Now >= probe.EndsAt)
+            if (context.Now >= probe.Deadline)
             {
                 _probes.Remove(sequence);
-                if (context.Now - probe.EndsAt < context.Options.ProbeInterval)
+                if (context.Now - probe.Deadline < context.Options.ProbeInterval)
                 {
                     members.OnProbeFailed(probe.Member);
                 }
 
                 // Otherwise this process was suspended, and the response may still be in the socket buffer.
             }
-            else if (context.Now >= probe.AskAt && !probe.HasHelpers)
+            else if (context.Now >= probe.IndirectProbeAt && !probe.HasIndirectProbes)
             {
-                AskHelpers(sequence, probe);
+                RequestIndirectProbes(sequence, probe);
             }
         }
 
-        foreach ((uint sequence, Request request) in _requests.Where(r => context.Now >= r.Value.EndsAt).ToList())
+        foreach ((uint sequence, Request request) in _requests.Where(r => context.Now >= r.Value.Deadline).ToList())
         {
             _requests.Remove(sequence);
             if (request.WantsNack)
@@ -78,10 +78,10 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
             }
         }
 
-        if (context.Now >= _nextTurn)
+        if (context.Now >= _nextRound)
         {
-            _nextTurn = context.Now + context.Options.ProbeInterval;
-            RunTurn();
+            _nextRound = context.Now + context.Options.ProbeInterval;
+            RunRound();
         }
     }
 
@@ -157,12 +157,12 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
             ("SourceNode", members.Self.Name)
         );
 
-    private void RunTurn()
+    private void RunRound()
     {
         var probed = _probes.Values.Select(static p => p.Member.Name).ToHashSet(StringComparer.Ordinal);
         List<Member> doubtedMembers = members
-            .All.Where(m => m.IsDoubted && m.IsReachable && !probed.Contains(m.Name))
-            .Take(MaxDoubted)
+            .All.Where(m => m.NeedsProbe && m.IsReachable && !probed.Contains(m.Name))
+            .Take(MaxPriorityProbes)
             .ToList();
         foreach (Member doubted in doubtedMembers)
         {
@@ -177,7 +177,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
 
         // Occasionally probe an unreachable member so that partitions heal.
         if (
-            ++_turns % TurnsBetweenLost == 0
+            ++_rounds % RoundsBetweenLostProbes == 0
             && context.Random.Choose(members.All.Where(static m => m.LostAt is not null && m.State != MemberState.Left), 1) is [var lost]
         )
         {
@@ -187,15 +187,15 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
 
     private Member? GetNext(HashSet<string> probed)
     {
-        if (_turn.Count == 0)
+        if (_probeOrder.Count == 0)
         {
             foreach (Member member in context.Random.Choose(members.Reachable, int.MaxValue))
             {
-                _turn.Enqueue(member.Name);
+                _probeOrder.Enqueue(member.Name);
             }
         }
 
-        while (_turn.TryDequeue(out string? name))
+        while (_probeOrder.TryDequeue(out string? name))
         {
             if (!probed.Contains(name) && members.Find(name) is { IsReachable: true } member)
             {
@@ -219,14 +219,14 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
                 ? ping
                 : GossipWriter.Join([
                     ping,
-                    new Accusation(member.Record.Incarnation, member.Name, members.Self.Name).ToMessage(MessageKind.Suspect),
+                    new FailureReport(member.Record.Incarnation, member.Name, members.Self.Name).ToMessage(MessageKind.Suspect),
                 ])
         );
     }
 
-    private void AskHelpers(uint sequence, Probe probe)
+    private void RequestIndirectProbes(uint sequence, Probe probe)
     {
-        probe.HasHelpers = true;
+        probe.HasIndirectProbes = true;
         byte[] request = GossipWriter.Create(
             MessageKind.IndirectPing,
             ("SeqNo", sequence),
@@ -238,7 +238,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
             ("SourcePort", members.Self.Address.Port),
             ("SourceNode", members.Self.Name)
         );
-        foreach (Member helper in context.Random.Choose(members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0), Helpers))
+        foreach (Member helper in context.Random.Choose(members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0), IndirectProbeCount))
         {
             context.Send(helper.Record.Address, request);
         }
@@ -246,17 +246,17 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
         connect(probe.Member, CreatePing(sequence, probe.Member));
     }
 
-    private sealed class Probe(Member member, DateTimeOffset askAt, DateTimeOffset endsAt)
+    private sealed class Probe(Member member, DateTimeOffset indirectProbeAt, DateTimeOffset deadline)
     {
         public Member Member => member;
 
-        public DateTimeOffset AskAt => askAt;
+        public DateTimeOffset IndirectProbeAt => indirectProbeAt;
 
-        public DateTimeOffset EndsAt => endsAt;
+        public DateTimeOffset Deadline => deadline;
 
         /// <summary>Whether indirect probes have been requested.</summary>
-        public bool HasHelpers { get; set; }
+        public bool HasIndirectProbes { get; set; }
     }
 
-    private sealed record Request(uint Sequence, IPEndPoint From, bool WantsNack, DateTimeOffset EndsAt);
+    private sealed record Request(uint Sequence, IPEndPoint From, bool WantsNack, DateTimeOffset Deadline);
 }

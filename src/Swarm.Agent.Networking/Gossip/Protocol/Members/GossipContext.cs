@@ -34,7 +34,7 @@ internal sealed class GossipContext(GossipOptions options, ulong seed)
         }
     }
 
-    public void StopBecauseOfName()
+    public void StopOnNameConflict()
     {
         Add(new GossipOutput.NameInUse());
         HasStopped = true;
@@ -66,7 +66,7 @@ internal sealed class GossipRandom(ulong seed)
     }
 
     /// <summary>Adds ±25% jitter to a duration so that members don't act in lockstep.</summary>
-    public TimeSpan Vary(TimeSpan duration) => duration * ((750 + Next(501)) / 1000.0);
+    public TimeSpan AddJitter(TimeSpan duration) => duration * ((750 + Next(501)) / 1000.0);
 
     /// <summary>Returns a random sample of the items, in random order.</summary>
     public List<T> Choose<T>(IEnumerable<T> items, int max)

@@ -18,7 +18,7 @@ internal sealed class Member(MemberAnnouncement record)
     public DateTimeOffset FailingSince { get; set; }
 
     /// <summary>Whether the member may have failed and should be probed soon.</summary>
-    public bool IsDoubted { get; set; }
+    public bool NeedsProbe { get; set; }
 
     /// <summary>The time at which the member was marked unreachable, or null while it is reachable.</summary>
     public DateTimeOffset? LostAt { get; set; }

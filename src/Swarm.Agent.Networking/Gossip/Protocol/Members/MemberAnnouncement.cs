@@ -23,7 +23,7 @@ internal sealed record MemberAnnouncement(
     /// The advertised protocol versions. Like Docker, we support 1 through 5 and speak 2. The last three bytes are versions of Docker's
     /// application data.
     /// </summary>
-    public static ReadOnlyMemory<byte> OwnVersions { get; } = new byte[] { 1, 5, 2, 0, 0, 0 };
+    public static ReadOnlyMemory<byte> LocalVersions { get; } = new byte[] { 1, 5, 2, 0, 0, 0 };
 
     /// <summary>Reads the body of an <see cref="MessageKind.Alive"/> message.</summary>
     /// <returns>The member, or null if its address or versions are invalid.</returns>
@@ -72,12 +72,12 @@ internal sealed record MemberAnnouncement(
             && hasVersions
             && meta.Length <= MaxMeta
             && body.GetAddress("Addr", "Port") is { } address
-            && IsPossible(address.Address)
+            && IsValidAddress(address.Address)
             ? new MemberAnnouncement(name, address, body.GetNumber("Incarnation"), state, versions, meta)
             : null;
     }
 
-    private static bool IsPossible(IPAddress address) =>
+    private static bool IsValidAddress(IPAddress address) =>
         !address.Equals(IPAddress.Any)
         && !address.Equals(IPAddress.IPv6Any)
         && !address.Equals(IPAddress.Broadcast)

@@ -11,7 +11,7 @@ internal sealed class MemberList
     /// <summary>Larger incarnation jumps are rejected as invalid, since each refutation adds only one.</summary>
     private const uint MaxIncarnationStep = 1_000_000;
 
-    private const int MaxNews = 10_000;
+    private const int MaxBroadcasts = 10_000;
     private const int SuspicionFactor = 6;
 
     private readonly GossipContext _context;
@@ -26,10 +26,10 @@ internal sealed class MemberList
             context.Options.Address,
             1,
             MemberState.Alive,
-            MemberAnnouncement.OwnVersions,
+            MemberAnnouncement.LocalVersions,
             ReadOnlyMemory<byte>.Empty
         );
-        News = new BroadcastQueue(MaxNews, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
+        Broadcasts = new BroadcastQueue(MaxBroadcasts, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
     }
 
     /// <summary>Called when a member joins or becomes reachable again.</summary>
@@ -42,7 +42,7 @@ internal sealed class MemberList
     public Action DeclaredDead { get; set; } = static () => { };
 
     /// <summary>Pending broadcasts about group and network membership, including relayed events.</summary>
-    public BroadcastQueue News { get; }
+    public BroadcastQueue Broadcasts { get; }
 
     public MemberAnnouncement Self { get; private set; }
 
@@ -73,7 +73,7 @@ internal sealed class MemberList
             if (_members.Count + 1 < _context.Options.MaxMembers)
             {
                 member = new Member(record);
-                Doubt(_members.Values.Where(m => m.IsReachable && m.Record.Address.Equals(record.Address)));
+                MarkForProbe(_members.Values.Where(m => m.IsReachable && m.Record.Address.Equals(record.Address)));
                 _members.Add(record.Name, member);
                 Announce(record);
                 Joined(member);
@@ -87,7 +87,7 @@ internal sealed class MemberList
         bool isNewer =
             record.Incarnation > member.Record.Incarnation
             || (isMoved && member.State != MemberState.Left && record.Incarnation == member.Record.Incarnation);
-        if (!isNewer || IsImpossible(record.Incarnation, member.Record) || (isMoved && member.IsReachable))
+        if (!isNewer || IsImplausible(record.Incarnation, member.Record) || (isMoved && member.IsReachable))
         {
             return;
         }
@@ -96,7 +96,7 @@ internal sealed class MemberList
         member.Record = record;
         member.LostAt = null;
         member.FailedProbes = 0;
-        member.IsDoubted = !wasReachable;
+        member.NeedsProbe = !wasReachable;
         Announce(record);
         if (!wasReachable)
         {
@@ -105,16 +105,16 @@ internal sealed class MemberList
     }
 
     /// <summary>Handles a report that a member is suspect, dead or leaving.</summary>
-    /// <param name="accusation">The report.</param>
+    /// <param name="failureReport">The report.</param>
     /// <param name="state">The reported state.</param>
-    public void OnAccused(Accusation accusation, MemberState state)
+    public void OnFailureReport(FailureReport failureReport, MemberState state)
     {
-        if (accusation.Member == Self.Name)
+        if (failureReport.Member == Self.Name)
         {
-            if (accusation.Incarnation >= Self.Incarnation && Self.State != MemberState.Left)
+            if (failureReport.Incarnation >= Self.Incarnation && Self.State != MemberState.Left)
             {
                 _context.Refutations++;
-                Refute(accusation.Incarnation);
+                Refute(failureReport.Incarnation);
                 if (state != MemberState.Suspect)
                 {
                     DeclaredDead();
@@ -125,9 +125,9 @@ internal sealed class MemberList
         }
 
         if (
-            Find(accusation.Member) is not { } member
-            || accusation.Incarnation < member.Record.Incarnation
-            || IsImpossible(accusation.Incarnation, member.Record)
+            Find(failureReport.Member) is not { } member
+            || failureReport.Incarnation < member.Record.Incarnation
+            || IsImplausible(failureReport.Incarnation, member.Record)
             || state <= member.State
         )
         {
@@ -135,15 +135,15 @@ internal sealed class MemberList
         }
 
         bool wasReachable = member.IsReachable;
-        member.Record = member.Record with { State = state, Incarnation = accusation.Incarnation };
-        member.IsDoubted = true;
+        member.Record = member.Record with { State = state, Incarnation = failureReport.Incarnation };
+        member.NeedsProbe = true;
         if (state == MemberState.Suspect)
         {
-            News.Add("member " + member.Name, accusation.ToMessage(MessageKind.Suspect));
+            Broadcasts.Add("member " + member.Name, failureReport.ToMessage(MessageKind.Suspect));
         }
         else if (state == MemberState.Left)
         {
-            News.Add("member " + member.Name, accusation.ToMessage(MessageKind.Dead));
+            Broadcasts.Add("member " + member.Name, failureReport.ToMessage(MessageKind.Dead));
             member.LostAt ??= _context.Now;
             if (wasReachable)
             {
@@ -161,14 +161,14 @@ internal sealed class MemberList
                 OnAlive(record);
                 break;
             case MemberState.Left:
-                OnAccused(new Accusation(record.Incarnation, record.Name, record.Name), MemberState.Left);
+                OnFailureReport(new FailureReport(record.Incarnation, record.Name, record.Name), MemberState.Left);
                 break;
             case MemberState.Suspect or MemberState.Dead when record.Name == Self.Name:
-                OnAccused(new Accusation(record.Incarnation, record.Name, ""), record.State);
+                OnFailureReport(new FailureReport(record.Incarnation, record.Name, ""), record.State);
                 break;
             default:
                 // The report may be stale, so verify it with a probe.
-                Doubt(_members.Values.Where(m => m.Name == record.Name && m.IsReachable));
+                MarkForProbe(_members.Values.Where(m => m.Name == record.Name && m.IsReachable));
                 break;
         }
     }
@@ -190,7 +190,7 @@ internal sealed class MemberList
     {
         _lastResponse = _context.Now;
         member.FailedProbes = 0;
-        member.IsDoubted = false;
+        member.NeedsProbe = false;
         if (member.LostAt is not null && member.State != MemberState.Left)
         {
             member.LostAt = null;
@@ -208,16 +208,16 @@ internal sealed class MemberList
 
         member.FailingSince = member.FailedProbes == 0 ? _context.Now - _context.Options.ProbeInterval : member.FailingSince;
         member.FailedProbes++;
-        member.IsDoubted = true;
+        member.NeedsProbe = true;
         if (member.FailedProbes < _context.Options.MinFailedProbes)
         {
             return;
         }
 
-        if (member.State == MemberState.Alive && _lastResponse > member.FailingSince && ReachesHalf())
+        if (member.State == MemberState.Alive && _lastResponse > member.FailingSince && CanReachHalf())
         {
             _context.Suspicions++;
-            OnAccused(new Accusation(member.Record.Incarnation, member.Name, Self.Name), MemberState.Suspect);
+            OnFailureReport(new FailureReport(member.Record.Incarnation, member.Name, Self.Name), MemberState.Suspect);
         }
 
         if (member.State == MemberState.Dead || _context.Now - member.FailingSince >= SuspicionTime)
@@ -234,7 +234,7 @@ internal sealed class MemberList
     public void Leave()
     {
         Self = Self with { State = MemberState.Left };
-        News.Add("member " + Self.Name, new Accusation(Self.Incarnation, Self.Name, Self.Name).ToMessage(MessageKind.Dead));
+        Broadcasts.Add("member " + Self.Name, new FailureReport(Self.Incarnation, Self.Name, Self.Name).ToMessage(MessageKind.Dead));
     }
 
     /// <summary>
@@ -251,21 +251,21 @@ internal sealed class MemberList
         List<string> old =
         [
             .. _members
-                .Values.Where(m => m.LostAt is { } lost && _context.Now - lost > _context.Options.LostMemberTime)
+                .Values.Where(m => m.LostAt is { } lost && _context.Now - lost > _context.Options.LostMemberRetention)
                 .Select(static m => m.Name),
         ];
         old.ForEach(name => _members.Remove(name));
         return old;
     }
 
-    private static bool IsImpossible(uint incarnation, MemberAnnouncement known) =>
+    private static bool IsImplausible(uint incarnation, MemberAnnouncement known) =>
         incarnation > known.Incarnation && incarnation - known.Incarnation > MaxIncarnationStep;
 
-    private static void Doubt(IEnumerable<Member> members)
+    private static void MarkForProbe(IEnumerable<Member> members)
     {
         foreach (Member member in members)
         {
-            member.IsDoubted = true;
+            member.NeedsProbe = true;
         }
     }
 
@@ -273,7 +273,7 @@ internal sealed class MemberList
     {
         if (!record.Address.Equals(Self.Address))
         {
-            _context.StopBecauseOfName();
+            _context.StopOnNameConflict();
         }
         else if (record.Incarnation > Self.Incarnation && Self.State != MemberState.Left)
         {
@@ -287,7 +287,7 @@ internal sealed class MemberList
         if (incarnation >= uint.MaxValue - 1)
         {
             // No higher incarnation exists, so this name cannot be used any longer.
-            _context.StopBecauseOfName();
+            _context.StopOnNameConflict();
             return;
         }
 
@@ -295,10 +295,10 @@ internal sealed class MemberList
         Announce(Self);
     }
 
-    private void Announce(MemberAnnouncement record) => News.Add("member " + record.Name, record.ToAlive());
+    private void Announce(MemberAnnouncement record) => Broadcasts.Add("member " + record.Name, record.ToAlive());
 
     // If we can't reach half the group, the problem is probably on our side.
-    private bool ReachesHalf()
+    private bool CanReachHalf()
     {
         int failing = 0;
         int total = 0;
@@ -316,9 +316,9 @@ internal sealed class MemberList
 /// <param name="Incarnation">The incarnation that the report applies to. The member can refute it with a higher one.</param>
 /// <param name="Member">The name of the member.</param>
 /// <param name="From">The name of the reporter, which is the member itself when it is leaving.</param>
-internal sealed record Accusation(uint Incarnation, string Member, string From)
+internal sealed record FailureReport(uint Incarnation, string Member, string From)
 {
-    public static Accusation Read(MessageBody body) => new(body.GetNumber("Incarnation"), body.GetText("Node"), body.GetText("From"));
+    public static FailureReport Read(MessageBody body) => new(body.GetNumber("Incarnation"), body.GetText("Node"), body.GetText("From"));
 
     public byte[] ToMessage(MessageKind kind) => GossipWriter.Create(kind, ("Incarnation", Incarnation), ("Node", Member), ("From", From));
 }

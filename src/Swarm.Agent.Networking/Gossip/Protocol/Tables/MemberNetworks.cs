@@ -48,7 +48,7 @@ internal sealed class MemberNetworks(GossipContext context)
         foreach (SortedDictionary<string, State> networks in _members.Values)
         {
             List<string> expired = networks
-                .Where(n => n.Value.LeftAt is { } left && context.Now - left > context.Options.TombstoneTime)
+                .Where(n => n.Value.LeftAt is { } left && context.Now - left > context.Options.TombstoneRetention)
                 .Select(static n => n.Key)
                 .ToList();
             foreach (string old in expired)

@@ -22,7 +22,7 @@ internal sealed partial class NetworkDatabase
         if (message.Change == MemberEvent.Types.Change.Left)
         {
             RemoveMember(message.Member);
-            members.News.Add("event " + message.Member, GossipWriter.CreateData(data));
+            members.Broadcasts.Add("event " + message.Member, GossipWriter.CreateData(data));
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed partial class NetworkDatabase
 
             if (!data.IsEmpty)
             {
-                members.News.Add($"network {message.Network} {message.Member}", GossipWriter.CreateData(data));
+                members.Broadcasts.Add($"network {message.Network} {message.Member}", GossipWriter.CreateData(data));
             }
         }
     }
@@ -69,7 +69,7 @@ internal sealed partial class NetworkDatabase
     /// <param name="isSync">Whether the event arrived in a full sync rather than through gossip.</param>
     public void OnEntry(EntryEvent message, ReadOnlySpan<byte> data, bool isSync)
     {
-        if (!_networks.TryGetValue(message.Network, out NetworkTables? tables) || !IsPossible(message))
+        if (!_networks.TryGetValue(message.Network, out NetworkTables? tables) || !IsPlausible(message))
         {
             return;
         }
@@ -119,10 +119,10 @@ internal sealed partial class NetworkDatabase
         );
 
         // A deletion of an unknown entry is usually stale. Relay it only if previously partitioned members may need it.
-        bool isNews = known is not null || !isDeleted || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneTime / 6);
+        bool isNews = known is not null || !isDeleted || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneRetention / 6);
         if (isNews)
         {
-            tables.OtherNews.Add(path, data.ToArray());
+            tables.RelayedBroadcasts.Add(path, data.ToArray());
         }
 
         if (!isDeleted || known is { DeletedUntil: null })
@@ -131,7 +131,7 @@ internal sealed partial class NetworkDatabase
         }
     }
 
-    private bool IsPossible(EntryEvent message) =>
+    private bool IsPlausible(EntryEvent message) =>
         message.Time is > 0 and <= MaxTime
         && message.Key.Length is > 0 and <= 255
         && message.Table.Length is > 0 and <= 255
@@ -141,7 +141,7 @@ internal sealed partial class NetworkDatabase
     private TimeSpan GetRemainingTime(EntryEvent message)
     {
         var remaining = TimeSpan.FromSeconds(message.RemainingSeconds);
-        return remaining > TimeSpan.Zero && remaining < context.Options.TombstoneTime ? remaining : context.Options.TombstoneTime;
+        return remaining > TimeSpan.Zero && remaining < context.Options.TombstoneRetention ? remaining : context.Options.TombstoneRetention;
     }
 
     // Peers may hold our state from before a restart. Supersede it with a later logical time.

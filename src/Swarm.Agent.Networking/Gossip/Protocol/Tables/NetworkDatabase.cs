@@ -131,7 +131,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     }
 
     public void Leave() =>
-        members.News.Add(
+        members.Broadcasts.Add(
             "event " + members.Self.Name,
             GossipWriter.CreateData(
                 ToData(
@@ -196,7 +196,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             tables.Remove(e => e.DeletedUntil < context.Now);
 
             // An unreachable member's entries are already hidden, and it resends them if it returns.
-            tables.Remove(e => members.Find(e.Owner) is { LostAt: { } lost } && context.Now - lost > context.Options.TombstoneTime / 2);
+            tables.Remove(e => members.Find(e.Owner) is { LostAt: { } lost } && context.Now - lost > context.Options.TombstoneRetention / 2);
         }
 
         Attachments.Forget();
@@ -262,16 +262,16 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     private ulong NextTime(TableEntry? known) => _time = Math.Max(_time, known?.Time ?? 0) + 1;
 
     private void Delete(string network, NetworkTables tables, TableEntry entry) =>
-        Write(network, tables, entry with { Time = NextTime(entry), DeletedUntil = context.Now + context.Options.TombstoneTime });
+        Write(network, tables, entry with { Time = NextTime(entry), DeletedUntil = context.Now + context.Options.TombstoneRetention });
 
     private void Write(string network, NetworkTables tables, TableEntry entry)
     {
         tables.Set(entry);
-        tables.OwnNews.Add(entry.Path, ToData(network, entry));
+        tables.LocalBroadcasts.Add(entry.Path, ToData(network, entry));
     }
 
     private void Announce(string network, ulong time, bool hasLeft) =>
-        members.News.Add(
+        members.Broadcasts.Add(
             $"network {network} {members.Self.Name}",
             GossipWriter.CreateData(
                 ToData(

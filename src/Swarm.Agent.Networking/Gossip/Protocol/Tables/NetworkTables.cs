@@ -12,7 +12,7 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
     /// <summary>The per-entry overhead, in bytes.</summary>
     public const int EntryOverhead = 8;
 
-    private const int MaxNews = 20_000;
+    private const int MaxBroadcasts = 20_000;
 
     private readonly SortedDictionary<string, TableEntry> _entries = new(StringComparer.Ordinal);
 
@@ -20,10 +20,10 @@ internal sealed class NetworkTables(ulong time, int maxPacketBytes)
     public ulong Time { get; set; } = time;
 
     /// <summary>Pending broadcasts of local changes, which are sent first.</summary>
-    public BroadcastQueue OwnNews { get; } = new(MaxNews, maxPacketBytes - PacketOverhead - EntryOverhead);
+    public BroadcastQueue LocalBroadcasts { get; } = new(MaxBroadcasts, maxPacketBytes - PacketOverhead - EntryOverhead);
 
     /// <summary>Changes from peers that are waiting to be relayed.</summary>
-    public BroadcastQueue OtherNews { get; } = new(MaxNews, maxPacketBytes - PacketOverhead - EntryOverhead);
+    public BroadcastQueue RelayedBroadcasts { get; } = new(MaxBroadcasts, maxPacketBytes - PacketOverhead - EntryOverhead);
 
     /// <summary>Whether a full sync has been received from a peer.</summary>
     public bool IsSynchronized { get; set; }

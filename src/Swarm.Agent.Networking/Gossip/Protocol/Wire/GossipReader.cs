@@ -38,7 +38,7 @@ internal static class GossipReader
                     throw new InvalidDataException("a message uses an unknown compression algorithm");
                 }
 
-                ReadOnlyMemory<byte> expanded = Lzw.Expand(body.GetBytes("Buf").Span, maxBytes);
+                ReadOnlyMemory<byte> expanded = Lzw.Decompress(body.GetBytes("Buf").Span, maxBytes);
                 maxBytes -= expanded.Length;
                 Read(expanded, ref maxBytes, process, depth + 1);
                 break;

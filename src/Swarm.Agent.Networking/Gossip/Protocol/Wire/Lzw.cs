@@ -18,7 +18,7 @@ internal static class Lzw
     /// <param name="maxBytes">The maximum size of the result.</param>
     /// <returns>The original data.</returns>
     /// <exception cref="InvalidDataException">The data is corrupt, or the result is too large.</exception>
-    public static ReadOnlyMemory<byte> Expand(ReadOnlySpan<byte> data, int maxBytes)
+    public static ReadOnlyMemory<byte> Decompress(ReadOnlySpan<byte> data, int maxBytes)
     {
         // Each code refers to a range of the output written so far.
         int[] starts = new int[Codes];

@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Runtime.Docker.Engine;
+
+/// <summary>
+/// Pure functions that match Docker Engine messages for which there is no error code. Keep all such string matching here.
+/// </summary>
+internal static class EngineMessages
+{
+    /// <summary>Returns whether the message says that the file system lacks volume quotas.</summary>
+    public static bool HasNoQuotas(string message) => message.Contains("no quota support", StringComparison.Ordinal);
+
+    // Registry errors contain these words when credentials are missing, wrong or expired, and sometimes when the image does not exist.
+    private static readonly string[] LoginWords = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
+
+    public static bool IsLoginRequired(string error) =>
+        Array.Exists(LoginWords, w => error.Contains(w, StringComparison.OrdinalIgnoreCase));
+
+    public static bool IsRemovalInProgress(string error) => error.Contains("already in progress", StringComparison.Ordinal);
+
+    public static bool IsNotRunning(string error) => error.Contains("is not running", StringComparison.Ordinal);
+
+    public static bool IsNoSpace(string error) => error.Contains("no space left on device", StringComparison.OrdinalIgnoreCase);
+
+    public static bool IsOverQuota(string error) => error.Contains("quota exceeded", StringComparison.OrdinalIgnoreCase);
+
+    public static bool IsTlsRequired(string error) => error.Contains("HTTPS server", StringComparison.OrdinalIgnoreCase);
+
+    public static bool IsPoolOverlap(string error) => error.Contains("overlap", StringComparison.OrdinalIgnoreCase);
+
+    public static bool MentionsDriver(string error, string driver) => error.Contains(driver, StringComparison.Ordinal);
+
+    public static bool IsPluginMissing(string error, string driver) =>
+        MentionsDriver(error, driver) && error.Contains("plugin", StringComparison.Ordinal);
+
+    public static bool IsContainerdUnreachable(string error) =>
+        error.Contains("transport is closing", StringComparison.Ordinal)
+        || error.Contains("connection error: desc", StringComparison.Ordinal)
+        || error.Contains("context canceled", StringComparison.Ordinal)
+        || error.Contains("containerd.sock", StringComparison.Ordinal);
+
+    public static bool IsDesktop(string? platform) => platform?.StartsWith("Docker Desktop", StringComparison.Ordinal) == true;
+
+    public static string? FindLoadedName(string line) => StripPrefix(line, "Loaded image: ");
+
+    public static string? FindLoadedId(string line) => StripPrefix(line, "Loaded image ID: ");
+
+    public static bool IsLoadIncomplete(string line) => line.StartsWith("Error unpacking image ", StringComparison.Ordinal);
+
+    /// <summary>Rewords the runtime's error for a missing program. Returns null for any other error.</summary>
+    public static string? ExplainMissingProgram(string error) =>
+        error.Split("exec: \"", 2) is [_, string rest]
+        && rest.Split("\": ", 2) is [string program, string reason]
+        && (reason.Contains("file not found", StringComparison.Ordinal) || reason.Contains("no such file", StringComparison.Ordinal))
+            ? DescribeMissingProgram(program)
+            : null;
+
+    public static string DescribeMissingProgram(string program) =>
+        $"the image has no program '{program}'"
+        + (program.Contains(' ', StringComparison.Ordinal) ? ". Pass the program and each argument as separate strings" : "");
+
+    public static string? FindOverwrittenDirectory(string error) =>
+        error.Split("cannot overwrite directory \"", 2) is [_, string rest] ? rest.Split("\" with ", 2)[0] : null;
+
+    private static string? StripPrefix(string line, string start) =>
+        line.StartsWith(start, StringComparison.Ordinal) ? line[start.Length..] : null;
+}
