@@ -69,8 +69,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     public Option<string?> ClientFile { get; } =
         new("--client")
         {
-            Description =
-                $"Client file from 'swarmctl client create', for remote access. Set {ClientVariable} to change the default",
+            Description = $"Client file from 'swarmctl client create', for remote access. Set {ClientVariable} to change the default",
             Recursive = true,
             HelpName = "path",
         };

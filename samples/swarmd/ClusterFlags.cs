@@ -78,8 +78,7 @@ internal static class ClusterFlags
 
     private static readonly Option<bool> ForceNewCluster = new("--force-new-cluster")
     {
-        Description =
-            "Make this the only manager, keeping all state in its log. Use once, to recover from a permanent loss of quorum",
+        Description = "Make this the only manager, keeping all state in its log. Use once, to recover from a permanent loss of quorum",
     };
 
     private static readonly Option<bool> NoNewCluster = new("--no-new-cluster")

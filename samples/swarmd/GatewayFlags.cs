@@ -31,8 +31,7 @@ internal static class GatewayFlags
 
     private static readonly Option<string?> TrustedProxies = new("--gateway-trusted-proxies")
     {
-        Description =
-            "Comma-separated addresses or ranges of load balancers and CDNs whose forwarded headers the gateway trusts",
+        Description = "Comma-separated addresses or ranges of load balancers and CDNs whose forwarded headers the gateway trusts",
         HelpName = "ranges",
     };
 

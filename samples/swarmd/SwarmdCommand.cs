@@ -100,8 +100,7 @@ internal static partial class SwarmdCommand
 
     private static readonly Option<bool> DockerGossip = new("--docker-gossip")
     {
-        Description =
-            "Experimental: let this node's tasks share networks with Docker Engine workers. Uses port 7946. Set it on all nodes",
+        Description = "Experimental: let this node's tasks share networks with Docker Engine workers. Uses port 7946. Set it on all nodes",
     };
 
     private static readonly Option<string[]> VolumePlugins = new("--volume-plugin")

@@ -78,7 +78,9 @@ internal sealed partial class MonitoredExecutor(IExecutor executor, TimeProvider
         }
         else if (error is not (null or TaskControllerException or TaskExitException or SwarmException or OperationCanceledException))
         {
-            string problem = UntrustedText.Sanitize(UntrustedText.Truncate($"{call} threw {error.GetType().Name}: {error.Message}", MaxProblemLength));
+            string problem = UntrustedText.Sanitize(
+                UntrustedText.Truncate($"{call} threw {error.GetType().Name}: {error.Message}", MaxProblemLength)
+            );
             bool isNew = problem != Problem;
             _fault = (call, problem, time.GetTimestamp());
             if (isNew)

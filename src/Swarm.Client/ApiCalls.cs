@@ -175,11 +175,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
         SwarmException error = RpcErrors.ToSwarmException(e);
         return unimplemented is null || error.Code != SwarmErrorCode.Unimplemented
             ? error
-            : new SwarmException(
-                error.Code,
-                $"{unimplemented} because it is a SwarmKit manager or is running an older version",
-                error
-            );
+            : new SwarmException(error.Code, $"{unimplemented} because it is a SwarmKit manager or is running an older version", error);
     }
 }
 

@@ -8,11 +8,7 @@ namespace Swarm.Dashboard;
 /// </summary>
 internal static partial class DashboardLog
 {
-    [LoggerMessage(
-        EventId = 1301,
-        Level = LogLevel.Error,
-        Message = "unhandled exception in dashboard request {Method} {Path}"
-    )]
+    [LoggerMessage(EventId = 1301, Level = LogLevel.Error, Message = "unhandled exception in dashboard request {Method} {Path}")]
     public static partial void RequestFailed(ILogger logger, string method, string path, Exception error);
 
     [LoggerMessage(

@@ -93,7 +93,8 @@ internal sealed class DashboardServer
     public async Task GetAccessAsync(HttpContext http) =>
         await ApiResponse.WriteAsync(http, await _access.GetAsync(http), DashboardJson.Default.AccessInfo);
 
-    public Task StreamLiveStateAsync(HttpContext http) => _streams.RunAsync(http, stop => ApiResponse.WriteAsync(http, _feed.ReadAsync(stop)));
+    public Task StreamLiveStateAsync(HttpContext http) =>
+        _streams.RunAsync(http, stop => ApiResponse.WriteAsync(http, _feed.ReadAsync(stop)));
 
     public async Task GetServiceAsync(HttpContext http)
     {

@@ -8,11 +8,7 @@ namespace Swarm.EngineApi;
 /// </summary>
 internal static partial class EngineApiLog
 {
-    [LoggerMessage(
-        EventId = 1201,
-        Level = LogLevel.Error,
-        Message = "unhandled exception in request {Method} {Path}"
-    )]
+    [LoggerMessage(EventId = 1201, Level = LogLevel.Error, Message = "unhandled exception in request {Method} {Path}")]
     public static partial void RequestFailed(ILogger logger, string method, string path, Exception error);
 
     [LoggerMessage(EventId = 1210, Level = LogLevel.Warning, Message = "failed to join the cluster through {Manager}: {Reason}")]

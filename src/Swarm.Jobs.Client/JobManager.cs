@@ -133,7 +133,10 @@ internal sealed partial class JobManager(JobConnection connection) : IJobManager
         IReadOnlyList<Claim> failed = await connection.ListAsync(request, cancellationToken);
         if (failed.Count == 0 && !(await ListKindsAsync(cancellationToken)).Exists(known => known.Work == request.Work))
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"the job kind '{UntrustedText.Sanitize(kind)}' does not exist. Check its name")
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"the job kind '{UntrustedText.Sanitize(kind)}' does not exist. Check its name"
+            )
             {
                 Reason = ClaimReasons.WorkNotFound,
             };

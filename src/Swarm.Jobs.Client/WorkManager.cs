@@ -163,7 +163,10 @@ internal sealed class WorkManager(SwarmClient client) : IWorkManager
         ArgumentNullException.ThrowIfNull(key);
         if (work.Kind == WorkKind.Lock)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, "this action does not apply to locks. A held lock can only be revoked");
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "this action does not apply to locks. A held lock can only be revoked"
+            );
         }
 
         // Leader-only work is stored as one shard.

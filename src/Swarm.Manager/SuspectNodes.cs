@@ -111,7 +111,11 @@ public sealed class SuspectNodes
     {
         ArgumentNullException.ThrowIfNull(nodeId);
         ArgumentNullException.ThrowIfNull(alsoAtRisk);
-        return IsLossTolerable(nodeId, hasOtherNodes, IsQuorumLossPermanent ? _present.Except(_withProbation).Except(alsoAtRisk) : _present);
+        return IsLossTolerable(
+            nodeId,
+            hasOtherNodes,
+            IsQuorumLossPermanent ? _present.Except(_withProbation).Except(alsoAtRisk) : _present
+        );
     }
 
     /// <summary>Gets whether <see cref="CanLose"/> may become true once current probations and manager promotions are over.</summary>

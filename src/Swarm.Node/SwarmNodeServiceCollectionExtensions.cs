@@ -59,7 +59,9 @@ public static class SwarmNodeServiceCollectionExtensions
                 s.GetRequiredService<DeferredLoggerFactory>(),
                 s.GetRequiredService<TimeProvider>()
             ));
-            services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<RateLimitedLoggerFactory>()));
+            services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(
+                loggers: s.GetRequiredService<RateLimitedLoggerFactory>()
+            ));
             services.TryAddSingleton(static s =>
                 NodeStateDirectory.OpenWhenFree(
                     s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value,

@@ -189,9 +189,9 @@ internal sealed record DirectoryRecord(ulong Directory)
             ReadOnlyMemory<byte> encoded = from.ReadBytes();
             uint sum = from.ReadUInt32();
             from.EnsureConsumed();
-            return sum == Crc32C.Append(Crc32C.Start, encoded.Span) ? Decode(encoded) : throw new FormatException(
-                "its checksum does not match"
-            );
+            return sum == Crc32C.Append(Crc32C.Start, encoded.Span)
+                ? Decode(encoded)
+                : throw new FormatException("its checksum does not match");
         }
         catch (FormatException e)
         {

@@ -75,11 +75,7 @@ internal static class GroupErrors
         ];
         return $"The Raft group '{group}' has stopped: the directories of members {string.Join(", ", lost)} were lost, "
             + "and the remaining members do not form a quorum. "
-            + (
-                silent.Length == 0
-                    ? ""
-                    : $"First start members {string.Join(", ", silent)}, which may have newer entries. "
-            )
+            + (silent.Length == 0 ? "" : $"First start members {string.Join(", ", silent)}, which may have newer entries. ")
             + "If one of the lost directories still exists, restore it and restart that member. "
             + $"Otherwise, start member {best.ConfiguredId}, which has the latest state, "
             + $"with ForceNewGroup = \"{best.Record.History.ToString("x", CultureInfo.InvariantCulture)}\". "

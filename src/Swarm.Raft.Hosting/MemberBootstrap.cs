@@ -27,7 +27,13 @@ internal sealed class MemberBootstrap
     /// <param name="joins">Whether to wait for an invitation from an existing group.</param>
     /// <param name="record">The stored record, or null if the directory is empty.</param>
     /// <param name="random">The random number generator.</param>
-    internal MemberBootstrap(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, DirectoryRecord? record, Func<ulong> random)
+    internal MemberBootstrap(
+        ulong id,
+        IReadOnlyDictionary<ulong, string> configured,
+        bool joins,
+        DirectoryRecord? record,
+        Func<ulong> random
+    )
     {
         _id = id;
         _joins = joins;

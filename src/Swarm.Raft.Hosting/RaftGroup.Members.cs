@@ -32,7 +32,7 @@ public partial class RaftGroup
         {
             throw new InvalidOperationException(
                 $"The Raft group '{Name}' is not listening for other members. "
-                + $"Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{Options.Id}] to this member's address and restart "
+                    + $"Set {nameof(RaftGroupOptions)}.{nameof(RaftGroupOptions.Members)}[{Options.Id}] to this member's address and restart "
                     + "this application."
             );
         }

@@ -212,7 +212,13 @@ public partial class RaftGroup
         {
             string? own = Options.Members.GetValueOrDefault(Options.Id);
             return (
-                [.. _start!.Peers.Concat(_transport!.InboundAddresses).Concat(Members.Values).Where(a => a.Length > 0 && a != own).Distinct()],
+                [
+                    .. _start!
+                        .Peers.Concat(_transport!.InboundAddresses)
+                        .Concat(Members.Values)
+                        .Where(a => a.Length > 0 && a != own)
+                        .Distinct(),
+                ],
                 _start.Version
             );
         }
@@ -302,7 +308,7 @@ public partial class RaftGroup
         {
             throw new RaftException(
                 $"The process at {address} cannot join the Raft group '{Name}' as member {id}: its ID is {report.ConfiguredId}, "
-                + $"and it {(report.Record.Id == 0 ? "is not waiting to join a group" : "is already a member of a group")}. Start it with "
+                    + $"and it {(report.Record.Id == 0 ? "is not waiting to join a group" : "is already a member of a group")}. Start it with "
                     + $"{nameof(RaftGroupOptions.Id)} = {id}, {nameof(RaftGroupOptions.Join)} = true and an empty directory.",
                 RaftErrorCode.InvalidChange
             );

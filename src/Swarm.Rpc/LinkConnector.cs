@@ -30,7 +30,10 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
     {
         EndPoint endPoint = RpcAddress.Parse(address);
         return endPoint is IPEndPoint or DnsEndPoint
-            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2) { CriticalFeatureMethods = CriticalFeatureMethods }
+            ? new Connection(trust, options, mailboxes, endPoint, address, serverName, _http2)
+            {
+                CriticalFeatureMethods = CriticalFeatureMethods,
+            }
             : _http2.Connect(address, serverName);
     }
 

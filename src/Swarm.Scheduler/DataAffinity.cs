@@ -127,7 +127,9 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
 
         if (DataLocationRecords.IsDeleted(location, node.Node))
         {
-            string other = DataLocationRecords.IsReplaced(location, node.Node) ? ": it was deleted, and a different volume now has its name" : "";
+            string other = DataLocationRecords.IsReplaced(location, node.Node)
+                ? ": it was deleted, and a different volume now has its name"
+                : "";
             return WaitForDeleted($"its data was on {name}, but the volume {location.Volume} no longer exists there{other}");
         }
 

@@ -34,7 +34,10 @@ internal sealed partial class SwarmHubLifetimeManager<THub>
                 await local.WriteAsync(message, cancellationToken);
             }
             else if (
-                !await SendAndWaitForAckAsync(new(EnvelopeKind.Invoke, [connectionId]) { Id = id, Payloads = Serialize(message) }, cancellationToken)
+                !await SendAndWaitForAckAsync(
+                    new(EnvelopeKind.Invoke, [connectionId]) { Id = id, Payloads = Serialize(message) },
+                    cancellationToken
+                )
             )
             {
                 throw new IOException($"Connection '{connectionId}' does not exist.");

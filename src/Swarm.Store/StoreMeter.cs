@@ -39,7 +39,11 @@ internal static class StoreMeter
         Meter.CreateCounter<long>("swarm.store.commands.completed", "{command}", "Commands that returned a result");
 
     public static Counter<long> CommandsFailed { get; } =
-        Meter.CreateCounter<long>("swarm.store.commands.failed", "{command}", "Commands that were rejected, or interrupted by a loss of leadership");
+        Meter.CreateCounter<long>(
+            "swarm.store.commands.failed",
+            "{command}",
+            "Commands that were rejected, or interrupted by a loss of leadership"
+        );
 
     public static Counter<long> Errors { get; } =
         Meter.CreateCounter<long>("swarm.store.alarms", "{alarm}", "Unexpected errors; see the log for details");

@@ -116,7 +116,9 @@ public sealed class AgentChaosTests
 
     private static bool Converged(AgentWorld world, FakeManager[] managers, SortedDictionary<string, ClusterTask> desired)
     {
-        FakeManager? serving = managers.FirstOrDefault(static manager => manager.Sessions.LastOrDefault() is { } s && !s.Messages.IsCompleted);
+        FakeManager? serving = managers.FirstOrDefault(static manager =>
+            manager.Sessions.LastOrDefault() is { } s && !s.Messages.IsCompleted
+        );
         return serving is not null
             && world.Store.Tasks.Select(static task => task.Task.Id).SequenceEqual(desired.Keys)
             && desired.Values.All(task => IsAsWanted(task, serving.Session.Last(task.Id), world.Executor.World.GetValueOrDefault(task.Id)))

@@ -21,20 +21,12 @@ public sealed class ComposeRulesTests
             "compose.yml:4: services.web.enviroment is not a valid Compose key: use environment. Other unknown keys: colour on line 5"
         ),
         ("compose-unknown-key", "servces: {}\n", "compose.yml:1: servces is not a valid Compose key: use services"),
-        (
-            "compose-unknown-key",
-            "services: { a: { image: a, zzzzzz: 1 } }",
-            "compose.yml:1: services.a.zzzzzz is not a valid Compose key"
-        ),
+        ("compose-unknown-key", "services: { a: { image: a, zzzzzz: 1 } }", "compose.yml:1: services.a.zzzzzz is not a valid Compose key"),
         ("compose-kind", "services:\n  - web\n", "compose.yml:2: services must be a mapping, not a list"),
         ("compose-kind", "- a\n", "compose.yml:1 must be a mapping, not a list"),
         ("compose-kind", "services:\n  web:\n    image: [nginx]\n", "compose.yml:3: services.web.image must be a scalar, not a list"),
         ("compose-kind", "services: { web: { image: a, ports: 80 } }", "compose.yml:1: services.web.ports must be a list, not a scalar"),
-        (
-            "compose-repeated-key",
-            "services: {}\nservices: {}\n",
-            "compose.yml:2: services is a duplicate key: remove one of them"
-        ),
+        ("compose-repeated-key", "services: {}\nservices: {}\n", "compose.yml:2: services is a duplicate key: remove one of them"),
         ("compose-value", "", "compose.yml:1: the file is empty"),
         ("compose-value", "services:\n  web: {}\n", "compose.yml:2: services.web: the image is missing: set an image such as nginx:alpine"),
         (
@@ -105,11 +97,7 @@ public sealed class ComposeRulesTests
             "services:\n  web:\n    image: ${NOT_SET:?add the image}\n",
             "compose.yml:3: services.web.image: the variable NOT_SET has no value: add the image"
         ),
-        (
-            "compose-template",
-            "services:\n  web:\n    image: a$\n",
-            "compose.yml:3: services.web.image: invalid variable syntax in \"a$\""
-        ),
+        ("compose-template", "services:\n  web:\n    image: a$\n", "compose.yml:3: services.web.image: invalid variable syntax in \"a$\""),
         (
             "compose-undefined",
             "services:\n  web:\n    image: a\n    networks:\n      - front\n",
@@ -135,11 +123,7 @@ public sealed class ComposeRulesTests
             "services:\n  a: { extends: b }\n  b: { extends: a }\n",
             "compose.yml:3: services.b.extends: circular dependency: a, b"
         ),
-        (
-            "compose-yaml",
-            "services:\n  web: *base\n",
-            "compose.yml:2: services.web: invalid YAML: the anchor &base is not defined"
-        ),
+        ("compose-yaml", "services:\n  web: *base\n", "compose.yml:2: services.web: invalid YAML: the anchor &base is not defined"),
         ("compose-unreadable", "include: [other.yml]", $"cannot read {Composed.PathOf("other.yml")}: it does not exist"),
     ];
 

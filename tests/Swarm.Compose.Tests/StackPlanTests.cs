@@ -76,7 +76,10 @@ public sealed class StackPlanTests
         {
             var error = Assert.Throws<SwarmException>(() => Plan(desired, Cluster.Of(deployed)));
             Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
-            Assert.StartsWith($"network st_front already exists with different values for {expected}, and networks cannot be modified: ", error.Message);
+            Assert.StartsWith(
+                $"network st_front already exists with different values for {expected}, and networks cannot be modified: ",
+                error.Message
+            );
             Assert.Contains("'swarmctl stack rm st'", error.Message);
         }
 

@@ -78,8 +78,10 @@ public sealed class ClusterTests : IAsyncLifetime
         ServiceDetails details = (await App.GetAsync($"api/services/{service.Id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         SlotDetails slot = Assert.Single(details.Slots);
 
-        Assert.Equal(("large.1", "waiting", "is waiting because none of the 3 nodes can run "
-            + "it"), (slot.Name, slot.Condition, slot.Summary));
+        Assert.Equal(
+            ("large.1", "waiting", "is waiting because none of the 3 nodes can run " + "it"),
+            (slot.Name, slot.Condition, slot.Summary)
+        );
         Assert.Equal(["node-1", "node-2", "node-3"], slot.Obstacles.Select(static o => o.Name));
         Assert.All(slot.Obstacles, static o => Assert.Equal("does not meet node.labels.disk == ssd", o.Text));
         Assert.True(Assert.Single(details.History).IsCurrent);

@@ -17,8 +17,7 @@ public sealed class DailyWorkTests(SmallCluster cluster)
         await tab.WaitAsync("each chart has a gap", "document.querySelectorAll('.load polyline').length === 4");
         await tab.SeeAsync(".load figcaption", "of 48 now");
         foreach (
-            string text in (string[])
-                ["cluster CA", "client ci", "shop.example.com", "backup", "19 → 12 tasks", "ana (dashboard on node-"]
+            string text in (string[])["cluster CA", "client ci", "shop.example.com", "backup", "19 → 12 tasks", "ana (dashboard on node-"]
         )
         {
             await tab.SeeAsync(".overview li", text);

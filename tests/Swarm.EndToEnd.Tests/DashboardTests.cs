@@ -120,7 +120,11 @@ public sealed class DashboardTests : IDisposable
         );
 
         Assert.Equal(1, result!.ExitCode);
-        Assert.Contains("the dashboard is not enabled on this manager. Add --dashboard to its swarmd options", result.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "the dashboard is not enabled on this manager. Add --dashboard to its swarmd options",
+            result.Error,
+            StringComparison.Ordinal
+        );
     }
 
     [Theory]

@@ -167,12 +167,18 @@ public sealed class DockerApiTests : IDisposable
         "--docker-api tcp://127.0.0.1:2376 --docker-api-certs /nosuchdirectory",
         "--docker-api-certs '/nosuchdirectory' must contain the files ca.pem, cert.pem and key.pem"
     )]
-    [InlineData("--idle --docker-api unix:///tmp/a.sock --join-addr 127.0.0.1:1", "--idle cannot be combined with --join-addr or --join-token.")]
+    [InlineData(
+        "--idle --docker-api unix:///tmp/a.sock --join-addr 127.0.0.1:1",
+        "--idle cannot be combined with --join-addr or --join-token."
+    )]
     [InlineData(
         "--docker-api unix:///tmp/a.sock --engine-addr unix:///tmp/a.sock",
         "unix:///tmp/a.sock is the address of both --docker-api and the Docker Engine."
     )]
-    [InlineData("--docker-api unix:///tmp/swarm-test-a.sock --docker-api-group nosuchgroup", "group 'nosuchgroup' does not exist on this machine.")]
+    [InlineData(
+        "--docker-api unix:///tmp/swarm-test-a.sock --docker-api-group nosuchgroup",
+        "group 'nosuchgroup' does not exist on this machine."
+    )]
     public async Task InvalidOptions_AreOneClearError(string options, string words)
     {
         await using NodeProcess node = Start(options.Split(' '));

@@ -88,11 +88,7 @@ public sealed class HttpsTests
         await Eventually.TrueAsync(() => pebble.Output.Contains($"HTTP: http://{Host}", StringComparison.Ordinal), () => pebble.Output);
         await worker.KillAsync();
         await Eventually.TrueAsync(
-            () =>
-                cluster.ManagerProcess.Output.Contains(
-                    $"{Host} does not point to a gateway of this cluster",
-                    StringComparison.Ordinal
-                ),
+            () => cluster.ManagerProcess.Output.Contains($"{Host} does not point to a gateway of this cluster", StringComparison.Ordinal),
             () => cluster.ManagerProcess.Output
         );
         await pebble.SetAddressAsync(First);

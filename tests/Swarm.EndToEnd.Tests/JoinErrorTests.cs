@@ -172,7 +172,9 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         );
 
         await cluster.WaitUntilAsync("swarmd prints what to do without an engine", () =>
-            Task.FromResult(Regex.IsMatch(node.Output, $"Warning: no Docker Engine is responding at unix://{engine}\\. .*--executor process"))
+            Task.FromResult(
+                Regex.IsMatch(node.Output, $"Warning: no Docker Engine is responding at unix://{engine}\\. .*--executor process")
+            )
         );
         await cluster.WaitUntilAsync("the node still joined", async () =>
             (await cluster.CtlAsync("node", "ls")).Output.Contains("engineless", StringComparison.Ordinal)

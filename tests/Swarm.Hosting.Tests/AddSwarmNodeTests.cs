@@ -91,7 +91,11 @@ public sealed class AddSwarmNodeTests : IDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.EndsWith("set a different --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen).", e.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            "set a different --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen).",
+            e.Message,
+            StringComparison.Ordinal
+        );
     }
 
     [Fact]

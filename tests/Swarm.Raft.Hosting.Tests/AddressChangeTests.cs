@@ -91,7 +91,11 @@ public sealed class AddressChangeTests
             [third] = "c:1",
         };
 
-        ulong[] lost = MemberBootstrap.FindPredecessors(new ReplaceRequest(Replacement, 2, address), addresses, new ConfState(addresses.Keys));
+        ulong[] lost = MemberBootstrap.FindPredecessors(
+            new ReplaceRequest(Replacement, 2, address),
+            addresses,
+            new ConfState(addresses.Keys)
+        );
 
         Assert.Equal(expected, lost.SingleOrDefault());
     }

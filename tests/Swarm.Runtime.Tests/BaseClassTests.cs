@@ -117,7 +117,8 @@ public sealed class BaseClassTests
         public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
             Task.CompletedTask;
 
-        protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) => new OwnController(task);
+        protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
+            new OwnController(task);
     }
 
     private sealed class OwnController(ClusterTask task) : TaskControllerBase(task)

@@ -292,7 +292,10 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         machine.Meters.Dispose();
         machine.Meters = new SimulatedMeters();
         OnBoot(machine);
-        var transport = new InMemoryNodeTransport(_connections.AddHost(machine.Name, host.CreateDedicated("network")), host.Create("services"))
+        var transport = new InMemoryNodeTransport(
+            _connections.AddHost(machine.Name, host.CreateDedicated("network")),
+            host.Create("services")
+        )
         {
             CriticalServices = host.CreateDedicated("links"),
         };

@@ -36,6 +36,10 @@ internal sealed record DiskCorruption(string File, FileCorruption Kind, bool May
         }
 
         disk.Corrupt(file, kind, earlier);
-        return new DiskCorruption(file, kind, afterPowerFailure && file == last && kind is not (FileCorruption.Truncated or FileCorruption.Deleted));
+        return new DiskCorruption(
+            file,
+            kind,
+            afterPowerFailure && file == last && kind is not (FileCorruption.Truncated or FileCorruption.Deleted)
+        );
     }
 }

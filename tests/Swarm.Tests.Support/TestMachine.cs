@@ -63,7 +63,8 @@ internal static class TestMachine
     }
 
     /// <summary>Describes the first unmet prerequisite, or returns null if all are met.</summary>
-    public static string? FindMissingPrerequisite(IEnumerable<string> needs) => needs.Select(FindMissingPrerequisite).FirstOrDefault(static lack => lack is not null);
+    public static string? FindMissingPrerequisite(IEnumerable<string> needs) =>
+        needs.Select(FindMissingPrerequisite).FirstOrDefault(static lack => lack is not null);
 
     private static string? FindMissingPrerequisite(string need)
     {

@@ -18,11 +18,7 @@ internal static class ClusterCaCommand
     public static Command Build(Cli cli, Argument<string> name)
     {
         Option<bool> rotate = new("--rotate") { Description = "Rotate the root CA certificate and all node certificates" };
-        Option<string?> certificate = Flag.Text(
-            "--ca-cert",
-            "Path to the new root CA certificate (default: generate one)",
-            "file"
-        );
+        Option<string?> certificate = Flag.Text("--ca-cert", "Path to the new root CA certificate (default: generate one)", "file");
         Option<string?> key = Flag.Text("--ca-key", "Path to the private key of the new root CA certificate", "file");
         Option<TimeSpan?> expiry = Flag.Validity("--cert-expiry", "Validity period for new node certificates, at least 1h");
         Option<string[]> external = Flag.Texts(

@@ -108,40 +108,35 @@ internal static class JobHistoryCommands
         Option<long?> limit = LimitFlag();
         Option<long?> page = Flag.Value("--page", "Token for the next page", "number", static text => Parse.Number(text, 0, int.MaxValue));
         var flags = new ListFlags();
-        return cli.CreateCommand(
-            "failures",
-            "Group failed and retrying jobs by cause",
-            [kind, limit, page, .. flags.Symbols],
-            async run =>
+        return cli.CreateCommand("failures", "Group failed and retrying jobs by cause", [kind, limit, page, .. flags.Symbols], async run =>
+        {
+            int offset = (int)(run.Get(page) ?? 0);
+            var request = new ListJobCausesRequest
             {
-                int offset = (int)(run.Get(page) ?? 0);
-                var request = new ListJobCausesRequest
-                {
-                    Work = ToWork(run.Result.GetValue(kind) ?? ""),
-                    Offset = (uint)offset,
-                    Limit = (uint)(run.Get(limit) ?? DefaultLimit),
-                };
-                ListJobCausesResponse response = await ReadAsync(run, (api, call) => api.ListCausesAsync(request, call));
-                Cause[] causes = [.. response.Causes];
-                run.PrintList(
-                    flags,
-                    causes,
-                    static cause => GetId(cause.Work, cause.Example.Key),
-                    () =>
-                        TextTable.Of(
-                            causes,
-                            ("Kind", static cause => WorkSummary.GetName(cause.Work)),
-                            ("State", static cause => cause.IsRetrying ? "RETRYING" : "FAILED"),
-                            ("Jobs", static cause => Format(cause.Count)),
-                            ("First", static cause => FormatTime(cause.FirstMs)),
-                            ("Last", static cause => FormatTime(cause.LastMs)),
-                            ("Example", static cause => GetId(cause.Work, cause.Example.Key)),
-                            ("Error", static cause => cause.Example.Error)
-                        )
-                );
-                await PrintNextAsync(cli, offset + causes.Length < response.Total ? Format(offset + causes.Length) : "");
-            }
-        );
+                Work = ToWork(run.Result.GetValue(kind) ?? ""),
+                Offset = (uint)offset,
+                Limit = (uint)(run.Get(limit) ?? DefaultLimit),
+            };
+            ListJobCausesResponse response = await ReadAsync(run, (api, call) => api.ListCausesAsync(request, call));
+            Cause[] causes = [.. response.Causes];
+            run.PrintList(
+                flags,
+                causes,
+                static cause => GetId(cause.Work, cause.Example.Key),
+                () =>
+                    TextTable.Of(
+                        causes,
+                        ("Kind", static cause => WorkSummary.GetName(cause.Work)),
+                        ("State", static cause => cause.IsRetrying ? "RETRYING" : "FAILED"),
+                        ("Jobs", static cause => Format(cause.Count)),
+                        ("First", static cause => FormatTime(cause.FirstMs)),
+                        ("Last", static cause => FormatTime(cause.LastMs)),
+                        ("Example", static cause => GetId(cause.Work, cause.Example.Key)),
+                        ("Error", static cause => cause.Example.Error)
+                    )
+            );
+            await PrintNextAsync(cli, offset + causes.Length < response.Total ? Format(offset + causes.Length) : "");
+        });
     }
 
     public static Command Stats(Cli cli)
@@ -186,9 +181,7 @@ internal static class JobHistoryCommands
                 );
                 if (periods.Length < count)
                 {
-                    await cli.Error.WriteLineAsync(
-                        $"Warning: statistics before {FormatTime(report.KnownSinceMs)} are incomplete."
-                    );
+                    await cli.Error.WriteLineAsync($"Warning: statistics before {FormatTime(report.KnownSinceMs)} are incomplete.");
                 }
             }
         );
@@ -210,10 +203,7 @@ internal static class JobHistoryCommands
                 if (run.Result.GetValue(id) is { } one)
                 {
                     JobSchedule schedule = Array.Find(await ListSchedulesAsync(run, one, after: "", limit: 1), s => s.Id == one)
-                        ?? throw new SwarmException(
-                            SwarmErrorCode.NotFound,
-                            $"schedule '{one}' does not exist. IDs are case-sensitive"
-                        );
+                        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"schedule '{one}' does not exist. IDs are case-sensitive");
                     JobRun[] runs = [.. schedule.LastRuns];
                     run.PrintList(flags, runs, r => GetId(schedule.Work, r.Key), () => RunTable(schedule.Work, runs));
                     return;

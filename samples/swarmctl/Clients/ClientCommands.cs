@@ -15,13 +15,7 @@ internal static class ClientCommands
     /// <param name="cli">The CLI context.</param>
     /// <returns>The command group.</returns>
     public static Command Build(Cli cli) =>
-        Cli.CreateGroup(
-            "client",
-            "Manage remote access for applications and users",
-            Create(cli),
-            List(cli),
-            Revoke(cli)
-        );
+        Cli.CreateGroup("client", "Manage remote access for applications and users", Create(cli), List(cli), Revoke(cli));
 
     private static Command Create(Cli cli)
     {

@@ -162,10 +162,7 @@ internal static class ClusterCommands
         {
             Description = "Require the unlock key whenever a manager starts (--autolock=false to disable)",
         };
-        Option<TimeSpan?> expiry = Flag.Validity(
-            "--certexpiry",
-            "Validity period for node certificates, at least 1h (default 2160h0m0s)"
-        );
+        Option<TimeSpan?> expiry = Flag.Validity("--certexpiry", "Validity period for node certificates, at least 1h (default 2160h0m0s)");
         Option<TimeSpan?> heartbeat = Flag.Duration("--heartbeatperiod", "Node heartbeat period (default 5s)");
         Option<string?> driver = Flag.Text("--log-driver", "Default log driver for tasks", "driver");
         Option<string[]> options = Flag.Pairs("--log-opt", "Options for the default log driver");

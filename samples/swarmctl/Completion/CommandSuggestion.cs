@@ -42,7 +42,10 @@ internal static class CommandSuggestion
 
         if (
             command is RootCommand
-            && (_dockerEquivalents.TryGetValue(string.Join(' ', words.Take(2)), out string? habit) || _dockerEquivalents.TryGetValue(words[0], out habit))
+            && (
+                _dockerEquivalents.TryGetValue(string.Join(' ', words.Take(2)), out string? habit)
+                || _dockerEquivalents.TryGetValue(words[0], out habit)
+            )
         )
         {
             return habit;

@@ -12,8 +12,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl resource</c> commands.</summary>
 internal static class CustomResourceCommands
 {
-    public static Command Build(Cli cli) =>
-        Cli.CreateGroup("resource", "Manage custom resources", Inspect(cli), List(cli), Remove(cli));
+    public static Command Build(Cli cli) => Cli.CreateGroup("resource", "Manage custom resources", Inspect(cli), List(cli), Remove(cli));
 
     private static Command Inspect(Cli cli)
     {

@@ -16,11 +16,7 @@ internal sealed class AcmeFlags
         "ACME directory URL for gateway certificates (default: Let's Encrypt)",
         "url"
     );
-    private readonly Option<string?> _contact = Flag.Text(
-        "--acme-contact",
-        "Contact email address for the ACME account",
-        "address"
-    );
+    private readonly Option<string?> _contact = Flag.Text("--acme-contact", "Contact email address for the ACME account", "address");
     private readonly Option<string?> _root = Flag.Text(
         "--acme-root",
         "Path to the root certificate to trust when connecting to the ACME server",

@@ -31,10 +31,7 @@ internal static class ImageCommands
         {
             string[] paths = run.Result.GetValue(files) is { Length: > 0 } named ? named : [StandardInput];
             StandardStreams? streams = paths.Contains(StandardInput) ? run.Cli.OpenStreams() : null;
-            Cli.Require(
-                streams is not { HasTerminal: true },
-                "specify an archive file, or use: docker save IMAGE | swarmctl image load"
-            );
+            Cli.Require(streams is not { HasTerminal: true }, "specify an archive file, or use: docker save IMAGE | swarmctl image load");
             foreach (string path in paths.Where(static p => p != StandardInput))
             {
                 // Validate each file before sending anything to the nodes.

@@ -16,23 +16,17 @@ internal static class LogsCommand
     /// <summary>Creates the <c>service logs</c> command. Like Docker's, it also accepts task IDs.</summary>
     /// <param name="cli">The CLI context.</param>
     public static Command ForServices(Cli cli) =>
-        Create(
-            cli,
-            "service ID",
-            "Service IDs or names, or task IDs",
-            "Fetch the logs of services",
-            async (run, reference, selector) =>
+        Create(cli, "service ID", "Service IDs or names, or task IDs", "Fetch the logs of services", async (run, reference, selector) =>
+        {
+            try
             {
-                try
-                {
-                    selector.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id);
-                }
-                catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && ObjectNaming.IsId(reference))
-                {
-                    selector.TaskIds.Add((await run.Client.Tasks.GetAsync(reference, run.Cancellation)).Id);
-                }
+                selector.ServiceIds.Add((await run.Client.Services.ResolveAsync(reference, run.Cancellation)).Id);
             }
-        );
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && ObjectNaming.IsId(reference))
+            {
+                selector.TaskIds.Add((await run.Client.Tasks.GetAsync(reference, run.Cancellation)).Id);
+            }
+        });
 
     /// <summary>Creates the <c>task logs</c> command.</summary>
     /// <param name="cli">The CLI context.</param>

@@ -214,10 +214,7 @@ internal sealed class NetworkCreateFlags
     private static void RemoveIpv4(NetworkSpec spec)
     {
         const string AnySubnet = "::/64";
-        Cli.Require(
-            !spec.Attachable,
-            "attachable networks require IPv4: remove --attachable or --ipv4=false"
-        );
+        Cli.Require(!spec.Attachable, "attachable networks require IPv4: remove --attachable or --ipv4=false");
         spec.Ipam ??= new IPAMOptions();
         if (spec.Ipam.Configs.Count == 0)
         {

@@ -34,7 +34,8 @@ internal sealed class TextTable(int gap, params string[] headings)
 
     /// <summary>Adds a row.</summary>
     /// <param name="cells">One cell for each heading. Line breaks become spaces.</param>
-    public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => UntrustedText.Sanitize(c.ReplaceLineEndings(" "))));
+    public void Add(params string[] cells) =>
+        _rows.Add(Array.ConvertAll(cells, static c => UntrustedText.Sanitize(c.ReplaceLineEndings(" "))));
 
     /// <summary>Adds a column that only templates can use, for example because its values are long.</summary>
     /// <param name="cells">The values, one for each row.</param>

@@ -32,8 +32,7 @@ internal static class DashboardFlags
 
     private static readonly Option<string> Url = new("--dashboard-url")
     {
-        Description =
-            "Public URL of the dashboard, if it is behind a proxy or in a container. Default: the --dashboard address",
+        Description = "Public URL of the dashboard, if it is behind a proxy or in a container. Default: the --dashboard address",
         DefaultValueFactory = static _ => "",
     };
 

@@ -76,8 +76,7 @@ internal sealed class ContainerHost(
     public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken) =>
         WorkingPlugin?.GetNetworksAsync(task, cancellationToken)
         ?? throw new TaskControllerException(
-            "this node cannot connect containers to cluster networks: "
-                + $"{_startError ?? "NodeNetworksOptions.HasDockerPlugin is false"}"
+            "this node cannot connect containers to cluster networks: " + $"{_startError ?? "NodeNetworksOptions.HasDockerPlugin is false"}"
         );
 
     /// <summary>Removes the endpoints of a task.</summary>
@@ -121,7 +120,10 @@ internal sealed class ContainerHost(
             await DisconnectAsync(endpoint.Id, cancellationToken);
             string reason = report.Failures.Select(static f => f.Message).Concat(state.Problems).FirstOrDefault()
                 ?? "the node has not received its network configuration yet";
-            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"cannot create the container's network interface: {reason}");
+            throw new TaskControllerException(
+                TaskControllerErrorKind.Temporary,
+                $"cannot create the container's network interface: {reason}"
+            );
         }
     }
 

@@ -144,9 +144,7 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
         IPAddress[] addresses = [.. requestedAddresses.Where(a => FindHolder(network, a, tasks) is not null)];
         if (addresses.Length == 0 || FindHolder(network, addresses[0], tasks) is not { } holder)
         {
-            return Fail(
-                "only cluster tasks can join this network. For standalone containers, create a network with --attachable."
-            );
+            return Fail("only cluster tasks can join this network. For standalone containers, create a network with --attachable.");
         }
 
         foreach (IPAddress address in addresses)

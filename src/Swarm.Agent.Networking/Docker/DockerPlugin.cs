@@ -65,11 +65,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         {
             string reason =
                 $"containers cannot join cluster networks because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
-                + (
-                    isUsed
-                        ? "Use a different state directory."
-                        : "Run the node as root, and set the Docker Engine's plugin directory."
-                );
+                + (isUsed ? "Use a different state directory." : "Run the node as root, and set the Docker Engine's plugin directory.");
             _phase = new Phase.Failed(reason);
             DockerPluginLog.PluginNotStarted(logger, reason);
         }

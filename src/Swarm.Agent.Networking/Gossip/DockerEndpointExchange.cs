@@ -83,7 +83,13 @@ internal sealed class DockerEndpointExchange : IAsyncDisposable
     {
         options.Validate();
         return options.IsEnabled
-            ? new DockerEndpointExchange(options, directory, changed, mailboxes.Create("docker-gossip"), loggers.CreateLogger<DockerEndpointExchange>())
+            ? new DockerEndpointExchange(
+                options,
+                directory,
+                changed,
+                mailboxes.Create("docker-gossip"),
+                loggers.CreateLogger<DockerEndpointExchange>()
+            )
             : null;
     }
 

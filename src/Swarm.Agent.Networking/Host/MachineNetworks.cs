@@ -102,7 +102,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public void Describe(EngineDescription engine)
     {
         engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
-        engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem ? problem : ClientAddresses.Preserved;
+        engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem
+            ? problem
+            : ClientAddresses.Preserved;
         engine.Labels.Add(UnpublishedPortLabels.Create(_networking.UnpublishedPorts));
 
         // Port failures are reported in separate labels.

@@ -22,12 +22,7 @@ internal static partial class NetworksLog
     )]
     public static partial void Ready(ILogger logger, string balancer);
 
-    [LoggerMessage(
-        EventId = 902,
-        EventName = "NetworksApplied",
-        Level = LogLevel.Debug,
-        Message = "Applied {Changes} network changes"
-    )]
+    [LoggerMessage(EventId = 902, EventName = "NetworksApplied", Level = LogLevel.Debug, Message = "Applied {Changes} network changes")]
     public static partial void Applied(ILogger logger, int changes);
 
     [LoggerMessage(

@@ -72,10 +72,7 @@ internal sealed class TaskConnections(
             string reason = state.FindProblem(missing)
                 ?? report.Failures.Select(static f => f.Message).FirstOrDefault()
                 ?? "the node has not received its network configuration yet";
-            throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary,
-                $"the task is not connected to network {name}: {reason}"
-            );
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, $"the task is not connected to network {name}: {reason}");
         }
 
         return new TaskNamespace(namespaces.GetPath(task.Id), records.Files.ResolvConf);

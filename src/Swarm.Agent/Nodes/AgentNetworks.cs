@@ -67,8 +67,7 @@ internal sealed partial class AgentNetworks
     internal Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken stopping) =>
         BoundedWait.ForAllAsync([RemoveUnknownAsync(knownTaskIds, stopping)], _timeout, _mailbox.Time);
 
-    internal void NodeChanged(Node node) =>
-        Change("apply the node's settings", (networks, token) => networks.ConfigureAsync(node, token));
+    internal void NodeChanged(Node node) => Change("apply the node's settings", (networks, token) => networks.ConfigureAsync(node, token));
 
     internal void KeysChanged(IReadOnlyList<EncryptionKey> keys) =>
         Change("apply the network keys", (networks, token) => networks.SetKeysAsync(keys, token));
@@ -132,11 +131,7 @@ internal sealed partial class AgentNetworks
         await _networks!.Changes;
         if (!connection.Closed.IsCancellationRequested)
         {
-            await CallAsync(
-                "watch for network updates",
-                (networks, _) => FollowAsync(networks, connection),
-                Timeout.InfiniteTimeSpan
-            );
+            await CallAsync("watch for network updates", (networks, _) => FollowAsync(networks, connection), Timeout.InfiniteTimeSpan);
         }
     }
 

@@ -21,13 +21,7 @@ internal static class AgentMeter
     private static readonly Meter Meter = new(SwarmTelemetry.Agent);
 
     public static Histogram<double> OperationDuration { get; } =
-        Meter.CreateHistogram(
-            "swarm.agent.operation.duration",
-            "s",
-            "Duration of an executor's task operation",
-            null,
-            Durations
-        );
+        Meter.CreateHistogram("swarm.agent.operation.duration", "s", "Duration of an executor's task operation", null, Durations);
 
     /// <summary>Starts an activity for a task operation.</summary>
     /// <returns>

@@ -39,12 +39,7 @@ internal static partial class TaskRunnerLog
     )]
     public static partial void StatusReadFailed(ILogger logger, string taskId, string reason);
 
-    [LoggerMessage(
-        EventId = 117,
-        EventName = "NotStopped",
-        Level = LogLevel.Warning,
-        Message = "Failed to stop task {TaskId}: {Reason}"
-    )]
+    [LoggerMessage(EventId = 117, EventName = "NotStopped", Level = LogLevel.Warning, Message = "Failed to stop task {TaskId}: {Reason}")]
     public static partial void NotStopped(ILogger logger, string taskId, string reason);
 
     [LoggerMessage(

@@ -362,7 +362,7 @@ internal sealed partial class TaskSet
         {
             Problem =
                 $"this node still has tasks for runtime '{name}' but was started without that executor. Restart it with the executor, "
-                    + "or have it leave the cluster";
+                + "or have it leave the cluster";
             LogMissingExecutor(_logger, Problem);
         }
 

@@ -58,10 +58,7 @@ internal sealed class ComposeApplication
         var resources = new ApplicationServices(environment, model);
         if (resources.Resources.Count == 0)
         {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                "the application has no projects or containers to deploy"
-            );
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the application has no projects or containers to deploy");
         }
 
         var variables = new ComposeVariables(model.Resources.OfType<ParameterResource>().Select(static p => p.Name));

@@ -185,7 +185,12 @@ public sealed record ServiceExplanation(
     }
 
     // Do not suggest a rollback after an automatic one: no previous spec is left, so it would fail.
-    private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks, SlotExplanation[] slots)
+    private static string GetAdvice(
+        Service service,
+        ServiceProgress progress,
+        IReadOnlyCollection<ClusterTask> tasks,
+        SlotExplanation[] slots
+    )
     {
         string name = progress.Name;
         string how = service.Spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel)

@@ -473,7 +473,10 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         if (ScalingNotes.CanHaveScaled(service))
         {
             ServiceHistory history = await ReadHistoryAsync(service, cancellationToken);
-            return story with { Summary = story.Summary + ScalingNotes.ExplainDisabled(service, history.Revisions.Select(static r => r.Spec)) };
+            return story with
+            {
+                Summary = story.Summary + ScalingNotes.ExplainDisabled(service, history.Revisions.Select(static r => r.Spec)),
+            };
         }
 
         return story;

@@ -30,8 +30,14 @@ internal static class StackConverter
         {
             Services = specs,
             Networks = [.. GetNetworks(services, names).Select(n => NetworkConverter.Convert(n.Key, (ComposeMap)n.Value, names, scope))],
-            Secrets = [.. GetNonExternal(file, "secrets").Select(s => SecretAndConfigConverter.ToSecret(s.Key, (ComposeMap)s.Value, names, scope))],
-            Configs = [.. GetNonExternal(file, "configs").Select(c => SecretAndConfigConverter.ToConfig(c.Key, (ComposeMap)c.Value, names, scope))],
+            Secrets =
+            [
+                .. GetNonExternal(file, "secrets").Select(s => SecretAndConfigConverter.ToSecret(s.Key, (ComposeMap)s.Value, names, scope)),
+            ],
+            Configs =
+            [
+                .. GetNonExternal(file, "configs").Select(c => SecretAndConfigConverter.ToConfig(c.Key, (ComposeMap)c.Value, names, scope)),
+            ],
             External = external,
             DefinedNetworks = [.. GetNonExternal(file, "networks").Select(n => names.GetName(n.Key, (ComposeMap)n.Value))],
             Warnings = [.. scope.Warnings],

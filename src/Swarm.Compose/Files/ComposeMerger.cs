@@ -84,7 +84,8 @@ internal static class ComposeMerger
     // A list of names normalizes to a mapping unless a name contains an unexpanded variable. Lists under x- keys are excluded because they
     // are never normalized.
     private static bool HasVariableNames(ComposeList list, string key) =>
-        !Shapes.IsExtensionKey(key) && list.Items.Any(static i => i is ComposeScalar name && name.Text.Contains('$', StringComparison.Ordinal));
+        !Shapes.IsExtensionKey(key)
+        && list.Items.Any(static i => i is ComposeScalar name && name.Text.Contains('$', StringComparison.Ordinal));
 
     private static ComposeList ToList(ComposeMap map) => new(map.At, [.. map.Entries.Select(ToText)], map.Merge);
 

@@ -225,7 +225,7 @@ public static class BatchJobSchedule
         {
             error =
                 $"invalid value \"{limit}\" for label {DeadlineLabel}: use a number of seconds from 1 to "
-                    + $"{LabelValues.FormatSeconds(MaxDeadline)}, without a unit";
+                + $"{LabelValues.FormatSeconds(MaxDeadline)}, without a unit";
             return false;
         }
 

@@ -148,7 +148,7 @@ public sealed class CronSchedule
         {
             error =
                 $"\"{expression}\" is not a valid cron expression{detail}: use minute, hour, day, month and weekday, such as "
-                    + "\"30 3 * * *\". An optional sixth field for seconds comes first. For an interval, use \"@every 90s\"";
+                + "\"30 3 * * *\". An optional sixth field for seconds comes first. For an interval, use \"@every 90s\"";
             return false;
         }
 
@@ -269,7 +269,7 @@ public sealed class CronSchedule
         {
             error =
                 $"\"{expression}\" is not a valid interval: use whole seconds up to 366 days, such as \"@every 90s\", \"@every 1h30m\" or "
-                    + "\"@every 48h\"";
+                + "\"@every 48h\"";
             return false;
         }
 

@@ -58,7 +58,10 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     {
         if (request.Version is null)
         {
-            throw new SwarmException(SwarmErrorCode.OutOfSequence, "the request has no version. Request a preview first and send its version");
+            throw new SwarmException(
+                SwarmErrorCode.OutOfSequence,
+                "the request has no version. Request a preview first and send its version"
+            );
         }
 
         if (request.Version != preview.Version)

@@ -38,7 +38,8 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     {
         Require(_spec.Availability != Availability.Pause, "is already paused");
         int tasks = state.Tasks.Count(t => t.NodeId == node.Id && t.MustRun());
-        string kept = tasks > 0 ? $"{_name} keeps its {PhraseFormatter.Count(tasks, "task")} but gets no new ones." : $"{_name} will get no tasks.";
+        string kept =
+            tasks > 0 ? $"{_name} keeps its {PhraseFormatter.Count(tasks, "task")} but gets no new ones." : $"{_name} will get no tasks.";
         return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"Paused {_name}.");
     }
 

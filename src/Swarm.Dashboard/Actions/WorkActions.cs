@@ -198,7 +198,9 @@ internal sealed class WorkActions(SwarmClient client)
             [],
             jobs.Version
         );
-        return new WorkPlan(preview, async cancel => $"Retried {PhraseFormatter.Count(await client.Jobs.RetryManyAsync(jobs.Ids, cancel), "job")}.");
+        return new WorkPlan(preview, async cancel =>
+            $"Retried {PhraseFormatter.Count(await client.Jobs.RetryManyAsync(jobs.Ids, cancel), "job")}."
+        );
     }
 
     private WorkPlan DeleteJobs(Selection jobs)

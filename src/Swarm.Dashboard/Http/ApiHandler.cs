@@ -58,10 +58,7 @@ internal sealed class ApiHandler(ILogger logger, Func<HttpContext, Task<bool>> i
                 return (StatusCodes.Status400BadRequest, "the request does not contain valid JSON");
             default:
                 DashboardLog.RequestFailed(logger, http.Request.Method, http.Request.Path, e);
-                return (
-                    StatusCodes.Status500InternalServerError,
-                    "an internal error occurred. See the server log for details"
-                );
+                return (StatusCodes.Status500InternalServerError, "an internal error occurred. See the server log for details");
         }
     }
 }

@@ -108,10 +108,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
         if (request.ErrorText.Length > 0 && !privacy.CanRead)
         {
             // Repeated searches could leak the error messages one character at a time.
-            throw new SwarmException(
-                SwarmErrorCode.PermissionDenied,
-                "searching error messages requires permission to read arguments"
-            );
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, "searching error messages requires permission to read arguments");
         }
 
         ListJobsResponse response = await client.ReadHistoryAsync((api, call) => api.ListJobsAsync(request, call), Cancel);

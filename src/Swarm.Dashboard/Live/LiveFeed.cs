@@ -165,7 +165,9 @@ internal sealed class LiveStateWatcher(SwarmClient client, LiveState state, Time
             }
             catch (Exception e)
             {
-                string problem = limit.IsCancellationRequested ? "the managers are not responding. The cluster may have lost quorum" : e.Message;
+                string problem = limit.IsCancellationRequested
+                    ? "the managers are not responding. The cluster may have lost quorum"
+                    : e.Message;
                 Report(state.SetManagers(null, problem), problem);
             }
 

@@ -18,7 +18,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
     private const string NoAuthenticationMessage =
         "The dashboard requires authentication. Call services.AddAuthentication() with a scheme, and services.AddAuthorization(). To "
-            + "allow anonymous access, call app.MapSwarmDashboard().AllowAnonymous()";
+        + "allow anonymous access, call app.MapSwarmDashboard().AllowAnonymous()";
 
     private const string NoPolicyMessage =
         "The dashboard has no authorization policy. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
@@ -41,7 +41,8 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
             && !(known.IsService(typeof(IAuthorizationService)) && known.IsService(typeof(IAuthenticationService)))
         )
         {
-            endpoint.RequestDelegate = static http => ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoAuthenticationMessage);
+            endpoint.RequestDelegate = static http =>
+                ApiResponse.WriteErrorAsync(http, StatusCodes.Status500InternalServerError, NoAuthenticationMessage);
             return;
         }
 

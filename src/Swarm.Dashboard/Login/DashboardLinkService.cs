@@ -16,7 +16,10 @@ internal sealed class DashboardLinkService(SwarmDashboardLinks links) : Dashboar
         ICallerIdentity caller = context.GetCaller();
         if (!request.ReadOnly && caller.Role == CallerRole.ReadOnlyClient)
         {
-            throw new SwarmException(SwarmErrorCode.PermissionDenied, "Permission denied: this client has read-only access. Add --read-only");
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "Permission denied: this client has read-only access. Add --read-only"
+            );
         }
 
         // Record the client so that revoking it also invalidates its links and sessions.

@@ -18,7 +18,13 @@ internal static class ServiceRows
     public static ServiceRow Create(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
-        return new ServiceRow(service.Id, progress.Name, ModeOf(service.Spec), (service.Spec?.Task).GetWorkName(), RowText.Of(progress.Phase))
+        return new ServiceRow(
+            service.Id,
+            progress.Name,
+            ModeOf(service.Spec),
+            (service.Spec?.Task).GetWorkName(),
+            RowText.Of(progress.Phase)
+        )
         {
             HasImage = service.Spec?.Task?.Container is not null,
             IsInProcess = service.Spec?.Task?.Generic?.Payload?.Is(InProcessSpec.Descriptor) == true,

@@ -12,7 +12,7 @@ internal sealed class NoEngine(string problem) : INodeEngine
     /// <summary>The error message used when no engine is configured.</summary>
     public const string NotConfigured =
         "This node has no Docker Engine, so only swarm commands are available. Start an engine and set its address with "
-            + "DockerEngineApiOptions.Engine.";
+        + "DockerEngineApiOptions.Engine.";
 
     // The first segments of the paths that require an engine.
     private static readonly string[] EnginePaths =

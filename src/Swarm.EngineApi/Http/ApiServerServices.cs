@@ -34,7 +34,9 @@ internal static class ApiServerServices
                 {
                     Func<EndPoint, Socket> bind = transport.CreateBoundListenSocket;
                     transport.CreateBoundListenSocket = endPoint =>
-                        endPoint is UnixDomainSocketEndPoint path ? RestrictedUnixSocket.Bind(path, options.Value.SocketGroup) : bind(endPoint);
+                        endPoint is UnixDomainSocketEndPoint path
+                            ? RestrictedUnixSocket.Bind(path, options.Value.SocketGroup)
+                            : bind(endPoint);
                 }
             );
         services.TryAddSingleton(TimeProvider.System);

@@ -257,7 +257,11 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         ServiceExplanation story = ServiceExplanation.Of(service, [], nodes, time.GetUtcNow());
         return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length
             ? warnings
-            : [.. warnings ?? [], $"service {service.Spec.Annotations.Name} is pending because no node can run it. {first.Node}: {first.Text}"];
+            :
+            [
+                .. warnings ?? [],
+                $"service {service.Spec.Annotations.Name} is pending because no node can run it. {first.Node}: {first.Text}",
+            ];
     }
 
     private async Task<List<string>?> AddDataRisksAsync(

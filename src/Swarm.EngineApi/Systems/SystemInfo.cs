@@ -21,7 +21,7 @@ internal static class SystemInfo
 {
     private const string OtherSwarm =
         "WARNING: this node's Docker Engine belongs to another swarm, so its containers cannot join this swarm's networks. Run 'docker "
-            + "--host ADDRESS swarm leave' with the engine's address.";
+        + "--host ADDRESS swarm leave' with the engine's address.";
 
     /// <summary>Creates the response.</summary>
     /// <param name="engine">The engine's response, or null if there is none.</param>

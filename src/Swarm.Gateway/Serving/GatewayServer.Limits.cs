@@ -53,7 +53,11 @@ internal sealed partial class GatewayServer
             && Interlocked.CompareExchange(ref _limitLoggedAt, time.GetTimestamp(), last) == last
         )
         {
-            GatewayLog.LimitReached(loggers.CreateLogger<GatewayServer>(), options.EffectiveMaxConnections, $"{(peer as IPEndPoint)?.Address}");
+            GatewayLog.LimitReached(
+                loggers.CreateLogger<GatewayServer>(),
+                options.EffectiveMaxConnections,
+                $"{(peer as IPEndPoint)?.Address}"
+            );
         }
 
         try

@@ -85,7 +85,9 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         {
             // Sharing a log entry saves a round of replication. A lone manager has none to save, and would only slow the next job down.
             bool canDelay = _feature.Managers.Members.Count > 1 && _streams.CanDelay(request.Commands);
-            await (canDelay ? SubmitWithNextCallAsync(Execute, context.CancellationToken) : SubmitAsync(Execute, context.CancellationToken));
+            await (
+                canDelay ? SubmitWithNextCallAsync(Execute, context.CancellationToken) : SubmitAsync(Execute, context.CancellationToken)
+            );
             foreach ((ClaimCommand command, ClaimResult result) in request.Commands.Zip(results.Results))
             {
                 if (result.Code == 0)
@@ -213,11 +215,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     )]
     private static partial void WorkQuarantined(ILogger logger, string work, string reason, string arguments);
 
-    [LoggerMessage(
-        EventId = 250,
-        Level = LogLevel.Error,
-        Message = "{Job} failed and will not run again unless you retry it: {Reason}"
-    )]
+    [LoggerMessage(EventId = 250, Level = LogLevel.Error, Message = "{Job} failed and will not run again unless you retry it: {Reason}")]
     private static partial void JobFailed(ILogger logger, string job, string reason);
 
     private void UpdateStreams(ClaimCommand command, Claim? read, FeatureCaller caller)

@@ -107,7 +107,8 @@ internal sealed partial class ClaimTransaction
         Release(claim);
     }
 
-    private static bool IsUndecided(Claim claim) => claim.CountLostHosts() >= ClaimLimits.MaxCrashes && ClaimRules.Of(claim.Work).RunsIndefinitely;
+    private static bool IsUndecided(Claim claim) =>
+        claim.CountLostHosts() >= ClaimLimits.MaxCrashes && ClaimRules.Of(claim.Work).RunsIndefinitely;
 
     private static void UpdateCrashCount(CrashRecord crashes) =>
         crashes.Deaths = (uint)crashes.DeadLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);

@@ -19,10 +19,7 @@ internal static class ClaimRegistration
         ArgumentNullException.ThrowIfNull(name);
         if (!ClaimIds.IsValidName(kind, name))
         {
-            throw new ArgumentException(
-                $"'{name}' is not a valid work name. Use {ClaimIds.DescribeValidNames(kind)}.",
-                nameof(name)
-            );
+            throw new ArgumentException($"'{name}' is not a valid work name. Use {ClaimIds.DescribeValidNames(kind)}.", nameof(name));
         }
 
         var added = new Registration(ClaimIds.OfWork(kind, name), kind, type);

@@ -77,7 +77,10 @@ internal static class SpecVersions
         else if (ScalesFromZero(stored, spec))
         {
             // With no outdated tasks, the orchestrator wouldn't start an update, so failures would go unnoticed.
-            updated.UpdateStatus = StartUpdate(tx, Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStarting : StatusReason.UpdateFromZero);
+            updated.UpdateStatus = StartUpdate(
+                tx,
+                Canaries.GetCount(spec) > 0 ? StatusReason.CanariesStarting : StatusReason.UpdateFromZero
+            );
         }
         else if (spec.Global is not null && Canaries.GetCount(spec) > 0 && !spec.HasSameTasks(stored.Spec))
         {

@@ -21,11 +21,7 @@ internal static partial class ConsensusLog
     [LoggerMessage(EventId = 206, Level = LogLevel.Warning, Message = "Node {NodeId} cannot be demoted right now: {Reason}")]
     private static partial void NotDemoted(ILogger logger, string nodeId, string reason);
 
-    [LoggerMessage(
-        EventId = 209,
-        Level = LogLevel.Warning,
-        Message = "Failed to save the manager list for the next startup: {Reason}"
-    )]
+    [LoggerMessage(EventId = 209, Level = LogLevel.Warning, Message = "Failed to save the manager list for the next startup: {Reason}")]
     public static partial void SaveMembersFailed(ILogger logger, string reason);
 
     [LoggerMessage(
@@ -122,11 +118,7 @@ internal static partial class ConsensusLog
     )]
     public static partial void SnapshotSendFailed(ILogger logger, string nodeId, string address, string error);
 
-    [LoggerMessage(
-        EventId = 702,
-        Level = LogLevel.Error,
-        Message = "Unexpected error while sending to manager {NodeId} at {Address}"
-    )]
+    [LoggerMessage(EventId = 702, Level = LogLevel.Error, Message = "Unexpected error while sending to manager {NodeId} at {Address}")]
     public static partial void UnexpectedSendError(ILogger logger, string nodeId, string address, Exception error);
 
     [LoggerMessage(

@@ -278,7 +278,10 @@ public sealed class ManagerConsensus : IAsyncDisposable
         var threads = RaftWorkQueues.CreateDedicated(member);
         var deciding = new MailboxWorkQueue(mailboxes.CreateDedicated("raft"));
         var applying = new MailboxWorkQueue(mailboxes.CreateDedicated("raft-apply"));
-        return new RaftWorkQueues(deciding, threads.Writing, applying, threads.Snapshots) { DispatchListeners = DedicatedThread.PostMeasurement };
+        return new RaftWorkQueues(deciding, threads.Writing, applying, threads.Snapshots)
+        {
+            DispatchListeners = DedicatedThread.PostMeasurement,
+        };
     }
 
     private void LogLosses(ManagerDisk disk)

@@ -275,7 +275,8 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     private void Fail(string name, Exception error) =>
         manager.Faults.Report(_extension, error, _queue.OnFailed(name, Describe(error), _clock.Now), $"{kind.Name} {name}");
 
-    private static string Describe(Exception error) => UntrustedText.Sanitize(UntrustedText.Truncate(ExtensionFaults.Describe(error), MaxErrorLength));
+    private static string Describe(Exception error) =>
+        UntrustedText.Sanitize(UntrustedText.Truncate(ExtensionFaults.Describe(error), MaxErrorLength));
 
     private Task<Resource?> UpdateAsync(string id, Action<CustomResourceData> change) => WriteAsync(id, (tx, stored) =>
         {

@@ -409,10 +409,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         }
 
         return description?.CalculateSize() > MaxDescriptionBytes
-            ? throw new SwarmException(
-                SwarmErrorCode.InvalidArgument,
-                $"the node description exceeds {MaxDescriptionBytes} bytes"
-            )
+            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the node description exceeds {MaxDescriptionBytes} bytes")
             : node;
     }
 

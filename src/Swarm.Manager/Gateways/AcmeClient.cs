@@ -137,8 +137,7 @@ internal sealed class AcmeClient : IDisposable
             HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
                 $"the leader does not trust the CA {url}: {reason}. "
                     + "Set its root certificate with 'swarmctl cluster update --acme-root FILE'",
-            HttpRequestException =>
-                $"the leader cannot reach the CA {url}: {reason}. Allow connections from all managers to this address",
+            HttpRequestException => $"the leader cannot reach the CA {url}: {reason}. Allow connections from all managers to this address",
             _ => $"the CA {url} returned an invalid response: {reason}. Check 'swarmctl cluster update --acme-url'",
         };
     }
@@ -156,7 +155,8 @@ internal sealed class AcmeClient : IDisposable
         };
     }
 
-    private static string GetRequiredString(JsonNode? node, string name) => (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
+    private static string GetRequiredString(JsonNode? node, string name) =>
+        (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
 
     private static string OneLine(string text) => UntrustedText.Sanitize(text[..Math.Min(text.Length, MaxDetail)]).TrimEnd('.', ' ');
 
@@ -400,10 +400,7 @@ internal sealed class AcmeClient : IDisposable
         string detail = Detail(response.Problem);
         if ((string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests)
         {
-            throw new SwarmException(SwarmErrorCode.Unavailable, $"a CA rate limit was reached: {detail}")
-            {
-                Reason = RateLimitReason,
-            };
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"a CA rate limit was reached: {detail}") { Reason = RateLimitReason };
         }
 
         throw Failure($"the CA {_settings.Url} rejected the request with status {(int)response.Status}: {detail}");

@@ -84,7 +84,10 @@ internal static class GatewayChecks
             .All<Service>()
             .Where(s =>
                 LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
-                && (HostCertificateSecrets.FindUserProvided(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret)))
+                && (
+                    HostCertificateSecrets.FindUserProvided(state, name)?.Id == secret.Id
+                    || (!secret.Internal && IsServed(state, s, secret))
+                )
             );
 
     private static bool IsServed(IStoreReader state, Service service, Secret secret) =>

@@ -29,8 +29,7 @@ internal sealed class GatewayFeature : BuiltInFeature
 
             // This is no longer the previous spec, so it needs a new version.
             Version = null,
-            Message =
-                $"{change.Message}. The gateway labels were kept because service {taken.Service} is now published at {taken.Address}",
+            Message = $"{change.Message}. The gateway labels were kept because service {taken.Service} is now published at {taken.Address}",
         };
     }
 
@@ -59,6 +58,8 @@ internal sealed class GatewayFeature : BuiltInFeature
 
         Mailbox mailbox = manager.CreateMailbox("hosts");
         ILogger logger = manager.CreateLogger<HostCertificateReactor>();
-        manager.AddReactor(mailbox, () => new HostCertificateReactor(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger));
+        manager.AddReactor(mailbox, () =>
+            new HostCertificateReactor(manager.Writer, service, manager.Options.OrderCertificate, mailbox, logger)
+        );
     }
 }

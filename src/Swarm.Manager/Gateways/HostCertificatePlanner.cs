@@ -159,14 +159,7 @@ internal sealed class HostCertificatePlanner
             if (own is null)
             {
                 // When the CA changes, keep serving the old certificate until the new one is issued.
-                PlanOrder(
-                    status,
-                    stored,
-                    HostCertificateSecrets.GetCaUrl(secret) == caUrl ? validity : null,
-                    caUrl,
-                    now,
-                    hasGateway
-                );
+                PlanOrder(status, stored, HostCertificateSecrets.GetCaUrl(secret) == caUrl ? validity : null, caUrl, now, hasGateway);
             }
             else if (validity is not { } valid)
             {

@@ -231,7 +231,7 @@ internal sealed class HostCertificateReactor(
         {
             error =
                 $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. "
-                    + "Check the managers' clocks";
+                + "Check the managers' clocks";
         }
         else
         {

@@ -62,10 +62,7 @@ internal sealed partial class LogBrokerMachine
         if (_listeners.Remove(nodeId, out LogListener? before))
         {
             _listenerStreams.Remove(before.Stream);
-            Outputs.Close(
-                before.Stream,
-                new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer subscription stream")
-            );
+            Outputs.Close(before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer subscription stream"));
         }
 
         var listener = new LogListener(stream, nodeId);
@@ -235,11 +232,7 @@ internal sealed partial class LogBrokerMachine
             else if (!subscription.Follows && !task.ObservedState().IsTerminal() && ++waiting <= MaxPendingTaskMessages)
             {
                 var context = new LogContext { ServiceId = task.ServiceId, TaskId = task.Id };
-                subscription.AddNotice(
-                    context,
-                    $"task {ObjectNaming.GetName(task)} has no logs yet because it is waiting for a node",
-                    now
-                );
+                subscription.AddNotice(context, $"task {ObjectNaming.GetName(task)} has no logs yet because it is waiting for a node", now);
             }
         }
 

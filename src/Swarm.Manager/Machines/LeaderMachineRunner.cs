@@ -214,10 +214,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         {
             // Fail only this stream, so that a message from another node cannot bring down the manager.
             ManagerLog.StreamFailed(_logger, typeof(T).Name, e);
-            Close(
-                stream,
-                new SwarmException(SwarmErrorCode.Internal, "the manager failed to process a message. See the manager's log", e)
-            );
+            Close(stream, new SwarmException(SwarmErrorCode.Internal, "the manager failed to process a message. See the manager's log", e));
         }
     }
 

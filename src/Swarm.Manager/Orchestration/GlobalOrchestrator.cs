@@ -63,7 +63,8 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         bool open = fits && NodeAvailabilityRules.AcceptsTasks(node);
         SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, time, Options);
         bool free =
-            step.Info.State == SlotState.Empty || (step.Info.State == SlotState.Finished && !RestartSupervisor.TerminatedUnprompted(step.Main!));
+            step.Info.State == SlotState.Empty
+            || (step.Info.State == SlotState.Finished && !RestartSupervisor.TerminatedUnprompted(step.Main!));
         if (!free || !open)
         {
             return step;

@@ -71,7 +71,8 @@ internal sealed class NodeDrain : IController
         return !_nodes.TryProcessAll(context, TryCompleteDrain) || !_evicting.TryProcessAll(context, TryStopStandalone);
     }
 
-    private static bool Evicts(Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain || OtherCluster.IsClusterStopped(node);
+    private static bool Evicts(Node node) =>
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain || OtherCluster.IsClusterStopped(node);
 
     private static bool TryStopStandalone(IControllerContext context, string nodeId)
     {

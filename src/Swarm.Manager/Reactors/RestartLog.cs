@@ -118,7 +118,9 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         string nodeName = NameOf(node);
         if (hasEnded)
         {
-            string reason = UntrustedText.Sanitize(task.Status.Err.Length > 0 ? task.Status.Err : StatusText.WithoutTags(task.Status.Message));
+            string reason = UntrustedText.Sanitize(
+                task.Status.Err.Length > 0 ? task.Status.Err : StatusText.WithoutTags(task.Status.Message)
+            );
             TaskTerminated(logger, taskName, nodeName, observed, reason);
         }
         else if (ExplainStop(task, node, state.Get<Service>(task.ServiceId)) is { } reason)

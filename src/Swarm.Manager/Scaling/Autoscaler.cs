@@ -96,7 +96,9 @@ internal sealed class Autoscaler
 
     // The highest recommendation wins. A source with no data recommends the current count.
     private static (int Replicas, string Reason) GetDesiredReplicas(int current, IReadOnlyList<SourceLoad> loads) =>
-        loads.Select(load => (Replicas: GetDesiredReplicas(current, load), Reason: Describe(current, load))).MaxBy(static need => need.Replicas);
+        loads
+            .Select(load => (Replicas: GetDesiredReplicas(current, load), Reason: Describe(current, load)))
+            .MaxBy(static need => need.Replicas);
 
     private static int GetDesiredReplicas(int current, SourceLoad load)
     {

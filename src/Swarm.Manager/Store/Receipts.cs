@@ -80,7 +80,10 @@ internal static class Receipts
         ulong applied = GetNumber(receipt);
         if (key.Number < applied)
         {
-            throw new SwarmException(SwarmErrorCode.Aborted, "the call was ignored because it arrived after a later call from the same client");
+            throw new SwarmException(
+                SwarmErrorCode.Aborted,
+                "the call was ignored because it arrived after a later call from the same client"
+            );
         }
 
         return key.Number == applied ? ManagedKinds.ReadPayload<T>(receipt) : null;
@@ -141,7 +144,7 @@ internal static class Receipts
         {
             const string Message =
                 "the call was interrupted, and too many other clients have written since to tell whether it was applied. "
-                    + "Check the state before retrying";
+                + "Check the state before retrying";
             throw new SwarmException(SwarmErrorCode.OutcomeUnknown, Message) { Reason = RetryProtocol.SessionExpiredReason };
         }
     }

@@ -75,7 +75,9 @@ internal sealed partial class VolumeManager : IStartable
             write = isDone ? tx => VolumeWrites.Remove(tx, call.Volume.Id) : tx => VolumeWrites.SetProblem(tx, call.Action, reason);
         }
 
-        _runner.Post("volume." + NameOf(call.Action.Kind), write, (error, now) => _machine.OnCallCompleted(call, isDone && error is null, now));
+        _runner.Post("volume." + NameOf(call.Action.Kind), write, (error, now) =>
+            _machine.OnCallCompleted(call, isDone && error is null, now)
+        );
     }
 
     // Returns the transaction that stores the call's result.

@@ -147,9 +147,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
             {
                 if (item.IsReset)
                 {
-                    throw CreateAbortedError(
-                        "this watch missed changes because the watcher was too slow or a snapshot replaced the log"
-                    );
+                    throw CreateAbortedError("this watch missed changes because the watcher was too slow or a snapshot replaced the log");
                 }
 
                 await SendItemAsync(item);

@@ -66,10 +66,7 @@ public sealed class DnsZone
         length = 0;
         if (response.Length < MinResponseBytes)
         {
-            throw new ArgumentException(
-                $"The response buffer is too small. It needs at least {MinResponseBytes} bytes.",
-                nameof(response)
-            );
+            throw new ArgumentException($"The response buffer is too small. It needs at least {MinResponseBytes} bytes.", nameof(response));
         }
 
         if (!DnsResponseWriter.TryCreate(query, response, isStream, out DnsResponseWriter responseWriter))

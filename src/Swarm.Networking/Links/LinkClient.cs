@@ -88,11 +88,8 @@ public sealed class LinkClient : IDisposable
     /// <returns>The entries for all links.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     internal IReadOnlyList<Neighbor> GetNeighbors() =>
-        List<Neighbor, LinkWire.NeighborHeader>(
-            "list the neighbors",
-            LinkWire.Message.GetNeighbor,
-            default,
-            static (in message, list) => Add(list, LinkWire.ReadNeighbor(message))
+        List<Neighbor, LinkWire.NeighborHeader>("list the neighbors", LinkWire.Message.GetNeighbor, default, static (in message, list) =>
+            Add(list, LinkWire.ReadNeighbor(message))
         );
 
     /// <summary>Gets the permanent VXLAN forwarding entries.</summary>

@@ -338,7 +338,12 @@ public sealed class HostNetworking : IAsyncDisposable
 
         return desired with
         {
-            Networks = [.. desired.Networks.Select(static n => n.ClientAddressPreservation is null ? n : n with { ClientAddressPreservation = null })],
+            Networks =
+            [
+                .. desired.Networks.Select(static n =>
+                    n.ClientAddressPreservation is null ? n : n with { ClientAddressPreservation = null }
+                ),
+            ],
         };
     }
 

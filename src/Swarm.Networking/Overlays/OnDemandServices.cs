@@ -36,7 +36,10 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
             bool mustWait = SandboxRules.RedirectTo(service, family, 0) is null;
 
             // Only a connection's first packet hits this hook, so later packets incur no overhead.
-            var report = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report((mustWait ? WaitingPrefix : UsedPrefix) + service.Id));
+            var report = new PacketRule(
+                PacketHook.TranslateArriving,
+                new PacketAction.Report((mustWait ? WaitingPrefix : UsedPrefix) + service.Id)
+            );
             IEnumerable<PacketRule> entrances =
             [
                 .. service

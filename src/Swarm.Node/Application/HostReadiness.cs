@@ -27,8 +27,10 @@ public static class HostReadiness
         {
             if (time.GetElapsedTime(started) > timeout)
             {
-                throw new SwarmException(SwarmErrorCode.Unavailable,
-                    "the node did not become ready within SwarmNodeOptions.StartTimeout. See the log for details");
+                throw new SwarmException(
+                    SwarmErrorCode.Unavailable,
+                    "the node did not become ready within SwarmNodeOptions.StartTimeout. See the log for details"
+                );
             }
 
             await Task.Delay(CheckInterval, time, cancellationToken);

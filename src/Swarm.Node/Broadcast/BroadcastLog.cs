@@ -9,11 +9,7 @@ internal static partial class BroadcastLog
     [LoggerMessage(EventId = 56, Level = LogLevel.Warning, Message = "{Problem}")]
     public static partial void BroadcastDegraded(ILogger logger, string problem);
 
-    [LoggerMessage(
-        EventId = 57,
-        Level = LogLevel.Warning,
-        Message = "subscribers may have missed broadcast messages because {Reason}"
-    )]
+    [LoggerMessage(EventId = 57, Level = LogLevel.Warning, Message = "subscribers may have missed broadcast messages because {Reason}")]
     public static partial void MessagesMissed(ILogger logger, string reason);
 
     [LoggerMessage(

@@ -179,7 +179,9 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
             reason = "all managers that this host was connected to have stopped";
         }
 
-        List<Sender> overdue = _inDoubt.FindAll(sender => now - sender.GoneSince >= MaxTimeInDoubt || now - sender.BehindSince >= MaxTimeBehind);
+        List<Sender> overdue = _inDoubt.FindAll(sender =>
+            now - sender.GoneSince >= MaxTimeInDoubt || now - sender.BehindSince >= MaxTimeBehind
+        );
         foreach (Sender sender in overdue)
         {
             bool isGone = sender.IsLost || IsUnobservable(sender);

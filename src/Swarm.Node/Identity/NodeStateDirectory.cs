@@ -140,7 +140,9 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
     /// <inheritdoc/>
     public EffectiveAddresses? LoadAddresses() =>
-        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..] ? new EffectiveAddresses(listen, advertise, dataPath) : null;
+        _lines.Read("addresses") is [var listen, var advertise, var dataPath, ..]
+            ? new EffectiveAddresses(listen, advertise, dataPath)
+            : null;
 
     /// <inheritdoc/>
     public void SaveAddresses(EffectiveAddresses? addresses)

@@ -35,8 +35,11 @@ internal sealed partial class DeferredLoggerFactory(ILoggerFactory inner) : ILog
     /// <summary>Waits briefly for queued messages to be written. Does not dispose the inner factory, which the application owns.</summary>
     public void Dispose() => SpinWait.SpinUntil(() => Volatile.Read(ref _waiting) == 0, MaxFlushTime);
 
-    [LoggerMessage(EventId = 75, Level = LogLevel.Warning, Message =
-        "{Count} log lines were dropped because a log sink is blocking or failing")]
+    [LoggerMessage(
+        EventId = 75,
+        Level = LogLevel.Warning,
+        Message = "{Count} log lines were dropped because a log sink is blocking or failing"
+    )]
     private static partial void LinesDropped(ILogger logger, int count);
 
     private void Post(ILogger logger, Action write)

@@ -72,11 +72,7 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 11, Level = LogLevel.Warning, Message = "no session with a manager ({Code}): {Reason}{Hint}")]
     public static partial void SessionLost(ILogger logger, SwarmErrorCode code, string reason, string hint);
 
-    [LoggerMessage(
-        EventId = 12,
-        Level = LogLevel.Error,
-        Message = "failed to save the manager addresses for the next start: {Reason}"
-    )]
+    [LoggerMessage(EventId = 12, Level = LogLevel.Error, Message = "failed to save the manager addresses for the next start: {Reason}")]
     public static partial void ManagersNotSaved(ILogger logger, string reason);
 
     [LoggerMessage(
@@ -237,8 +233,11 @@ internal static partial class HostingLog
     [LoggerMessage(EventId = 93, Level = LogLevel.Error, Message = "There are two clusters: {Problem}")]
     public static partial void PeerInOtherCluster(ILogger logger, string problem);
 
-    [LoggerMessage(EventId = 67, Level = LogLevel.Information, Message =
-        "The other cluster {Other} is gone, and this cluster is operational")]
+    [LoggerMessage(
+        EventId = 67,
+        Level = LogLevel.Information,
+        Message = "The other cluster {Other} is gone, and this cluster is operational"
+    )]
     public static partial void OtherClusterGone(ILogger logger, string other);
 
     [LoggerMessage(

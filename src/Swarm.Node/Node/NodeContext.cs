@@ -200,7 +200,9 @@ internal sealed class NodeContext
     /// <summary>Saves the addresses used to enter a cluster, so that they survive a restart.</summary>
     /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
     public void SaveAddresses(EffectiveAddresses addresses) =>
-        Dependencies.Identity.SaveAddresses(Membership.SelectsAddresses || addresses == EffectiveAddresses.Of(Configured) ? null : addresses);
+        Dependencies.Identity.SaveAddresses(
+            Membership.SelectsAddresses || addresses == EffectiveAddresses.Of(Configured) ? null : addresses
+        );
 
     /// <summary>Restores the addresses that the node used to enter its cluster.</summary>
     public void RestoreAddresses() => UseAddresses(Dependencies.Identity.LoadAddresses() ?? Addresses);

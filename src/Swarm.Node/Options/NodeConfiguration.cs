@@ -88,8 +88,10 @@ internal static class NodeConfiguration
     {
         if (root.GetSection($"{section.Path}_Peers") is { Value.Length: > 0 } wrong && !section.GetSection("Peers").Exists())
         {
-            throw Invalid(wrong,
-                $"is not recognized. Use {section.Path}__Peers, with two underscores, and correct any other variables in the same way");
+            throw Invalid(
+                wrong,
+                $"is not recognized. Use {section.Path}__Peers, with two underscores, and correct any other variables in the same way"
+            );
         }
     }
 

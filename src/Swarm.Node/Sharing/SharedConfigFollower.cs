@@ -50,7 +50,9 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         catch (AggregateException e)
         {
             return (
-                $"the application threw an exception while applying the new values of {Subject}. Check the log and correct the values", e);
+                $"the application threw an exception while applying the new values of {Subject}. Check the log and correct the values",
+                e
+            );
         }
         catch (Exception e) when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
         {

@@ -90,7 +90,9 @@ internal abstract class SharedDataFollower : HostFeature
     public async Task<bool> WaitUntilAsync(Func<bool> condition, CancellationToken cancellationToken)
     {
         long started = Time.GetTimestamp();
-        while (!condition() && !IsInspected && Time.GetElapsedTime(started) < ClusterWaitTimeout && !cancellationToken.IsCancellationRequested)
+        while (
+            !condition() && !IsInspected && Time.GetElapsedTime(started) < ClusterWaitTimeout && !cancellationToken.IsCancellationRequested
+        )
         {
             await Task.Delay(CheckInterval, Time, CancellationToken.None);
         }
@@ -184,7 +186,11 @@ internal abstract class SharedDataFollower : HostFeature
         TimeSpan timeout = _copy is null ? CallTimeout : PollTimeout;
         try
         {
-            SharedDataCopy read = await _node.Lifecycle.Router.CallAsync((invoker, end) => ReadAsync(invoker, known, end), timeout, _stop.Token);
+            SharedDataCopy read = await _node.Lifecycle.Router.CallAsync(
+                (invoker, end) => ReadAsync(invoker, known, end),
+                timeout,
+                _stop.Token
+            );
             _isFailing = false;
             if (read.Version != known)
             {

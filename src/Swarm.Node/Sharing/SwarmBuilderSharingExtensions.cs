@@ -76,7 +76,8 @@ public static class SwarmBuilderSharingExtensions
     {
         Type type = standard.ImplementationType
             ?? throw new InvalidOperationException(
-                "The application registers its own IKeyRingProvider. Remove either that registration or the AddSharedDataProtection call.");
+                "The application registers its own IKeyRingProvider. Remove either that registration or the AddSharedDataProtection call."
+            );
         return ((IKeyRingProvider)ActivatorUtilities.CreateInstance(services, type)).GetCurrentKeyRing();
     }
 

@@ -47,7 +47,9 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
                     CertificateRejected = options.CertificateRejected,
                     OtherMethods = services,
                 };
-                listeners.Add(host.Listen(options.RemoteAddress, options.RemoteServices, credentials, CriticalServices ?? services, listen));
+                listeners.Add(
+                    host.Listen(options.RemoteAddress, options.RemoteServices, credentials, CriticalServices ?? services, listen)
+                );
             }
 
             if (options.ControlSocketPath is not null)

@@ -67,5 +67,6 @@ internal sealed class ManagerAddress(Func<EffectiveAddresses> getAddresses, INod
 /// <param name="own">The local manager's addresses.</param>
 internal sealed class LocalRedirectConnector(IRpcConnector inner, ManagerAddress own) : IRpcConnector
 {
-    public IRpcConnection Connect(string address, string serverName) => inner.Connect(own.IsLocalManager(address) ? own.Local : address, serverName);
+    public IRpcConnection Connect(string address, string serverName) =>
+        inner.Connect(own.IsLocalManager(address) ? own.Local : address, serverName);
 }

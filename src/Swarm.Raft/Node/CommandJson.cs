@@ -215,6 +215,7 @@ internal static class CommandJson
         public override object Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             throw new JsonException(ErrorMessage);
 
-        public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) => throw new JsonException(ErrorMessage);
+        public override void Write(Utf8JsonWriter writer, object value, JsonSerializerOptions options) =>
+            throw new JsonException(ErrorMessage);
     }
 }

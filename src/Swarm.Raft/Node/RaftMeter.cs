@@ -68,13 +68,7 @@ internal static class RaftMeter
         );
 
     public static Histogram<double> WriteDuration { get; } =
-        Meter.CreateHistogram(
-            "swarm.raft.write.duration",
-            "s",
-            "Duration of a log write, including the flush to disk",
-            null,
-            Durations
-        );
+        Meter.CreateHistogram("swarm.raft.write.duration", "s", "Duration of a log write, including the flush to disk", null, Durations);
 
     public static Histogram<double> SnapshotDuration { get; } =
         Meter.CreateHistogram("swarm.raft.snapshot.duration", "s", "Time to write a snapshot of the member's state", null, Durations);

@@ -9,7 +9,7 @@ public sealed class LogCorruptedException : IOException
 {
     private const string RestoreOrRejoin =
         "Do not modify the files. If the other members form a healthy quorum, remove this member from the group, delete its directory, "
-            + "and add it again; no data will be lost. Otherwise, restore a backup into a new group.";
+        + "and add it again; no data will be lost. Otherwise, restore a backup into a new group.";
 
     /// <summary>Initializes a new instance for <see cref="LogProblem.Corrupt"/>.</summary>
     /// <param name="offset">The byte offset in the file.</param>

@@ -133,7 +133,7 @@ public sealed partial class TcpRaftTransport
     {
         string problem =
             $"The listen address {name.Host}:{name.Port} does not resolve to a usable address on this machine ({error.Message}). "
-                + "This member will keep retrying. Check the DNS record, or set Listen to a local IP address and port.";
+            + "This member will keep retrying. Check the DNS record, or set Listen to a local IP address and port.";
         if (problem != _listenProblem)
         {
             _listenProblem = problem;

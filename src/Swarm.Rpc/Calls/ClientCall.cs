@@ -31,9 +31,7 @@ internal abstract class ClientCall : IDisposable
 
     /// <summary>Sends a message, waiting for space in the flow-control window.</summary>
     public Task WriteAsync(Packet message) =>
-        _halfClosed
-            ? Task.FromException(new InvalidOperationException("cannot write to a completed stream"))
-            : SendAsync(message);
+        _halfClosed ? Task.FromException(new InvalidOperationException("cannot write to a completed stream")) : SendAsync(message);
 
     public void Complete()
     {

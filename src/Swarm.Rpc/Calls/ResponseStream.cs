@@ -31,11 +31,7 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
         {
             if (_ended || !_writing.IsCompleted)
             {
-                return Task.FromException(
-                    new InvalidOperationException(
-                        _ended ? "the call has ended" : "the call has already completed"
-                    )
-                );
+                return Task.FromException(new InvalidOperationException(_ended ? "the call has ended" : "the call has already completed"));
             }
 
             // Don't capture the service's mailbox, which may shut down before the call completes.

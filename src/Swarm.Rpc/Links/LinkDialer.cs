@@ -54,8 +54,9 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
             SslStream secure = await tls.SecureAsync(_stream, LinkFrames.Protocol, CancellationToken.None);
             if (secure.NegotiatedApplicationProtocol == LinkFrames.Protocol)
             {
-                _stream = new TlsWire(secure, _stream, link).TryStart() ? null : throw new IOException(
-                    "it was closed during the handshake");
+                _stream = new TlsWire(secure, _stream, link).TryStart()
+                    ? null
+                    : throw new IOException("it was closed during the handshake");
             }
             else
             {

@@ -22,7 +22,8 @@ public sealed partial class TaskChannel
         if (path.Length is 0 or > MaxPathLength || path.Contains('\0', StringComparison.Ordinal) || path.Split('/').Contains(".."))
         {
             throw Invalid(
-                $"the path {Quote(path)} must be 1 to {MaxPathLength} characters long and must not contain '..' or a null character");
+                $"the path {Quote(path)} must be 1 to {MaxPathLength} characters long and must not contain '..' or a null character"
+            );
         }
     }
 

@@ -82,7 +82,8 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
         base.Dispose(disposing);
     }
 
-    private static bool HasSwarmException(Exception? e) => e is SwarmException || (e?.InnerException is { } cause && HasSwarmException(cause));
+    private static bool HasSwarmException(Exception? e) =>
+        e is SwarmException || (e?.InnerException is { } cause && HasSwarmException(cause));
 
     // The caller must hold the lock.
     private Pool GetCurrentPool()

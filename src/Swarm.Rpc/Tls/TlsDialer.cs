@@ -73,7 +73,7 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
         {
             hint =
                 "Check that a manager is running on this machine and that this is its control socket (swarmctl: --socket). "
-                    + "Workers have no control socket.";
+                + "Workers have no control socket.";
         }
 
         // For a path that does not exist, .NET reports "Cannot assign requested address".

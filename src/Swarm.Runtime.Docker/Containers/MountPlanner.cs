@@ -49,7 +49,8 @@ internal static class MountPlanner
         {
             if (mount.Type == "tmpfs")
             {
-                (create.HostConfig.Tmpfs ??= new SortedDictionary<string, string>(StringComparer.Ordinal))[mount.Target] = FormatTmpfsOptions(mount);
+                (create.HostConfig.Tmpfs ??= new SortedDictionary<string, string>(StringComparer.Ordinal))[mount.Target] =
+                    FormatTmpfsOptions(mount);
                 continue;
             }
 

@@ -27,9 +27,7 @@ internal static class VersionGates
             Of(t).Healthcheck?.StartPeriod is { } d && d.ToTimeSpan() > default(TimeSpan)
         ),
         new("a named pipe mount", new(1, 32), static t => Of(t).Mounts.Any(static m => m.Type == MountType.Npipe)),
-        new("a published SCTP port", new(1, 37), static t =>
-            HostPorts(t).Any(static p => p.Protocol == PortConfig.Types.Protocol.Sctp)
-        ),
+        new("a published SCTP port", new(1, 37), static t => HostPorts(t).Any(static p => p.Protocol == PortConfig.Types.Protocol.Sctp)),
         new("a non-recursive bind", new(1, 40), static t => AnyBind(t, static o => o.Nonrecursive)),
         new("a credential spec from a config", new(1, 40), static t =>
             Of(t).Privileges?.CredentialSpec?.SourceCase == Privileges.Types.CredentialSpec.SourceOneofCase.Config

@@ -223,7 +223,8 @@ internal sealed class EgressNetworks(
         {
             await access.CallAsync<NetworksCreateResponse>((client, token) => client.Networks.CreateNetworkAsync(create, token), stop);
         }
-        catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict || EngineMessages.IsPoolOverlap(EngineAccess.GetMessage(e)))
+        catch (DockerApiException e)
+            when (e.StatusCode == HttpStatusCode.Conflict || EngineMessages.IsPoolOverlap(EngineAccess.GetMessage(e)))
         {
             throw new TaskControllerException(TaskControllerErrorKind.Temporary, EngineAccess.GetMessage(e), e);
         }

@@ -332,12 +332,14 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             string help = EngineMessages.IsPluginMissing(reason, network.Driver)
                 ? ". The engine must run on this machine and look for plugins in the same directory as this node (/run/docker/plugins)."
                 : "";
-            if (EngineMessages.IsPoolOverlap(reason) && EngineNetworkPlanner.FindOverlapping(create, existing).FirstOrDefault() is { } other)
+            if (
+                EngineMessages.IsPoolOverlap(reason) && EngineNetworkPlanner.FindOverlapping(create, existing).FirstOrDefault() is { } other
+            )
             {
                 help =
                     $". The Docker network {other.Name} already uses {string.Join(", ", EngineNetworkPlanner.GetSubnets(other.IPAM))}. "
-                        + $"Give {network.Name} a different subnet, or run 'docker network rm {other.Name}' if that network is no "
-                        + "longer needed.";
+                    + $"Give {network.Name} a different subnet, or run 'docker network rm {other.Name}' if that network is no "
+                    + "longer needed.";
             }
 
             throw new TaskControllerException(

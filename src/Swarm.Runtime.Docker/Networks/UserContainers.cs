@@ -148,7 +148,9 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             return;
         }
 
-        foreach (ContainerListResponse found in (await ListAsync(networks, ["created", "exited"], cancellationToken)).Where(IsUserContainer))
+        foreach (
+            ContainerListResponse found in (await ListAsync(networks, ["created", "exited"], cancellationToken)).Where(IsUserContainer)
+        )
         {
             try
             {

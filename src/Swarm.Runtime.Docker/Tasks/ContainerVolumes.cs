@@ -90,7 +90,10 @@ internal static class ContainerVolumes
             return null;
         }
 
-        return MountedVolumes.Format(named.Order(), GetAnonymous(container).Select(static m => m.Destination).Order(StringComparer.Ordinal));
+        return MountedVolumes.Format(
+            named.Order(),
+            GetAnonymous(container).Select(static m => m.Destination).Order(StringComparer.Ordinal)
+        );
     }
 
     /// <summary>Finds the anonymous volumes that contain files. Unreadable volumes are assumed to contain some.</summary>

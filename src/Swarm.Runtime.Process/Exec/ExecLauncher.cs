@@ -69,9 +69,8 @@ internal static class ExecLauncher
                 new TaskCgroup(cgroup).Add(pid);
             }
 
-            SafeFileHandle process = ProcessWatcher.OpenProcess(pid) ?? throw new IOException(
-                "the process exited before the program started"
-            );
+            SafeFileHandle process = ProcessWatcher.OpenProcess(pid)
+                ?? throw new IOException("the process exited before the program started");
             var streams = new ExecStreams(pid, process, files.TakeInput(), files.TakeOutputs());
             var exec = new ProcessExec(pid, streams, files.TerminalPath is not null, services);
 

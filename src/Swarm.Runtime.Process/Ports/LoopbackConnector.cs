@@ -100,7 +100,8 @@ internal sealed class LoopbackConnector(TaskRecord record, TaskProcesses process
     }
 
     private bool BelongsToTask(Listener listener) =>
-        _taskSockets.Contains(listener.Link) || record.ServiceUser == new ServiceUser(listener.User, ServiceUser.GetTaskUserName(record.TaskId));
+        _taskSockets.Contains(listener.Link)
+        || record.ServiceUser == new ServiceUser(listener.User, ServiceUser.GetTaskUserName(record.TaskId));
 
     private void AddSockets(ProcessEntry process)
     {

@@ -58,7 +58,9 @@ internal sealed class ServiceUsers
     /// <param name="users">The content of <c>/proc/self/uid_map</c>.</param>
     /// <param name="groups">The content of <c>/proc/self/gid_map</c>.</param>
     public static UserRange? SelectRange(string users, string groups) =>
-        new UserRange?[] { s_defaultRange, s_fallbackRange }.FirstOrDefault(range => range!.Value.IsMappedBy(users) && range.Value.IsMappedBy(groups));
+        new UserRange?[] { s_defaultRange, s_fallbackRange }.FirstOrDefault(range =>
+            range!.Value.IsMappedBy(users) && range.Value.IsMappedBy(groups)
+        );
 
     /// <summary>Reserves a user for a task until <see cref="Release"/> is called.</summary>
     /// <exception cref="TaskControllerException">No UID is available on this machine.</exception>
@@ -169,7 +171,10 @@ internal sealed class ServiceUsers
 
     // Check running processes too, because another node on this machine may have picked the same ID.
     private bool IsFree(uint id) =>
-        _tasks.Values.All(other => other.Id != id) && !UserAccount.Exists(id) && !UserGroup.Exists(id) && !ProcessTable.HasProcessOwnedBy(id);
+        _tasks.Values.All(other => other.Id != id)
+        && !UserAccount.Exists(id)
+        && !UserGroup.Exists(id)
+        && !ProcessTable.HasProcessOwnedBy(id);
 }
 
 /// <summary>The user assigned to a service.</summary>

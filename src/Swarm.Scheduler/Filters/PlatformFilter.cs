@@ -32,7 +32,9 @@ internal sealed class PlatformFilter : IFilterPlugin
 
         foreach (Platform desired in platforms)
         {
-            if (Fits(desired.Os, actual.Os) && Fits(NormalizeArchitecture(desired.Architecture), NormalizeArchitecture(actual.Architecture)))
+            if (
+                Fits(desired.Os, actual.Os) && Fits(NormalizeArchitecture(desired.Architecture), NormalizeArchitecture(actual.Architecture))
+            )
             {
                 return true;
             }

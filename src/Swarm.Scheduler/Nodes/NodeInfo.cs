@@ -197,7 +197,8 @@ public sealed class NodeInfo
     }
 
     /// <summary>Increments (sign 1) or decrements (sign -1) the count of tasks that are about to stop.</summary>
-    internal void CountOutgoing(string serviceId, int sign) => Tally.Add(_outgoingByService ??= new(StringComparer.Ordinal), serviceId, sign);
+    internal void CountOutgoing(string serviceId, int sign) =>
+        Tally.Add(_outgoingByService ??= new(StringComparer.Ordinal), serviceId, sign);
 
     private void CountFree()
     {

@@ -9,7 +9,11 @@ public sealed class QueueingHint
 {
     private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? _canUnblock;
 
-    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? canUnblock)
+    private QueueingHint(
+        NodeChangeKinds nodeChanges,
+        Type? objects,
+        Func<ClusterTask, IStoreObject?, IStoreObject?, bool, bool>? canUnblock
+    )
     {
         NodeChanges = nodeChanges;
         Objects = objects;

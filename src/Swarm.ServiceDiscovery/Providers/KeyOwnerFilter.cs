@@ -91,7 +91,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 {
                     string message =
                         $"the connection to the owner of {claimId} was lost. "
-                            + "The owner may have handled the request, so retry only if it is idempotent";
+                        + "The owner may have handled the request, so retry only if it is idempotent";
                     throw new HttpRequestException(e.HttpRequestError, message, e);
                 }
                 finally

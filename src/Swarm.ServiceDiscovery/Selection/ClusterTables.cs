@@ -46,7 +46,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             : [];
 
     /// <summary>Determines whether all endpoints are load balancers, which are identified by their node's ID.</summary>
-    public bool AreLoadBalancers(IReadOnlyList<SwarmEndpoint> endpoints) => endpoints.Count > 0 && endpoints.All(e => _nodes.ContainsKey(e.Id));
+    public bool AreLoadBalancers(IReadOnlyList<SwarmEndpoint> endpoints) =>
+        endpoints.Count > 0 && endpoints.All(e => _nodes.ContainsKey(e.Id));
 
     /// <summary>
     /// Explains why a service has no endpoints and how to fix it. The message is not returned again until the service has recovered.
@@ -58,7 +59,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     {
         const string HowToReport =
             "C# code must call InProcessTaskContext.ReportPort, a process must write SWARM_PORTS_FILE, "
-                + "and a container must publish its port";
+            + "and a container must publish its port";
         if (hasEndpoints && _reportedPorts.TryGetValue(serviceId, out string? port) && port == query.Port)
         {
             _reportedPorts.Remove(serviceId);

@@ -79,7 +79,9 @@ public sealed class FeedReader : IDisposable
 
             if (_waiter is { Task.IsCompleted: false })
             {
-                throw new InvalidOperationException("Another consumer is already waiting on this reader. Create a reader for each consumer.");
+                throw new InvalidOperationException(
+                    "Another consumer is already waiting on this reader. Create a reader for each consumer."
+                );
             }
 
             _waiter = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);

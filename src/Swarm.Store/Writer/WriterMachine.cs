@@ -75,10 +75,7 @@ internal sealed class WriterMachine
         }
         else if (_queue.Count >= _options.MaxQueuedCommands)
         {
-            Reject(
-                command,
-                new(SwarmErrorCode.ResourceExhausted, $"the writer queue is full ({_queue.Count} commands); try again later")
-            );
+            Reject(command, new(SwarmErrorCode.ResourceExhausted, $"the writer queue is full ({_queue.Count} commands); try again later"));
         }
         else
         {

@@ -269,8 +269,10 @@ public sealed class ClusterHistoryChecker : IDisposable
         }
 
         int inSlot = item.View.TasksBySlot(task.ServiceId, task.Slot).Count(t => ShouldRunWith(task, t) && !WasDrained(t.Id));
-        Require(inSlot <= max,
-            $"index {item.Index}: slot {task.Slot} of service {task.ServiceId} has {inSlot} tasks that should be running");
+        Require(
+            inSlot <= max,
+            $"index {item.Index}: slot {task.Slot} of service {task.ServiceId} has {inSlot} tasks that should be running"
+        );
     }
 
     // A replacement whose desired state is READY is still waiting for the old task to stop.

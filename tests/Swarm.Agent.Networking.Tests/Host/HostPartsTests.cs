@@ -165,7 +165,12 @@ public sealed class HostPartsTests
 
     /// <summary>Error 95: a kernel without VXLAN does not support the link. Error 1: the program has no permission.</summary>
     [Theory]
-    [InlineData(95, true, "the kernel lacks support for network namespaces or VXLAN (cannot add the link trial: ", "'modprobe vxlan' enables it.")]
+    [InlineData(
+        95,
+        true,
+        "the kernel lacks support for network namespaces or VXLAN (cannot add the link trial: ",
+        "'modprobe vxlan' enables it."
+    )]
     [InlineData(1, true, "the process is not permitted to configure networks.", "NET_ADMIN and SYS_ADMIN capabilities.")]
     [InlineData(1, false, "the process is not running as root.", "Start it as root.")]
     public void MachineWithoutNetworks_HasOneClearReason(int errno, bool isRoot, string reason, string advice)

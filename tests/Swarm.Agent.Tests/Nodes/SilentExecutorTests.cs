@@ -31,8 +31,7 @@ public sealed class SilentExecutorTests
         _world.UntilReported("t1", TaskState.Running);
         Assert.DoesNotContain("create t2", _silent.Calls);
         _world.Until(
-            () =>
-                _manager.Session.Request.Description.GetProblem() == "the executor 'silent' has not finished cleaning up old tasks",
+            () => _manager.Session.Request.Description.GetProblem() == "the executor 'silent' has not finished cleaning up old tasks",
             "the problem"
         );
 

@@ -94,7 +94,12 @@ public sealed class TaskManagerMachineTests
     {
         TaskManagerMachine machine = Make(Samples.Task("t1"));
         RunTo(machine, TaskOperation.Prepare);
-        machine.OperationCompleted(new TaskOutcome(TaskOperation.Prepare, TaskOutcomeKind.Temporary, "registry busy"), false, default, _now);
+        machine.OperationCompleted(
+            new TaskOutcome(TaskOperation.Prepare, TaskOutcomeKind.Temporary, "registry busy"),
+            false,
+            default,
+            _now
+        );
         Assert.Equal(TaskState.Preparing, Save(machine));
         Assert.Equal("registry busy", machine.Status.Err);
         Assert.Equal(_now + Second, machine.Next(_now).Until);

@@ -188,9 +188,7 @@ public sealed class FromFileTests
         );
 
         Assert.Equal("default\n", await NameOfClusterAsync(managers, path));
-        (await managers.CtlAsync("--client", path, "cluster", "update", "default", "--taskhistory", "7")).FailedWith(
-            "a read-only client"
-        );
+        (await managers.CtlAsync("--client", path, "cluster", "update", "default", "--taskhistory", "7")).FailedWith("a read-only client");
         (await managers.CtlAsync("--client", path, "client", "ls")).FailedWith("is for managers");
         (await managers.CtlAsync("--client", path, "--socket", "x", "node", "ls")).FailedWith("use --client or --socket, not both");
 

@@ -211,7 +211,9 @@ public sealed class ServiceExplanationTests
         other.Description = new NodeDescription { Hostname = "host-n2" };
         ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
-        SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots);
+        SlotExplanation slot = Assert.Single(
+            ServiceExplanation.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots
+        );
 
         Assert.Equal("has not reported its capabilities yet", slot.Obstacles[0].Text);
         Assert.StartsWith("does not meet node.labels.db==true", slot.Obstacles[1].Text, StringComparison.Ordinal);
@@ -253,7 +255,9 @@ public sealed class ServiceExplanationTests
         ClusterTask other = TestObjects.Task("o", new Service { Id = "s2", Spec = TestObjects.Spec("other") }, node: "n2");
         other.Endpoint = new Endpoint { Ports = { port } };
 
-        SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting, other], [CreateNode("n1", GiB), withGpu], _now).Slots);
+        SlotExplanation slot = Assert.Single(
+            ServiceExplanation.Of(service, [waiting, other], [CreateNode("n1", GiB), withGpu], _now).Slots
+        );
 
         Assert.Equal(["2 gpu needed, none free", "port 8080/tcp is already in use"], slot.Obstacles.Select(static o => o.Text));
     }
@@ -485,10 +489,7 @@ public sealed class ServiceExplanationTests
 
         string advice = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
 
-        Assert.Equal(
-            "Show the failed change with \"swarmctl service diff web\", and fix it with \"swarmctl service update web\"",
-            advice
-        );
+        Assert.Equal("Show the failed change with \"swarmctl service diff web\", and fix it with \"swarmctl service update web\"", advice);
         service.UpdateStatus.State = UpdateStatus.Types.UpdateState.Paused;
         service.PreviousSpec = TestObjects.Spec("web");
         advice = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;

@@ -147,8 +147,10 @@ public sealed class ServiceHandleTests
         );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
-        Assert.Equal("the service was removed, but its task web.1.a is still running after 3 s. Check whether node n1 is "
-            + "READY", error.Message);
+        Assert.Equal(
+            "the service was removed, but its task web.1.a is still running after 3 s. Check whether node n1 is " + "READY",
+            error.Message
+        );
     }
 
     [Fact]

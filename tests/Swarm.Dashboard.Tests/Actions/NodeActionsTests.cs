@@ -50,7 +50,10 @@ public sealed class NodeActionsTests
     {
         ActionPreview preview = Plan(1, [Samples.Node(1)], Samples.Task(_web, 1), Samples.Task(_web, 2)).Drain().Preview;
 
-        Assert.Equal(["node-1 will not receive new tasks until you activate it. Tasks still on it after one hour will stop."], preview.Effects);
+        Assert.Equal(
+            ["node-1 will not receive new tasks until you activate it. Tasks still on it after one hour will stop."],
+            preview.Effects
+        );
         Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", preview.Warnings[0], StringComparison.Ordinal);
     }
 

@@ -10,7 +10,8 @@ public sealed class WordsTests
     [InlineData("a b", "a and b")]
     [InlineData("a b c d", "a, b, c and d")]
     [InlineData("a b c d e", "a, b, c and 2 others")]
-    public void List_Items_AreASentencePart(string items, string expected) => Assert.Equal(expected, PhraseFormatter.List(items.Split(' ')));
+    public void List_Items_AreASentencePart(string items, string expected) =>
+        Assert.Equal(expected, PhraseFormatter.List(items.Split(' ')));
 
     [Theory]
     [InlineData("n1", "1 on n1")]
@@ -23,5 +24,6 @@ public sealed class WordsTests
     [InlineData(0, "0 tasks")]
     [InlineData(1, "1 task")]
     [InlineData(2000, "2,000 tasks")]
-    public void Count_Number_SelectsThePlural(long number, string expected) => Assert.Equal(expected, PhraseFormatter.Count(number, "task"));
+    public void Count_Number_SelectsThePlural(long number, string expected) =>
+        Assert.Equal(expected, PhraseFormatter.Count(number, "task"));
 }

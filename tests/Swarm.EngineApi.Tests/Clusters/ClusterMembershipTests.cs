@@ -183,7 +183,11 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
 
     [Fact]
     public void DescribeLeaveImpact_ManagerPartDoesNotRun_WarnsAboutTheConsensus() =>
-        Assert.Contains("Doing so may lose the consensus of your cluster.", ClusterMembership.DescribeLeaveImpact(null), StringComparison.Ordinal);
+        Assert.Contains(
+            "Doing so may lose the consensus of your cluster.",
+            ClusterMembership.DescribeLeaveImpact(null),
+            StringComparison.Ordinal
+        );
 
     private static void WithoutPatience(IServiceCollection services) =>
         services.Configure<DockerEngineApiOptions>(static o => o.JoinTimeout = TimeSpan.Zero);

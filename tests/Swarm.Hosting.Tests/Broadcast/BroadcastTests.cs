@@ -240,11 +240,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
             _world.RunFor(2);
         }
 
-        Assert.Contains(
-            "a subscriber to topic 'news' has not returned",
-            _world.Machines[1].Health.Description,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("a subscriber to topic 'news' has not returned", _world.Machines[1].Health.Description, StringComparison.Ordinal);
         blocked.SetResult();
         _world.RunFor(1);
 

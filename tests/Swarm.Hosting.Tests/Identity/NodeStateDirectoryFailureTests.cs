@@ -251,7 +251,8 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
 
     private static byte[] Decode(ByteString pem) => Convert.FromBase64String(pem.ToStringUtf8().Split("-----")[2]);
 
-    private static void DamageSignature(string file) => File.WriteAllText(file, TestCertificateAuthority.CorruptSignature(File.ReadAllText(file)));
+    private static void DamageSignature(string file) =>
+        File.WriteAllText(file, TestCertificateAuthority.CorruptSignature(File.ReadAllText(file)));
 
     private static NodeCredentials Save(NodeStateDirectory state, ClusterCa ca, int version)
     {

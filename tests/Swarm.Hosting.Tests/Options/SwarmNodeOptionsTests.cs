@@ -121,7 +121,10 @@ public sealed class SwarmNodeOptionsTests
 
         options.Validate();
         Assert.Equal(["app-1", "app-2", "app-3"], options.Peers);
-        Assert.Equal((PeersTests.Secret, 3, false), (options.Secret, options.DesiredManagers, EffectiveAddresses.Of(options).HasListenPort));
+        Assert.Equal(
+            (PeersTests.Secret, 3, false),
+            (options.Secret, options.DesiredManagers, EffectiveAddresses.Of(options).HasListenPort)
+        );
         Assert.Equal(Timeout.InfiniteTimeSpan, options.Cluster.Timeout);
     }
 

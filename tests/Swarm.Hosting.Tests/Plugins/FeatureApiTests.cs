@@ -398,7 +398,8 @@ public sealed class FeatureApiTests
                 new CertificateKeyPair(created.Certificate, key.KeyPem),
                 created.RootCertificate
             );
-            IRpcConnector connector = AddExternalHost(name, Loop.AddHost(name).Create("client")).CreateConnector(RpcTrust.Client(credentials));
+            IRpcConnector connector = AddExternalHost(name, Loop.AddHost(name).Create("client"))
+                .CreateConnector(RpcTrust.Client(credentials));
             return connector.Connect(manager.Endpoint, SwarmRoleNames.Manager).Invoker;
         }
 

@@ -206,7 +206,9 @@ internal sealed class SimulatedSandboxes : SandboxWorld
     private bool IsReady(SandboxMachine machine) =>
         machine is { Responds: true, Started.IsCompletedSuccessfully: true, Node.Status.IsReady: true }
         && State.Get<Node>(machine.Node.NodeId) is { Status.State: Api.NodeStatus.Types.State.Ready }
-        && (machine == Worker || (machine.Node.Lifecycle.Consensus?.Node.Members.Voters.Count == Managers && machine.Node.Status.HasLeader));
+        && (
+            machine == Worker || (machine.Node.Lifecycle.Consensus?.Node.Members.Voters.Count == Managers && machine.Node.Status.HasLeader)
+        );
 
     private string? FindPoolProblem()
     {

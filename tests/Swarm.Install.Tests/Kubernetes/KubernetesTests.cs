@@ -140,7 +140,8 @@ public sealed class KubernetesTests
             Task.FromResult(
                 shop.Log.Split('\n')
                     .Any(line =>
-                        line.Contains(leaving, StringComparison.Ordinal) && line.Contains("this manager is stopping", StringComparison.Ordinal)
+                        line.Contains(leaving, StringComparison.Ordinal)
+                        && line.Contains("this manager is stopping", StringComparison.Ordinal)
                     )
             )
         );

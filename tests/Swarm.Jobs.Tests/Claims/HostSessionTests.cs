@@ -297,7 +297,9 @@ public sealed class HostSessionTests : IDisposable
                 CommandNumbers = { Enumerable.Range(1, commands.Length).Select(static number => (ulong)number) },
             },
         };
-        return _world.Call(0, c => new ClaimRoute(c.Node.Lifecycle.Router.Connect(0, isCritical: false)).Client.WriteAsync(call).ResponseAsync);
+        return _world.Call(0, c =>
+            new ClaimRoute(c.Node.Lifecycle.Router.Connect(0, isCritical: false)).Client.WriteAsync(call).ResponseAsync
+        );
     }
 
     private sealed class LosesFirstResponse : Interceptor

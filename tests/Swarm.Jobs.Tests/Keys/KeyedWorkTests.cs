@@ -284,7 +284,9 @@ public sealed class KeyedWorkTests : IDisposable
                     },
                 },
             };
-            _world.Call(0, c => new ClaimRoute(c.Node.Lifecycle.Router.Connect(0, isCritical: false)).Client.WriteAsync(call).ResponseAsync);
+            _world.Call(0, c =>
+                new ClaimRoute(c.Node.Lifecycle.Router.Connect(0, isCritical: false)).Client.WriteAsync(call).ResponseAsync
+            );
         }
     }
 

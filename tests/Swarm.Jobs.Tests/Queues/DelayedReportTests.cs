@@ -28,11 +28,13 @@ public sealed class DelayedReportTests : IDisposable
         StartCluster().Call(0, caller => RequireNoWaitAsync(caller, () => caller.Locks.AcquireAsync("report")));
 
     [Fact]
-    public void Lock_IsReleasedAtOnce() => StartCluster().Call(0, async caller =>
-        {
-            IClusterLock held = await caller.Locks.AcquireAsync("report");
-            await RequireNoWaitAsync(caller, () => held.DisposeAsync().AsTask());
-        });
+    public void Lock_IsReleasedAtOnce() =>
+        StartCluster()
+            .Call(0, async caller =>
+            {
+                IClusterLock held = await caller.Locks.AcquireAsync("report");
+                await RequireNoWaitAsync(caller, () => held.DisposeAsync().AsTask());
+            });
 
     [Fact]
     public void Follower_OfAJobThatAlreadyRuns_StartsAtOnce()
@@ -54,7 +56,9 @@ public sealed class DelayedReportTests : IDisposable
     [InlineData(1, 0)]
     [InlineData(3, 1)]
     public void Success_IsDelayedOnlyWithSeveralManagers(int hosts, int stillRunning) =>
-        _world.Start(hosts).Call(0, async caller =>
+        _world
+            .Start(hosts)
+            .Call(0, async caller =>
             {
                 await caller.Jobs.EnqueueAsync(new Mail("a"));
                 await WaitForStartAsync("a");

@@ -182,7 +182,12 @@ public sealed class ClientAddressTests : IAsyncDisposable
 
         // The host of the task has an older version.
         _hosts.Change = n =>
-            n.Endpoints.Count > 0 ? n : n with { ClientAddressPreservation = Keep(n).ClientAddressPreservation! with { ExceptTasks = _task.Addresses } };
+            n.Endpoints.Count > 0
+                ? n
+                : n with
+                {
+                    ClientAddressPreservation = Keep(n).ClientAddressPreservation! with { ExceptTasks = _task.Addresses },
+                };
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 

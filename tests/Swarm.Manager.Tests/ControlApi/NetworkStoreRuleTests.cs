@@ -168,8 +168,7 @@ public sealed class NetworkStoreRuleTests
         await ControlRules.NetworkPoolsFull.RejectsAsync(() => CreateAsync(harness, Spec("third", "0.0.0.0/26")));
 
         Assert.Equal(
-            "the address pools (10.20.0.0/23) have no free /24 subnet: remove unused networks "
-                + "or specify a subnet for this network",
+            "the address pools (10.20.0.0/23) have no free /24 subnet: remove unused networks " + "or specify a subnet for this network",
             error.Message
         );
         Assert.Equal(2, harness.State.Count<Network>());

@@ -432,7 +432,9 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         ReportIdentity("l2");
         _world.Scale(Db, 1);
 
-        AssertWaits("its data was on n1, but the volume rows no longer exists there: it was deleted, and a different volume now has its name");
+        AssertWaits(
+            "its data was on n1, but the volume rows no longer exists there: it was deleted, and a different volume now has its name"
+        );
         _world.Do(static tx => DataLocationService.Forget(tx, new() { ServiceId = Db, Copies = { ["rows"] = "n1" } }));
 
         Assert.Equal("l2", DataLocationRecords.GetExpectedIdentity(AssertRunsOn("n1"), "rows"));
@@ -453,7 +455,9 @@ public sealed partial class LocalDataTests : IAsyncDisposable
 
         Assert.Equal("l1", DataLocationRecords.GetExpectedIdentity(_world.MustRunIn(Db, 1), "rows"));
         SetStatus(TaskState.Rejected, StatusText.Create("rejected", StatusReason.DataGone), "any words");
-        AssertWaits("its data was on n1, but the volume rows no longer exists there: it was deleted, and a different volume now has its name");
+        AssertWaits(
+            "its data was on n1, but the volume rows no longer exists there: it was deleted, and a different volume now has its name"
+        );
         Assert.Equal(PendingReason.DeletedVolume, PendingReason.SubjectOf(_world.MustRunIn(Db, 1)));
 
         void SetStatus(TaskState state, string message, string error)

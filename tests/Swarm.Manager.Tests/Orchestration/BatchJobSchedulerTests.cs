@@ -131,7 +131,8 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
 
         _world.Advance((40 * Minute) + 2);
 
-        string skipped = "3 times from 2026-01-01 00:20 UTC to 2026-01-01 00:40 UTC: skipped, because the previous run was still in progress";
+        string skipped =
+            "3 times from 2026-01-01 00:20 UTC to 2026-01-01 00:40 UTC: skipped, because the previous run was still in progress";
         Assert.Equal(["2026-01-01 00:10 UTC: started (run 0)", skipped], History(_world));
         Assert.Equal(skipped, Status(_world).Problem);
     }

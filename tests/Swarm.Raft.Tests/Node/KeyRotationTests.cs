@@ -64,7 +64,9 @@ public sealed class KeyRotationTests
 
             said = Say(group, said, 1);
             group.Until(() => group.Members.Values.All(m => m.Machine.AppliedCommands.Count == said));
-            Assert.All(group.Members.Values, m => Assert.Equal(Enumerable.Range(1, said).Select(static n => $"{n}"), m.Machine.AppliedCommands));
+            Assert.All(group.Members.Values, m =>
+                Assert.Equal(Enumerable.Range(1, said).Select(static n => $"{n}"), m.Machine.AppliedCommands)
+            );
         }
     }
 

@@ -75,7 +75,9 @@ public sealed class RaftNodeHistoryTests
             Look();
             List<string> said = _group.Members.Values.Select(static m => m.Machine.AppliedCommands).MaxBy(static s => s.Count)!;
             _group.Until(() => _group.Members.Values.All(m => m.Machine.AppliedCommands.Contains("end")));
-            Assert.All(_group.Members.Values, m => Assert.Equal(said.Take(m.Machine.AppliedCommands.Count), m.Machine.AppliedCommands.Take(said.Count)));
+            Assert.All(_group.Members.Values, m =>
+                Assert.Equal(said.Take(m.Machine.AppliedCommands.Count), m.Machine.AppliedCommands.Take(said.Count))
+            );
             Assert.All(_acknowledged, text => Assert.Contains(text, said));
             Assert.All(_rejected, text => Assert.DoesNotContain(text, said));
             Assert.Equal(said.Where(static s => s != "end").Distinct().Count(), said.Count(static s => s != "end"));

@@ -20,7 +20,9 @@ public sealed class RaftNodeTests
         group.Until(() => group.Members.Values.All(static member => member.Machine.AppliedCommands.Count == 100));
 
         Assert.Equal(Enumerable.Range(1, 100), answers.Select(static answer => (int)answer.Result!));
-        Assert.All(group.Members.Values, static m => Assert.Equal(Enumerable.Range(1, 100).Select(static n => $"{n}"), m.Machine.AppliedCommands));
+        Assert.All(group.Members.Values, static m =>
+            Assert.Equal(Enumerable.Range(1, 100).Select(static n => $"{n}"), m.Machine.AppliedCommands)
+        );
     }
 
     [Fact]

@@ -93,9 +93,8 @@ public sealed class TcpRaftTransportTests
             p.Contains($"{two.Listen}", StringComparison.Ordinal)
             && p.Contains("this member belongs to group 'other', not 'test'", StringComparison.Ordinal)
         );
-        Assert.Contains(
-            caller.Problems,
-            p => p.Contains("this is member 3, but member 9 expected member 4 at this address", StringComparison.Ordinal)
+        Assert.Contains(caller.Problems, p =>
+            p.Contains("this is member 3, but member 9 expected member 4 at this address", StringComparison.Ordinal)
         );
         await other.UntilAsync(() => other.Problems.Any(p => p.Contains("not of 'test'", StringComparison.Ordinal)));
     }

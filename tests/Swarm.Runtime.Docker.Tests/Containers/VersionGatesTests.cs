@@ -15,8 +15,7 @@ public class VersionGatesTests
         ["an init process (init)"] = () => Tasks.Of(static s => s.Init = true),
         ["a volume label"] = () => Volume(static o => o.Labels["a"] = "b"),
         ["a mount's volume driver"] = () => Volume(static o => o.DriverConfig = new Driver { Name = "local" }),
-        ["a health check start period"] = () =>
-            Health(new HealthConfig { StartPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
+        ["a health check start period"] = () => Health(new HealthConfig { StartPeriod = Duration.FromTimeSpan(TimeSpan.FromSeconds(1)) }),
         ["a named pipe mount"] = () =>
             Tasks.Of(static s =>
                 s.Mounts.Add(

@@ -338,7 +338,16 @@ internal sealed partial class SimulatedShop
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            Func<string, Task>[] actions = [CallAsync, RunBatchAsync, EnqueueContinuationAsync, SyncAsync, ScheduleAsync, RaceAsync, CancelAsync];
+            Func<string, Task>[] actions =
+            [
+                CallAsync,
+                RunBatchAsync,
+                EnqueueContinuationAsync,
+                SyncAsync,
+                ScheduleAsync,
+                RaceAsync,
+                CancelAsync,
+            ];
             while (true)
             {
                 await branch.WorkAsync(9, lifetime.ApplicationStopping);

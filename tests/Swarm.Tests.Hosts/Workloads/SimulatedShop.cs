@@ -281,7 +281,10 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         _hostsByJob.TryAdd(attempt.UniqueKey, []);
         _hostsByJob[attempt.UniqueKey].Add(host);
         CrashRecord crashes = run.Claim.Crashes ?? new();
-        Require(!NeverRemovesLiveNodes || crashes.Deaths <= _stops.Keys.Count(WasKilled), $"{run.Id} is blamed for more deaths than there were");
+        Require(
+            !NeverRemovesLiveNodes || crashes.Deaths <= _stops.Keys.Count(WasKilled),
+            $"{run.Id} is blamed for more deaths than there were"
+        );
         if (crashes.DeadLeaseIds.Count > 0)
         {
             _suspects.RemoveAll(other =>

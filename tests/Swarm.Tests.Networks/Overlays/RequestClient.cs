@@ -17,7 +17,12 @@ internal sealed class RequestClient
 
     public RequestClient(Action<RequestClient> work)
     {
-        Completion = Task.Factory.StartNew(() => work(this), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        Completion = Task.Factory.StartNew(
+            () => work(this),
+            CancellationToken.None,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
     }
 
     /// <summary>Completes when the client stops, or faults if a request fails.</summary>

@@ -44,7 +44,9 @@ internal sealed class HostFlags
         if (result.GetValue(Hosts.Replace) is [var first, ..] given && given.All(h => IsHostsFileEntry(h) == IsHostsFileEntry(first)))
         {
             string[] removed = result.GetValue(Hosts.Remove) ?? [];
-            hosts.AddRange([.. before.Where(h => IsHostsFileEntry(h) != IsHostsFileEntry(first) && !hosts.Contains(h) && !removed.Contains(KeyOf(h)))]);
+            hosts.AddRange([
+                .. before.Where(h => IsHostsFileEntry(h) != IsHostsFileEntry(first) && !hosts.Contains(h) && !removed.Contains(KeyOf(h))),
+            ]);
         }
 
         Cli.Require(

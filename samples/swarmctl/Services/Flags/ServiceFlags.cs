@@ -34,12 +34,7 @@ internal sealed class ServiceFlags
         );
 
     public Option<string[]> Entrypoint { get; } =
-        Flag.Many<string>(
-            "--entrypoint",
-            "Same as --command, but as a single string, such as \"sh -c\"",
-            "command",
-            SpecText.SplitWords
-        );
+        Flag.Many<string>("--entrypoint", "Same as --command, but as a single string, such as \"sh -c\"", "command", SpecText.SplitWords);
 
     public Option<string[]> Args { get; } = Flag.Texts("--args", "Program argument; repeat the flag for each argument", "argument");
 

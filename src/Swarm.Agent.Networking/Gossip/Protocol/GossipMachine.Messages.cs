@@ -20,7 +20,9 @@ internal sealed partial class GossipMachine
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
         Step(now, () =>
-            Guard(() => GossipReader.Read(message, MaxDecompressedPacketBytes, (kind, content) => Guard(() => OnPacketPart(kind, content, from))))
+            Guard(() =>
+                GossipReader.Read(message, MaxDecompressedPacketBytes, (kind, content) => Guard(() => OnPacketPart(kind, content, from)))
+            )
         );
     }
 

@@ -141,7 +141,8 @@ internal sealed partial class GossipMachine
     private void SynchronizeWith(Member member) => Connect(member, ConnectionKind.Exchange, CreateExchange(isJoin: false));
 
     private bool HasBroadcasts() =>
-        _members.Broadcasts.Count > 0 || _database.Networks.Values.Any(static n => n.LocalBroadcasts.Count > 0 || n.RelayedBroadcasts.Count > 0);
+        _members.Broadcasts.Count > 0
+        || _database.Networks.Values.Any(static n => n.LocalBroadcasts.Count > 0 || n.RelayedBroadcasts.Count > 0);
 
     private void SendBroadcasts()
     {

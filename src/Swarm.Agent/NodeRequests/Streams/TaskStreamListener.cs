@@ -83,7 +83,8 @@ internal sealed partial class TaskStreamListener
         });
     }
 
-    private string LocalManagerAddress => _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
+    private string LocalManagerAddress =>
+        _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
 
     private bool ShouldListen => _hasSession is not null && !_stopping.IsCancellationRequested && _tasks.Assigned.Any();
 

@@ -139,11 +139,7 @@ internal static class PathDiagnosis
             && receiver.Spec?.Restart?.Condition == Swarm.Api.RestartPolicy.Types.RestartCondition.None
         )
         {
-            return new NetworkProblem(
-                description,
-                "a cluster operator",
-                "remove its sandbox, run or batch job, and start a new one"
-            );
+            return new NetworkProblem(description, "a cluster operator", "remove its sandbox, run or batch job, and start a new one");
         }
 
         return receiver.Spec?.Attachment is not null

@@ -22,11 +22,7 @@ internal static class TextRules
     public static readonly SpecRule Cpus = new("text-cpus", InvalidArgument, "use a number of CPUs such as 0.5");
 
     /// <summary>A CPU count can have at most nine decimal places.</summary>
-    public static readonly SpecRule CpuDigits = new(
-        "text-cpu-digits",
-        InvalidArgument,
-        "use at most nine decimal places, such as 0.5"
-    );
+    public static readonly SpecRule CpuDigits = new("text-cpu-digits", InvalidArgument, "use at most nine decimal places, such as 0.5");
 
     /// <summary>A ratio must be from 0 to 1.</summary>
     public static readonly SpecRule Ratio = new("text-ratio", InvalidArgument, "use a number from 0 to 1, such as 0.25");
@@ -107,11 +103,7 @@ internal static class TextRules
     );
 
     /// <summary>A subnet must be in CIDR notation.</summary>
-    public static readonly SpecRule Subnet = new(
-        "text-subnet",
-        InvalidArgument,
-        "use CIDR notation, such as 10.5.0.0/24"
-    );
+    public static readonly SpecRule Subnet = new("text-subnet", InvalidArgument, "use CIDR notation, such as 10.5.0.0/24");
 
     /// <summary>An IP address must be well formed.</summary>
     public static readonly SpecRule Address = new("text-address", InvalidArgument, "use an IP address, such as 10.5.0.1");
@@ -145,11 +137,7 @@ internal static class TextRules
     );
 
     /// <summary>A mount's fields must match its type. Arguments: the fields and the type that supports them.</summary>
-    public static readonly SpecRule MountOptions = new(
-        "text-mount-options",
-        InvalidArgument,
-        "{0} apply only to type {1}: add type={1}"
-    );
+    public static readonly SpecRule MountOptions = new("text-mount-options", InvalidArgument, "{0} apply only to type {1}: add type={1}");
 
     /// <summary>A Boolean field must be true or false. Argument: the field.</summary>
     public static readonly SpecRule TrueOrFalse = new("text-true-or-false", InvalidArgument, "use {0}=true or {0}=false");

@@ -149,9 +149,7 @@ internal sealed record EngineReply(int Status, string ContentType, ReadOnlyMemor
     public EngineApiException CreateError() =>
         new(
             IsSuccess ? StatusCodes.Status502BadGateway : Status,
-            JsonFields.Parse(Body.Span).GetText("message") is { Length: > 0 } text
-                ? text
-                : $"the Docker Engine returned status {Status}"
+            JsonFields.Parse(Body.Span).GetText("message") is { Length: > 0 } text ? text : $"the Docker Engine returned status {Status}"
         );
 
     /// <summary>Sends the response to the client.</summary>

@@ -37,7 +37,9 @@ internal sealed partial class ClaimController : ISuspectSource
 
     // Nothing may be placed until it is known which claims are suspects.
     private bool TryCatchUp(IControllerContext context) =>
-        _index.TryLoadClaims(context.Head, context.Time) && _index.AbandonedLeases.TryProcessAll(context, TryEndLease) && TryClearCrashCounts(context);
+        _index.TryLoadClaims(context.Head, context.Time)
+        && _index.AbandonedLeases.TryProcessAll(context, TryEndLease)
+        && TryClearCrashCounts(context);
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {

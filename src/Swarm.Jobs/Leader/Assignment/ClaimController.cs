@@ -192,7 +192,8 @@ internal sealed partial class ClaimController : IController
             }
         }
 
-        return work.PendingCancellations.Count == 0 || context.TryChangeAll(work.PendingCancellations, static (claims, job) => claims.End(job, State.Cancelled));
+        return work.PendingCancellations.Count == 0
+            || context.TryChangeAll(work.PendingCancellations, static (claims, job) => claims.End(job, State.Cancelled));
 
         void ExpireSome(ClaimTransaction claims)
         {

@@ -64,7 +64,10 @@ internal static class ClaimPlacement
             int maxChecks = work.Rules.IsJob ? ClaimLimits.MaxBatch : int.MaxValue;
             foreach (ClaimEntry suspect in work.Suspects.Take(maxChecks).TakeWhile(Fits))
             {
-                if (!work.Rules.IsJob || plan.Count(other => other.Claim.Partition == suspect.Partition) < queue.GetAvailableCapacity(suspect.Partition))
+                if (
+                    !work.Rules.IsJob
+                    || plan.Count(other => other.Claim.Partition == suspect.Partition) < queue.GetAvailableCapacity(suspect.Partition)
+                )
                 {
                     Place(suspect, rules);
                 }
@@ -124,7 +127,8 @@ internal static class ClaimPlacement
         bool Fits(ClaimEntry claim) =>
             plan.Count < room && targets[claim.Work].Exists(static target => target.IsFree) && IsBelowLimit(claim.Work);
 
-        bool IsBelowLimit(WorkIndex kind) => kind.GetAvailableCapacity() is not { } kindRoom || plan.Count < kindRoom || CountPlanned(kind) < kindRoom;
+        bool IsBelowLimit(WorkIndex kind) =>
+            kind.GetAvailableCapacity() is not { } kindRoom || plan.Count < kindRoom || CountPlanned(kind) < kindRoom;
 
         int CountPlanned(WorkIndex kind) => plan.Count(other => other.Claim.Work == kind || kind.Aliases.Contains(other.Claim.Work));
 
@@ -151,7 +155,12 @@ internal static class ClaimPlacement
             return hosts.Any(host => host.Offers(work)) ? WaitReason.NoReadyHost : WaitReason.NoHost;
         }
 
-        if (claim is null || work.GetAvailableCapacity() == 0 || work.Queue.AvailableCapacity == 0 || work.Queue.GetAvailableCapacity(claim.Partition) == 0)
+        if (
+            claim is null
+            || work.GetAvailableCapacity() == 0
+            || work.Queue.AvailableCapacity == 0
+            || work.Queue.GetAvailableCapacity(claim.Partition) == 0
+        )
         {
             return WaitReason.Limit;
         }

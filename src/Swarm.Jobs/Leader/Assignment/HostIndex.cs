@@ -145,7 +145,8 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostna
     public static HostLoss Of(HostIndex host)
     {
         int onTrial = host.OnTrial.Count(static claim => claim is { MustConfirmStart: false, Work.Rules.RunsIndefinitely: true });
-        int suspects = onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.RunsIndefinitely: true });
+        int suspects =
+            onTrial > 0 ? onTrial : host.Claims.Count(static claim => claim is { Suspicions: > 0, Work.Rules.RunsIndefinitely: true });
         return new HostLoss(onTrial + host.ReplicasOnTrial.Count > 0, (uint)((suspects + Groups - 1) / Groups), host.Node.Hostname ?? "")
         {
             HadSeveralSuspectJobs =

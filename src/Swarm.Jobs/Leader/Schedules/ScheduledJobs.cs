@@ -173,7 +173,9 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     )
     {
         var dialect = (CronDialect)schedule.Rule.Dialect;
-        if (!CronSchedule.TryParse(schedule.Rule.Expression, dialect, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone))
+        if (
+            !CronSchedule.TryParse(schedule.Rule.Expression, dialect, schedule.Rule.TimeZone, ChangedAt!.Value, out rule, out problem, zone)
+        )
         {
             return false;
         }

@@ -81,7 +81,9 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
             string? circumstance = FindHostCondition(run, runner, e, started);
             bool isStopping = runner.IsStopping;
             return await runner.ReportFailureAsync(run, () =>
-                circumstance is null ? Fail(run, e, runner.Logger, canRetry: true) : ReleaseForRetry(run, e, runner.Logger, circumstance, isStopping)
+                circumstance is null
+                    ? Fail(run, e, runner.Logger, canRetry: true)
+                    : ReleaseForRetry(run, e, runner.Logger, circumstance, isStopping)
             );
         }
     }

@@ -48,8 +48,7 @@ internal sealed class TypedJobWork<TJob>(
         // name.
         if (typeof(TJob) == typeof(EmptyJob) && !job.Arguments.IsEmpty && !job.Arguments.Span.SequenceEqual("{}"u8))
         {
-            const string Message =
-                "This job has arguments, but on this host its kind name belongs to a schedule. Rename the schedule.";
+            const string Message = "This job has arguments, but on this host its kind name belongs to a schedule. Rename the schedule.";
             throw new UnreadableJobException(new JsonException(Message));
         }
 

@@ -118,7 +118,7 @@ internal sealed class StateCheck(
         {
             string problem =
                 $"this manager has a leader but has stopped following the log: it has applied nothing after entry {index} for a minute. "
-                    + "Check its disk and whether its messages reach the leader";
+                + "Check its disk and whether its messages reach the leader";
             _stall = new Stall(index, problem);
             ConsensusLog.StateNotTrusted(logger, problem);
         }
@@ -166,8 +166,8 @@ internal sealed class StateCheck(
             string nodeId = consensus.Members.Find(consensus.RaftId)?.NodeId ?? "";
             _difference =
                 $"this manager's state differs from that of {string.Join(", ", different)} after entry {index}. "
-                    + "Make a backup and check this machine's memory. "
-                    + $"If the other managers are healthy, run 'swarmctl node demote {nodeId}', then promote this node again";
+                + "Make a backup and check this machine's memory. "
+                + $"If the other managers are healthy, run 'swarmctl node demote {nodeId}', then promote this node again";
             ConsensusLog.StateNotTrusted(logger, _difference);
         }
     }

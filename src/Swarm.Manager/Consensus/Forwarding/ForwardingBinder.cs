@@ -46,7 +46,8 @@ internal sealed class ForwardingBinder(LeaderForwarding owner) : ServiceBinderBa
             new LeaderForwardingCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
         );
 
-    private static bool IsSessionMethod(IMethod method) => method.ServiceName is "docker.swarmkit.v1.Dispatcher" or "swarm.ext.v1.Departure";
+    private static bool IsSessionMethod(IMethod method) =>
+        method.ServiceName is "docker.swarmkit.v1.Dispatcher" or "swarm.ext.v1.Departure";
 
     private ServerStreamingServerMethod<TRequest, TResponse> Forward<TRequest, TResponse>(
         Method<TRequest, TResponse> method,

@@ -58,8 +58,7 @@ internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) 
         }
 
         uint id = BinaryPrimitives.ReadUInt32LittleEndian(payload.AsSpan(1));
-        DataKey key = now.Keys.FirstOrDefault(k => k.Id == id)
-            ?? throw Unreadable($"its data key {id} is not in this manager's key file");
+        DataKey key = now.Keys.FirstOrDefault(k => k.Id == id) ?? throw Unreadable($"its data key {id} is not in this manager's key file");
         byte[] text = KeyEncryption.Decrypt(key.Derive(Purpose), payload.AsSpan(HeaderBytes), payload.AsSpan(0, HeaderBytes))
             ?? throw Unreadable("it has been modified since it was written");
         Volatile.Write(ref _usedKey, id);

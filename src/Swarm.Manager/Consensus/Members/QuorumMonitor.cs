@@ -100,7 +100,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         {
             advice =
                 $"The log of {string.Join(", ", repairing.Select(GetName))} is corrupt, and only a quorum of the other managers can "
-                    + "repair it. ";
+                + "repair it. ";
         }
 
         // A fully isolated manager cannot tell whether the fault is local or remote.
@@ -109,7 +109,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
         {
             advice +=
                 $"This manager cannot reach any other manager: {missing}. If they are running, they may have a leader: "
-                    + "restore this machine's network connectivity. Otherwise, start them. ";
+                + "restore this machine's network connectivity. Otherwise, start them. ";
         }
         else if (unreachable.Count > 0)
         {

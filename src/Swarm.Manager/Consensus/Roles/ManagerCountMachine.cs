@@ -378,7 +378,8 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         return hasEnded || isUrgent ? SettleDelay : EphemeralDelay;
     }
 
-    private bool WillNotReturn(Node manager, DateTimeOffset now) => manager.IsEphemeral() && GetDowntime(manager, now) >= EphemeralGracePeriod;
+    private bool WillNotReturn(Node manager, DateTimeOffset now) =>
+        manager.IsEphemeral() && GetDowntime(manager, now) >= EphemeralGracePeriod;
 
     // Demote the leader last, so that stopping all managers is not delayed by extra elections.
     private ManagerChange? DemoteStopping(IEnumerable<Node> stopping) =>

@@ -93,7 +93,8 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         {
             if (error is null && (data.IsEmpty || data.Length >= SpecValidator.SecretBytesLimit))
             {
-                error = $"the driver returned {data.Length} bytes. A secret must be at least 1 byte and less than "
+                error =
+                    $"the driver returned {data.Length} bytes. A secret must be at least 1 byte and less than "
                     + $"{SpecValidator.SecretBytesLimit} bytes";
             }
 

@@ -88,7 +88,11 @@ internal sealed class SchedulingController : IController
 
         while (_unwanted.TryPeek(out string? id))
         {
-            if (context.Head.Get<ClusterTask>(id) is { } task && IsUnwanted(task) && !context.TryUpdateOrSkip(task, tx => ShutDown(tx, task)))
+            if (
+                context.Head.Get<ClusterTask>(id) is { } task
+                && IsUnwanted(task)
+                && !context.TryUpdateOrSkip(task, tx => ShutDown(tx, task))
+            )
             {
                 return true;
             }

@@ -126,7 +126,10 @@ internal static class SlotPlanner
         // With start-first, another task in the slot may still be running. The new task neither waits for it nor stops it.
         TaskState desired = RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: false, head);
         int restarts = RestartSupervisor.CountRestarts(main);
-        return new SlotDecision(info, main, Replace, null) { Event = RestartSupervisor.TerminatedUnprompted(main) ? "restart" : "reschedule" };
+        return new SlotDecision(info, main, Replace, null)
+        {
+            Event = RestartSupervisor.TerminatedUnprompted(main) ? "restart" : "reschedule",
+        };
 
         void Replace(IStoreTransaction tx)
         {

@@ -113,7 +113,11 @@ internal sealed class UpdateSupervisor(
 
         if (areReady != service.HasWaitingCanaries())
         {
-            return Write(service, State.Updating, StatusText.Create(areReady ? StatusReason.CanariesAwaitingPromotion : StatusReason.CanariesStarting));
+            return Write(
+                service,
+                State.Updating,
+                StatusText.Create(areReady ? StatusReason.CanariesAwaitingPromotion : StatusReason.CanariesStarting)
+            );
         }
 
         return new Step(Write: null, areReady ? promotion : monitored);

@@ -37,7 +37,13 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
         if (needed.RemoveWhere(p => p.Protocol == IpvsProtocol.Udp && p.Port == desired.TunnelPort) > 0)
         {
             unpublished.Add(
-                Fail(IpvsProtocol.Udp, desired.TunnelPort, "it is reserved for task-to-task traffic. Publish a different port", null, failures)
+                Fail(
+                    IpvsProtocol.Udp,
+                    desired.TunnelPort,
+                    "it is reserved for task-to-task traffic. Publish a different port",
+                    null,
+                    failures
+                )
             );
         }
 

@@ -92,7 +92,8 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
         if (Peers.Count < MinPeers || !Peers.Contains(address))
         {
             return new BootstrapStep.Wait(
-                $"no manager is responding, and the peers for a new cluster are: {FormatAddresses(Peers)}. {HowToChangePeers}");
+                $"no manager is responding, and the peers for a new cluster are: {FormatAddresses(Peers)}. {HowToChangePeers}"
+            );
         }
 
         // A host that appeared in DNS later may belong to a cluster that the agreed peers don't know about.

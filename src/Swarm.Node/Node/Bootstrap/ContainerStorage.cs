@@ -12,7 +12,7 @@ internal static class ContainerStorage
 
     public const string PeerRisk =
         "this node is ephemeral: it leaves the cluster when it stops. If all hosts stop at once, the stored objects are lost. "
-            + "Mount a volume there, or accept the risk by setting SwarmNodeOptions.Storage.IsEphemeral = true";
+        + "Mount a volume there, or accept the risk by setting SwarmNodeOptions.Storage.IsEphemeral = true";
 
     /// <summary>
     /// Checks whether the process is running in a Linux container and the directory is not on a volume. Returns false if this cannot be
@@ -49,7 +49,9 @@ internal static class ContainerStorage
             .LastOrDefault();
         return mount is not null
             && (
-                mount.MountPoint == "/" || mount.Type == "tmpfs" || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal)
+                mount.MountPoint == "/"
+                || mount.Type == "tmpfs"
+                || mount.Source.Contains("/kubernetes.io~empty-dir/", StringComparison.Ordinal)
             );
     }
 

@@ -28,7 +28,7 @@ internal sealed class FormationCalls(
     private const int MaxProblemLength = 300;
     private const string SecretMismatchMessage =
         "it has a different secret or cluster name. Set the same SwarmNodeOptions.Secret and Cluster.Name on all machines. "
-            + "To rotate the secret, set Cluster.PreviousSecret to the old one";
+        + "To rotate the secret, set Cluster.PreviousSecret to the old one";
 
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan WaitAfterManager = TimeSpan.FromMilliseconds(500);

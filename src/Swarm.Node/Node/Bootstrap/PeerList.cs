@@ -89,7 +89,10 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
         }
 
         Lazy<IPAddress[]> local = new(network.GetAddresses);
-        (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsLocalEntry(peer.Entry, peer.Addresses, options, nodeName, local))];
+        (string Entry, IPAddress[] Addresses)[] own =
+        [
+            .. found.Where(peer => IsLocalEntry(peer.Entry, peer.Addresses, options, nodeName, local)),
+        ];
         if (own.Length > 1)
         {
             throw new SwarmException(
@@ -149,7 +152,13 @@ internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork netwo
 
     private static bool IsIPv6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
 
-    private static bool IsLocalEntry(string entry, IPAddress[] addresses, EffectiveAddresses options, string nodeName, Lazy<IPAddress[]> local)
+    private static bool IsLocalEntry(
+        string entry,
+        IPAddress[] addresses,
+        EffectiveAddresses options,
+        string nodeName,
+        Lazy<IPAddress[]> local
+    )
     {
         string configured;
         if (options.Advertise.Length > 0)

@@ -24,7 +24,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     /// <summary>Recovery advice for when only workers remain. Workers don't accept connections, so they look like missing peers.</summary>
     public const string AllManagersLostAdvice =
         "Check whether a manager is still running on any host. The stored objects are lost only if none is. "
-            + "In that case, restart all hosts with empty state directories";
+        + "In that case, restart all hosts with empty state directories";
 
     /// <summary>
     /// How long to go without a manager before showing <see cref="AllManagersLostAdvice"/>. Longer than a normal startup or handover.
@@ -87,7 +87,9 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
     public override string GetSelectedAddress(ManagerAddress manager) => context.Addresses.Advertise;
 
     public override async Task<string?> FindAddressAsync(ManagerAddress manager, CancellationToken cancellationToken) =>
-        (await list.FindLocalPeerAsync(EffectiveAddresses.Of(context.Configured), context.Configured.NodeName, cancellationToken))?.Advertise;
+        (
+            await list.FindLocalPeerAsync(EffectiveAddresses.Of(context.Configured), context.Configured.NodeName, cancellationToken)
+        )?.Advertise;
 
     // An existing cluster member must start even if it can't find its peer entry.
     public override async Task SelectLocalAddressesAsync(CancellationToken cancellationToken)

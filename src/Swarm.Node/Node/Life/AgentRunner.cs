@@ -53,7 +53,12 @@ internal sealed class AgentRunner(
     /// <param name="isAlone">True to use only the local manager, after a recovery.</param>
     /// <param name="stopping">Canceled when the node stops or leaves, which aborts startup and suppresses further events.</param>
     /// <exception cref="SwarmException">No manager is known, or the stored tasks cannot be read.</exception>
-    public async Task<NodeLifecycleInput> StartAsync(CertificateRenewer renewer, SeededRandom random, bool isAlone, CancellationToken stopping)
+    public async Task<NodeLifecycleInput> StartAsync(
+        CertificateRenewer renewer,
+        SeededRandom random,
+        bool isAlone,
+        CancellationToken stopping
+    )
     {
         _renewer = renewer;
         _stopping = stopping;

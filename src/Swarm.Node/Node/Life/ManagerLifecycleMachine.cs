@@ -89,7 +89,8 @@ internal sealed class ManagerLifecycleMachine(NodeRole role, bool hasData, bool 
     public bool IsOff => _activity == Activity.Off;
 
     /// <summary>Gets whether the node can leave without a demotion: it is a worker, or it was removed.</summary>
-    public bool CanLeaveWithoutDemotion => (Role != NodeRole.Manager && IsOff && _data == Data.None) || (IsNodeRemoved && _activity != Activity.Running);
+    public bool CanLeaveWithoutDemotion =>
+        (Role != NodeRole.Manager && IsOff && _data == Data.None) || (IsNodeRemoved && _activity != Activity.Running);
 
     public SwarmNodeState State
     {

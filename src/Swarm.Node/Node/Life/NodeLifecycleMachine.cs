@@ -157,7 +157,9 @@ internal sealed class NodeLifecycleMachine(TimeSpan startTimeout)
                 OnDuplicateDetected();
                 break;
             case NodeLifecycleInput.AddressChanged when IsRunning:
-                _outputs.Add(new NodeLifecycleOutput.Interrupted("this machine's address has changed. The node will restart its components"));
+                _outputs.Add(
+                    new NodeLifecycleOutput.Interrupted("this machine's address has changed. The node will restart its components")
+                );
                 _shutdown = BeginShutdown(null) with { Reenters = true };
                 break;
             case NodeLifecycleInput.Faulted faulted when _manager is not null && _shutdown is null:
@@ -389,7 +391,9 @@ internal sealed class NodeLifecycleMachine(TimeSpan startTimeout)
     {
         if (_manager is not null && _shutdown is null && !IsLeaving)
         {
-            _outputs.Add(new NodeLifecycleOutput.Interrupted($"{reason}. The node will delete its state and rejoin its peers as a new node"));
+            _outputs.Add(
+                new NodeLifecycleOutput.Interrupted($"{reason}. The node will delete its state and rejoin its peers as a new node")
+            );
             _shutdown = BeginShutdown(null, stopsTasks: true, deletesState: true) with { Reenters = true };
         }
     }

@@ -193,7 +193,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
         HostingLog.UnhandledException(_context.Logger, e.MailboxName, e.Exception);
         string error =
             $"unexpected error in node component '{e.MailboxName}': {e.Exception.Message.TrimEnd('.')}. "
-                + "See the log for details, and restart the application";
+            + "See the log for details, and restart the application";
         if (_context.Change(state => state.UnhandledError.Length > 0 ? state : state with { UnhandledError = error }))
         {
             _context.Mailbox.Post(() => Step(new NodeLifecycleInput.Faulted(e.Exception)));
@@ -279,7 +279,10 @@ internal sealed class NodeLifecycleRunner : IDisposable
                 }
 
                 _context.Mailbox.Observe(
-                    RunAsync(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifecycleInput.EntryFailed(e))
+                    RunAsync(
+                        () => _entry.CreateIdentityAsync(create.Kind, _stopping.Token),
+                        static e => new NodeLifecycleInput.EntryFailed(e)
+                    )
                 );
                 break;
             case NodeLifecycleOutput.StartRenewal:
@@ -300,7 +303,9 @@ internal sealed class NodeLifecycleRunner : IDisposable
                 _context.Mailbox.Observe(StopPartAsync(() => StopAgentAsync(stop.StopTasks), new NodeLifecycleInput.AgentStopped()));
                 break;
             case NodeLifecycleOutput.StartManager:
-                _context.Mailbox.Observe(RunAsync(StartManagerAsync, e => new NodeLifecycleInput.ManagerFailed(e, _managers.KnewOtherManagers())));
+                _context.Mailbox.Observe(
+                    RunAsync(StartManagerAsync, e => new NodeLifecycleInput.ManagerFailed(e, _managers.KnewOtherManagers()))
+                );
                 break;
             case NodeLifecycleOutput.CancelManagerStart:
                 _managerStart?.Cancel();
@@ -591,7 +596,13 @@ internal sealed class NodeLifecycleRunner : IDisposable
         else if (call == UserCall.Enter && State is SwarmNodeState.Worker or SwarmNodeState.Manager)
         {
             string directory = _context.Dependencies.ManagerState.Path;
-            HostingLog.NodeRunning(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role, directory);
+            HostingLog.NodeRunning(
+                _context.Logger,
+                _context.Current.NodeId,
+                _context.Current.Organization,
+                _context.Current.Role,
+                directory
+            );
             if (_context.Dependencies.LacksVolume && Manager?.Consensus.Members.All.Count == 1)
             {
                 HostingLog.NoVolume(_context.Logger, directory, ContainerStorage.SingleHostRisk);

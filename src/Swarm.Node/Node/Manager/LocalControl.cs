@@ -28,7 +28,8 @@ internal sealed class LocalControl : IAsyncDisposable
     public CallInvoker Invoker => _connection.Invoker;
 
     /// <summary>Opens an additional connection with a separate concurrent call limit. Thread-safe.</summary>
-    public IRpcConnection Connect(bool isCritical) => (isCritical ? _critical : _regular).Connector.Connect(Address, SwarmRoleNames.Manager);
+    public IRpcConnection Connect(bool isCritical) =>
+        (isCritical ? _critical : _regular).Connector.Connect(Address, SwarmRoleNames.Manager);
 
     public async ValueTask DisposeAsync()
     {

@@ -88,7 +88,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
 
         if (
             !context.Membership.ExpectsOthers
-            && State.OpenOrRecoverAsSoleManager(opened, context.Current.Organization, context.Options.Recovery.ForceNewClusterFrom) is { } single
+            && State.OpenOrRecoverAsSoleManager(opened, context.Current.Organization, context.Options.Recovery.ForceNewClusterFrom)
+                is { } single
         )
         {
             return single;

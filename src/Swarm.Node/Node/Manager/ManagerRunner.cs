@@ -45,7 +45,7 @@ internal sealed class ManagerRunner(
 
     private const string Repairing =
         "this manager's log was corrupt. It will not vote until the log has been replicated to it again, "
-            + "which requires a quorum of the other managers";
+        + "which requires a quorum of the other managers";
 
     private const ulong FirstManagerStream = 1000;
 

@@ -144,7 +144,12 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
     private Route ConnectToOther(string manager, bool isCritical)
     {
         IRpcConnector connector = isCritical ? context.CreateCriticalConnector() : context.CreateConnector();
-        return new Route(connector.Connect(manager, SwarmRoleNames.Manager), LocalManager: null, context.Credentials.Current?.NodeId, manager);
+        return new Route(
+            connector.Connect(manager, SwarmRoleNames.Manager),
+            LocalManager: null,
+            context.Credentials.Current?.NodeId,
+            manager
+        );
     }
 
     private Route? ConnectToLocal(bool isCritical) =>

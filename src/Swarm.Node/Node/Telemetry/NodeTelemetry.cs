@@ -94,12 +94,7 @@ internal sealed class NodeTelemetry : IDisposable
             "s",
             "Time that work waits in the thread pool queue"
         );
-        Add(
-            "swarm.node.disk.write.age",
-            static last => last.WriteAge.TotalSeconds,
-            "s",
-            "Age of the oldest pending log write"
-        );
+        Add("swarm.node.disk.write.age", static last => last.WriteAge.TotalSeconds, "s", "Age of the oldest pending log write");
         Add(
             "swarm.node.gc.pause.ratio",
             static last => last.Used.GcPauseTime / last.Interval,

@@ -94,8 +94,10 @@ public sealed class ControlSocketLock : IDisposable
         {
             if (FileStatus.Get(name).Kind is not (FileKind.None or FileKind.Regular))
             {
-                throw Rejected(path,
-                    $"cannot be created: its lock file {name} is not a regular file. Remove it or set a different {setting}.");
+                throw Rejected(
+                    path,
+                    $"cannot be created: its lock file {name} is not a regular file. Remove it or set a different {setting}."
+                );
             }
 
             FileStream file;

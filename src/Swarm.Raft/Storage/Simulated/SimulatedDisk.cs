@@ -148,7 +148,9 @@ public sealed class SimulatedDisk : IBlockFileSystem
         path = Normalize(path);
         lock (_lock)
         {
-            byte[]? result = corruption is FileCorruption.Deleted or FileCorruption.OlderVersion ? older : CorruptContent(content, corruption);
+            byte[]? result = corruption is FileCorruption.Deleted or FileCorruption.OlderVersion
+                ? older
+                : CorruptContent(content, corruption);
             _pending.RemoveAll(change => change.To == path);
             if (result is null)
             {

@@ -148,8 +148,7 @@ public sealed class SnapshotReadStream : Stream
 
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
-    public override void SetLength(long value) =>
-        throw new NotSupportedException("A snapshot can only be read sequentially.");
+    public override void SetLength(long value) => throw new NotSupportedException("A snapshot can only be read sequentially.");
 
     /// <summary>Not supported.</summary>
     /// <param name="buffer">Not used.</param>

@@ -193,8 +193,7 @@ public sealed class SnapshotWriteStream : Stream
 
     /// <summary>Not supported.</summary>
     /// <param name="value">Not used.</param>
-    public override void SetLength(long value) =>
-        throw new NotSupportedException("A snapshot can only be written sequentially.");
+    public override void SetLength(long value) => throw new NotSupportedException("A snapshot can only be written sequentially.");
 
     /// <summary>Closes the file. An incomplete snapshot is deleted.</summary>
     /// <param name="disposing">True if called from Dispose; false if called from a finalizer.</param>

@@ -177,7 +177,10 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
                 return "the root certificate does not have a valid self-signature";
             }
 
-            X509Certificate2[] issuers = [.. chain.Skip(1).Concat(roots).Where(issuer => chain.Count > 0 && MatchesIssuerKeyId(chain[0], issuer))];
+            X509Certificate2[] issuers =
+            [
+                .. chain.Skip(1).Concat(roots).Where(issuer => chain.Count > 0 && MatchesIssuerKeyId(chain[0], issuer)),
+            ];
             return issuers.Length > 0 && !issuers.Any(issuer => CertificateSignature.Verify(chain[0], issuer))
                 ? "the certificate does not have a valid signature from its issuer"
                 : null;
@@ -527,10 +530,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
         DisposeAll(certificates);
 
-        throw new SwarmException(
-            SwarmErrorCode.InvalidArgument,
-            "expected exactly one certificate, which must be a CA certificate"
-        );
+        throw new SwarmException(SwarmErrorCode.InvalidArgument, "expected exactly one certificate, which must be a CA certificate");
     }
 
     // Lock the instance while using it, because .NET certificates and keys are not thread-safe.

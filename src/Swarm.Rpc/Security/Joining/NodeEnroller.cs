@@ -84,12 +84,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
         }
     }
 
-    private async Task<JoinOutcome> CallAsync(
-        JoinStep step,
-        string address,
-        CaConnection authority,
-        CancellationToken cancellationToken
-    )
+    private async Task<JoinOutcome> CallAsync(JoinStep step, string address, CaConnection authority, CancellationToken cancellationToken)
     {
         try
         {

@@ -97,8 +97,10 @@ internal static class CancellationCases
         using var cancel = new CancellationTokenSource();
         Task shutdown = subject.Begin("shutdown", cancel.Token);
         await bench.WaitBrieflyAsync();
-        CaseContext.Require(!shutdown.IsCompleted,
-            "shutdown completed before the grace period elapsed, even though the work ignores the stop request");
+        CaseContext.Require(
+            !shutdown.IsCompleted,
+            "shutdown completed before the grace period elapsed, even though the work ignores the stop request"
+        );
         cancel.Cancel();
         await bench.WaitForCompletionAsync("the canceled shutdown", shutdown);
         CaseContext.Require(CallOutcome.Of(shutdown), CallOutcomeKind.Cancelled, "the canceled shutdown");

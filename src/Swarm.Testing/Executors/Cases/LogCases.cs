@@ -26,16 +26,24 @@ internal static class LogCases
 
     public static void AddTo(CaseList cases)
     {
-        cases.Add(Logs, "Logs_RunningWork_AreComplete",
-            "Log lines from running work can be read, each tagged with its stream.", RunningAsync);
+        cases.Add(
+            Logs,
+            "Logs_RunningWork_AreComplete",
+            "Log lines from running work can be read, each tagged with its stream.",
+            RunningAsync
+        );
         cases.Add(
             Exits,
             "Logs_AfterTheEnd_AreComplete",
             "After the work exits, every read returns all lines, including the last one.",
             EndedAsync
         );
-        cases.Add(Exits, "Logs_ManyLines_KeepTheirOrder",
-            $"{Many} lines arrive in the order they were written, each exactly once.", ManyAsync);
+        cases.Add(
+            Exits,
+            "Logs_ManyLines_KeepTheirOrder",
+            $"{Many} lines arrive in the order they were written, each exactly once.",
+            ManyAsync
+        );
         cases.Add(Exits, "Logs_Tail_ReturnsLastLines", "A tail of n, written as -(n+1), returns the last n lines.", TailAsync);
         cases.Add(Exits, "Logs_Streams_AreSeparate", "Reading one stream returns only that stream's lines.", StreamsAsync);
         cases.Add(Exits, "Logs_Since_SkipsOlderLines", "A read with a start time skips older lines.", SinceAsync);
@@ -147,7 +155,11 @@ internal static class LogCases
         CaseContext.Require(!follow.IsCompleted, "following the logs completed, but the work is still running");
         cancel.Cancel();
         await bench.WaitForCompletionAsync("following the logs after cancellation", follow);
-        CaseContext.Require(CallOutcome.Of(follow), CallOutcomeKind.Cancelled | CallOutcomeKind.Succeeded, "following the logs after cancellation");
+        CaseContext.Require(
+            CallOutcome.Of(follow),
+            CallOutcomeKind.Cancelled | CallOutcomeKind.Succeeded,
+            "following the logs after cancellation"
+        );
         ExpectLines(Lines, seen);
         await subject.ExpectRunningAsync();
     }

@@ -57,7 +57,8 @@ internal static class StatusCases
         IPortStatusSource source =
             subject.Controller as IPortStatusSource
             ?? throw new ConformanceException(
-                "the target declares the Ports feature, but its controllers do not implement IPortStatusSource");
+                "the target declares the Ports feature, but its controllers do not implement IPortStatusSource"
+            );
         PortStatus? status = null;
         await bench.EventuallyAsync("a port is reported", async () =>
         {

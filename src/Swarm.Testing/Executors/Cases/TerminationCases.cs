@@ -45,9 +45,11 @@ internal static class TerminationCases
             "Terminate does not wait for the grace period.",
             bench => ForceAsync(bench, "terminate")
         );
-        cases.Add(ConformanceFeatures.Kill, "Remove_WorkIgnoresStop_IsKilledImmediately",
-            "Remove stops work that is still running.", bench =>
-            ForceAsync(bench, "remove")
+        cases.Add(
+            ConformanceFeatures.Kill,
+            "Remove_WorkIgnoresStop_IsKilledImmediately",
+            "Remove stops work that is still running.",
+            bench => ForceAsync(bench, "remove")
         );
         cases.Add(
             ConformanceFeatures.Limits,

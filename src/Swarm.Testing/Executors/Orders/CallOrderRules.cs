@@ -11,7 +11,8 @@ internal static class CallOrderRules
 
     /// <summary>Gets the actions allowed in a phase, in a stable order.</summary>
     public static IEnumerable<CallerAction> Allowed(Phase phase, bool adopts) =>
-        Enum.GetValues<CallerAction>().Where(move => (move != CallerAction.Crash || adopts) && Expected(phase, move) != CallOutcomeKind.None);
+        Enum.GetValues<CallerAction>()
+            .Where(move => (move != CallerAction.Crash || adopts) && Expected(phase, move) != CallOutcomeKind.None);
 
     /// <summary>
     /// Gets an action's expected outcomes, or None if it is not allowed. A wait on a running workload completes only once it stops.

@@ -70,7 +70,8 @@ public sealed class SimulatedHost : IMailboxFactory
     public Mailbox Create(string name) => Create(name, MailboxKind.ThreadPool);
 
     /// <inheritdoc/>
-    public Mailbox CreateDedicated(string name) => Create(name, name is "raft-log" or "raft-snapshot" ? MailboxKind.Disk : MailboxKind.Dedicated);
+    public Mailbox CreateDedicated(string name) =>
+        Create(name, name is "raft-log" or "raft-snapshot" ? MailboxKind.Disk : MailboxKind.Dedicated);
 
     ProcessUsage? IMailboxFactory.ReadUsage(bool includeThreads) => IsMeasured ? Load.Usage : null;
 

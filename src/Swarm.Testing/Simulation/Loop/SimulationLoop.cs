@@ -133,7 +133,8 @@ public sealed class SimulationLoop
         if (!RunUntil(() => task.IsCompleted, limit))
         {
             throw new TimeoutException(
-                $"The work in mailbox '{mailbox.Name}' did not complete within {limit} of simulated time (seed {Seed}).");
+                $"The work in mailbox '{mailbox.Name}' did not complete within {limit} of simulated time (seed {Seed})."
+            );
         }
 
         return task.GetAwaiter().GetResult();

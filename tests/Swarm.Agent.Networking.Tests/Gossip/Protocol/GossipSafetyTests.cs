@@ -220,7 +220,14 @@ public sealed class GossipSafetyTests
         GossipMachine machine = Create(now);
 
         machine.OnPacket(
-            new MemberAnnouncement("docker2", Docker, 1, MemberState.Alive, MemberAnnouncement.LocalVersions[..versions], default).ToAlive(),
+            new MemberAnnouncement(
+                "docker2",
+                Docker,
+                1,
+                MemberState.Alive,
+                MemberAnnouncement.LocalVersions[..versions],
+                default
+            ).ToAlive(),
             Docker,
             now
         );

@@ -68,7 +68,10 @@ public sealed class ManagerLifecycleMachineTests
     [Fact]
     public void MemberRemoved_GetsNewData_AndWaitsForItsNextRole()
     {
-        Assert.Equal([new NodeLifecycleOutput.MemberRemoved(), new NodeLifecycleOutput.StopManager()], Step(new NodeLifecycleInput.MemberRemoved(false)));
+        Assert.Equal(
+            [new NodeLifecycleOutput.MemberRemoved(), new NodeLifecycleOutput.StopManager()],
+            Step(new NodeLifecycleInput.MemberRemoved(false))
+        );
         Assert.Equal([new NodeLifecycleOutput.DeleteManagerData()], Step(new NodeLifecycleInput.ManagerStopped()));
         Assert.Equal(
             [new NodeLifecycleOutput.ManagerEnded(IsWorker: false), new NodeLifecycleOutput.RenewCertificate()],

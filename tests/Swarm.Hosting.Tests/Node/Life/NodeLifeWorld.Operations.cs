@@ -14,14 +14,18 @@ internal sealed partial class NodeLifeWorld
             case NodeLifecycleOutput.LoadIdentity:
                 _isCancelled = false;
                 IdentityOrigin origin = _hasData ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded;
-                _results.Add(_certificate is { } role ? new NodeLifecycleInput.Entered(origin, role, _hasData) : new NodeLifecycleInput.NoIdentity());
+                _results.Add(
+                    _certificate is { } role ? new NodeLifecycleInput.Entered(origin, role, _hasData) : new NodeLifecycleInput.NoIdentity()
+                );
                 break;
             case NodeLifecycleOutput.CreateIdentity { Kind: EntryKind.Create }:
                 _results.Add(new NodeLifecycleInput.Entered(IdentityOrigin.Created, NodeRole.Manager));
                 _isNewCluster = true;
                 break;
             case NodeLifecycleOutput.CreateIdentity { Kind: EntryKind.Join }:
-                _results.Add(new NodeLifecycleInput.Entered(IdentityOrigin.Joined, _random.Next(2) == 0 ? NodeRole.Manager : NodeRole.Worker));
+                _results.Add(
+                    new NodeLifecycleInput.Entered(IdentityOrigin.Joined, _random.Next(2) == 0 ? NodeRole.Manager : NodeRole.Worker)
+                );
                 break;
             case NodeLifecycleOutput.StartAgent:
                 Require(_agent == PartState.Off, "the agent already exists");
@@ -165,7 +169,10 @@ internal sealed partial class NodeLifeWorld
 
             _manager = PartState.Off;
             _isNewCluster = false;
-            return new NodeLifecycleInput.ManagerFailed(_isStartCancelled ? new OperationCanceledException() : Late, KnowsOtherManagers: true);
+            return new NodeLifecycleInput.ManagerFailed(
+                _isStartCancelled ? new OperationCanceledException() : Late,
+                KnowsOtherManagers: true
+            );
         }
 
         if (_hasData && !_isMember)

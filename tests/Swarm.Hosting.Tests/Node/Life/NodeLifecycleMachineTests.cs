@@ -39,7 +39,11 @@ public sealed class NodeLifecycleMachineTests
             _now
         );
         Assert.Equal(
-            [new NodeLifecycleOutput.StartRenewal(), new NodeLifecycleOutput.StartManager(), new NodeLifecycleOutput.StartAgent(IsOnlyManager: false)],
+            [
+                new NodeLifecycleOutput.StartRenewal(),
+                new NodeLifecycleOutput.StartManager(),
+                new NodeLifecycleOutput.StartAgent(IsOnlyManager: false),
+            ],
             outputs
         );
 
@@ -62,9 +66,14 @@ public sealed class NodeLifecycleMachineTests
             [new NodeLifecycleOutput.CancelManagerStart(), new NodeLifecycleOutput.CallCompleted(UserCall.Enter, null)],
             _machine.Step(new NodeLifecycleInput.CertificateRenewed(NodeRole.Worker), _now)
         );
-        Step<NodeLifecycleOutput.DeleteManagerData>(new NodeLifecycleInput.ManagerFailed(new OperationCanceledException(), KnowsOtherManagers: true));
+        Step<NodeLifecycleOutput.DeleteManagerData>(
+            new NodeLifecycleInput.ManagerFailed(new OperationCanceledException(), KnowsOtherManagers: true)
+        );
 
-        Assert.Equal([new NodeLifecycleOutput.ManagerEnded(IsWorker: true)], _machine.Step(new NodeLifecycleInput.ManagerDataDeleted(), _now));
+        Assert.Equal(
+            [new NodeLifecycleOutput.ManagerEnded(IsWorker: true)],
+            _machine.Step(new NodeLifecycleInput.ManagerDataDeleted(), _now)
+        );
         Assert.Equal(SwarmNodeState.Worker, _machine.State);
     }
 
@@ -80,7 +89,11 @@ public sealed class NodeLifecycleMachineTests
         );
 
         Assert.Equal(
-            [new NodeLifecycleOutput.CancelAll(), new NodeLifecycleOutput.DeleteIdentity(), new NodeLifecycleOutput.Close(DeletesState: false)],
+            [
+                new NodeLifecycleOutput.CancelAll(),
+                new NodeLifecycleOutput.DeleteIdentity(),
+                new NodeLifecycleOutput.Close(DeletesState: false),
+            ],
             _machine.Step(new NodeLifecycleInput.ManagerFailed(Rejected, KnowsOtherManagers: true), _now)
         );
         Assert.Same(Rejected, EndCall(UserCall.Enter, new NodeLifecycleInput.Closed()).Error);
@@ -94,7 +107,10 @@ public sealed class NodeLifecycleMachineTests
         _machine.Step(new NodeLifecycleInput.Entered(IdentityOrigin.Loaded, NodeRole.Manager, HasManagerData: false), _now);
         _machine.Step(new NodeLifecycleInput.AgentStarted(), _now);
 
-        IReadOnlyList<NodeLifecycleOutput> outputs = _machine.Step(new NodeLifecycleInput.ManagerFailed(Rejected, KnowsOtherManagers: true), _now);
+        IReadOnlyList<NodeLifecycleOutput> outputs = _machine.Step(
+            new NodeLifecycleInput.ManagerFailed(Rejected, KnowsOtherManagers: true),
+            _now
+        );
 
         Assert.Equal(
             [
@@ -231,10 +247,17 @@ public sealed class NodeLifecycleMachineTests
         Step<NodeLifecycleOutput.DeleteManagerData>(new NodeLifecycleInput.ManagerStopped());
         IReadOnlyList<NodeLifecycleOutput> outputs = _machine.Step(new NodeLifecycleInput.ManagerDataDeleted(), _now);
         Assert.Equal(
-            [new NodeLifecycleOutput.ManagerEnded(true), new NodeLifecycleOutput.CancelAll(), new NodeLifecycleOutput.StopAgent(StopTasks: true)],
+            [
+                new NodeLifecycleOutput.ManagerEnded(true),
+                new NodeLifecycleOutput.CancelAll(),
+                new NodeLifecycleOutput.StopAgent(StopTasks: true),
+            ],
             outputs
         );
-        Assert.Equal(new NodeLifecycleOutput.Close(DeletesState: true), Step<NodeLifecycleOutput.Close>(new NodeLifecycleInput.AgentStopped()));
+        Assert.Equal(
+            new NodeLifecycleOutput.Close(DeletesState: true),
+            Step<NodeLifecycleOutput.Close>(new NodeLifecycleInput.AgentStopped())
+        );
     }
 
     [Fact]
@@ -396,7 +419,10 @@ public sealed class NodeLifecycleMachineTests
 
     private void EnterAsManager(bool hasPeers = false)
     {
-        _machine.Step(new NodeLifecycleInput.Enter(EntryKind.None) { RejoinsAutomatically = hasPeers, LeaderSelectsManagers = hasPeers }, _now);
+        _machine.Step(
+            new NodeLifecycleInput.Enter(EntryKind.None) { RejoinsAutomatically = hasPeers, LeaderSelectsManagers = hasPeers },
+            _now
+        );
         _machine.Step(new NodeLifecycleInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
     }
 

@@ -370,7 +370,10 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         {
             foreach (string key in work.QuarantinedKeys)
             {
-                if (ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.WasKilled) >= ClaimLimits.MaxCrashes)
+                if (
+                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.WasKilled)
+                    >= ClaimLimits.MaxCrashes
+                )
                 {
                     _ = leader.Host.Create("operator").RunAsync(() => leader.Node.Client.Work.RetryAsync(work.Work, key));
                 }

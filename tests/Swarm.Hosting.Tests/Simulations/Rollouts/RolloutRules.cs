@@ -70,7 +70,8 @@ internal sealed class RolloutRules
     public SimulatedPod? Leader => Platform.FindLeader();
 
     /// <summary>Gets the pods that can vote, as the last leader knew them.</summary>
-    public SimulatedPod[] Voters => [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Lifecycle.Consensus?.RaftId ?? 0))];
+    public SimulatedPod[] Voters =>
+        [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Lifecycle.Consensus?.RaftId ?? 0))];
 
     public StoreView State => Leader!.Node.Manager!.Writer.Committed;
 

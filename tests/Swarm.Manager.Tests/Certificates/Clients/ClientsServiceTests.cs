@@ -81,10 +81,7 @@ public sealed class ClientsServiceTests
         Assert.Equal("alice", _world.Revoke("alice").Name);
 
         RpcException e = Rejected(async () => await control.ListNodesAsync(new ListNodesRequest()));
-        Assert.Equal(
-            "Permission denied: this client was revoked. Request a new client file from a cluster administrator",
-            e.Status.Detail
-        );
+        Assert.Equal("Permission denied: this client was revoked. Request a new client file from a cluster administrator", e.Status.Detail);
         Assert.Empty(_world.Names);
         var again = new Control.ControlClient(_world.Connect(_world.Create("alice")));
         Assert.Single(_world.Manager.Ask(async () => await again.ListNodesAsync(new ListNodesRequest())).Nodes);

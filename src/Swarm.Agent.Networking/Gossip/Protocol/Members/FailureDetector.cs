@@ -238,7 +238,12 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
             ("SourcePort", members.Self.Address.Port),
             ("SourceNode", members.Self.Name)
         );
-        foreach (Member helper in context.Random.Choose(members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0), IndirectProbeCount))
+        foreach (
+            Member helper in context.Random.Choose(
+                members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0),
+                IndirectProbeCount
+            )
+        )
         {
             context.Send(helper.Record.Address, request);
         }

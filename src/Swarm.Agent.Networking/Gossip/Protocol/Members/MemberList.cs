@@ -29,7 +29,10 @@ internal sealed class MemberList
             MemberAnnouncement.LocalVersions,
             ReadOnlyMemory<byte>.Empty
         );
-        Broadcasts = new BroadcastQueue(MaxBroadcasts, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
+        Broadcasts = new BroadcastQueue(
+            MaxBroadcasts,
+            context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead
+        );
     }
 
     /// <summary>Called when a member joins or becomes reachable again.</summary>

@@ -119,7 +119,8 @@ internal sealed partial class NetworkDatabase
         );
 
         // A deletion of an unknown entry is usually stale. Relay it only if previously partitioned members may need it.
-        bool isNews = known is not null || !isDeleted || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneRetention / 6);
+        bool isNews =
+            known is not null || !isDeleted || (isSync && tables.IsSynchronized && remaining > context.Options.TombstoneRetention / 6);
         if (isNews)
         {
             tables.RelayedBroadcasts.Add(path, data.ToArray());

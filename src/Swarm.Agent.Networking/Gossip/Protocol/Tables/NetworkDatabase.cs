@@ -196,7 +196,9 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             tables.Remove(e => e.DeletedUntil < context.Now);
 
             // An unreachable member's entries are already hidden, and it resends them if it returns.
-            tables.Remove(e => members.Find(e.Owner) is { LostAt: { } lost } && context.Now - lost > context.Options.TombstoneRetention / 2);
+            tables.Remove(e =>
+                members.Find(e.Owner) is { LostAt: { } lost } && context.Now - lost > context.Options.TombstoneRetention / 2
+            );
         }
 
         Attachments.Forget();

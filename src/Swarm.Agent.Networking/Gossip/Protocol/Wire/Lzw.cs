@@ -83,9 +83,7 @@ internal static class Lzw
 
             if (length == 0 || written + length > maxBytes)
             {
-                throw new InvalidDataException(
-                    length == 0 ? "compressed data is corrupt" : $"decompressed data exceeds {maxBytes} bytes"
-                );
+                throw new InvalidDataException(length == 0 ? "compressed data is corrupt" : $"decompressed data exceeds {maxBytes} bytes");
             }
 
             if (written + length > output.Length)
