@@ -83,7 +83,7 @@ simulate_managers() {
 simulate_peers() {
   seeds "${1:-1}" "${2:-1000000}"
   export "${large_generation[@]}"
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*FirstStartSimulationTests.Seeds_*'
+  build_and_test tests/Swarm.Hosting.Tests --filter-method '*BootstrapSimulationTests.Seeds_*'
 }
 
 simulate_raft() {

@@ -107,7 +107,7 @@ internal static class App
         root.Options.Add(cli.Socket);
         root.Options.Add(cli.ClientFile);
         root.Options.Add(cli.NoResolve);
-        root.Options.Add(cli.EarlierState);
+        root.Options.Add(cli.AllowStale);
         root.SetAction(static result => new HelpAction().Invoke(result));
         return root;
     }

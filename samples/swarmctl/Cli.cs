@@ -79,8 +79,8 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         new("--no-resolve", "-n") { Description = "Do not try to map IDs to names when displaying them", Recursive = true };
 
     /// <summary>Gets the flag that allows stale reads while the cluster has no leader.</summary>
-    public Option<bool> EarlierState { get; } =
-        new("--earlier-state")
+    public Option<bool> AllowStale { get; } =
+        new("--allow-stale")
         {
             Description = "Show the last known state if the cluster has no leader (default in a terminal)",
             Recursive = true,
@@ -143,7 +143,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
 
     // Scripts must opt in to stale reads so that they don't act on outdated state by accident.
     private bool ShouldAllowStaleReads(ParseResult result) =>
-        ReadOnlyCommands.Contains(result.CommandResult.Command.Name) && (live || result.GetValue(EarlierState));
+        ReadOnlyCommands.Contains(result.CommandResult.Command.Name) && (live || result.GetValue(AllowStale));
 
     private SwarmClient WithStaleReads(SwarmClient client)
     {

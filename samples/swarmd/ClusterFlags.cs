@@ -141,7 +141,7 @@ internal static class ClusterFlags
                 node.Cluster.JoinToken = parsed.GetValue(JoinToken)!;
                 node.StartTimeout = JoinTimeout;
                 node.NewCluster.AutoLock = parsed.GetValue(AutoLock);
-                node.NewCluster.ExternalAuthorities = authorities;
+                node.NewCluster.ExternalCas = authorities;
                 node.Recovery.ForceNewCluster = parsed.GetValue(ForceNewCluster);
             }
 
@@ -185,7 +185,7 @@ internal static class ClusterFlags
     {
         try
         {
-            return SpecText.ParseExternalCa(text, File.ReadAllText);
+            return SpecParser.ParseExternalCa(text, File.ReadAllText);
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {

@@ -34,7 +34,7 @@ internal static class CommandLineErrors
     private static string DescribeUnknown(string token, string[] known)
     {
         string name = token.Split('=', ' ')[0];
-        return SpecText.FindSimilar(name, known, MaxDistance) is { } similar
+        return SpecParser.FindSimilar(name, known, MaxDistance) is { } similar
             ? $"unknown option '{name}'. Did you mean {similar}?"
             : $"unknown option '{name}'. Run 'swarmd --help' to list all options.";
     }

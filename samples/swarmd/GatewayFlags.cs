@@ -96,14 +96,14 @@ internal static class GatewayFlags
         options.MaxConnections = parsed.GetValue(MaxConnections) ?? options.MaxConnections;
         if (parsed.GetValue(MaxHeaderSize) is { } size)
         {
-            options.MaxHeaderSize = (int)Math.Clamp(SpecText.ParseBytes(size), 0, int.MaxValue);
+            options.MaxHeaderSize = (int)Math.Clamp(SpecParser.ParseBytes(size), 0, int.MaxValue);
         }
 
         options.IdleTimeout = ReadTime(parsed, IdleTimeout) ?? options.IdleTimeout;
         options.StopTimeout = ReadTime(parsed, StopTimeout) ?? DefaultStopTimeout;
         foreach (string range in parsed.GetValue(TrustedProxies)?.Split(',', StringSplitOptions.TrimEntries) ?? [])
         {
-            options.TrustedProxies.Add(SpecText.ParseAddressRange(range, TrustedProxies.Name).ToString());
+            options.TrustedProxies.Add(SpecParser.ParseAddressRange(range, TrustedProxies.Name).ToString());
         }
     }
 

@@ -61,7 +61,7 @@ internal static class IsolationFlags
         if (parsed.GetValue(DiskLimit) is { } size)
         {
             check.Container(c => c.DiskLimit(size == "0" ? null : size));
-            docker.SandboxDiskLimitBytes = SpecText.ParseBytes(size);
+            docker.SandboxDiskLimitBytes = SpecParser.ParseBytes(size);
         }
     }
 }

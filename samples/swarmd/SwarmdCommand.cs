@@ -54,8 +54,8 @@ internal static partial class SwarmdCommand
         "Address to serve Prometheus metrics on, for example 127.0.0.1:9323. Default: no metrics",
         ""
     );
-    private static readonly Option<string> SendTraces = Text(
-        "--send-traces",
+    private static readonly Option<string> OtlpEndpoint = Text(
+        "--otlp-endpoint",
         "OpenTelemetry collector to send this node's traces to, for example http://127.0.0.1:4318. Default: no traces",
         ""
     );
@@ -162,7 +162,7 @@ internal static partial class SwarmdCommand
             ListenControl,
             Advertise,
             ListenMetrics,
-            SendTraces,
+            OtlpEndpoint,
             LogLevelName,
             EngineAddr,
             Executors,
@@ -342,7 +342,7 @@ internal static partial class SwarmdCommand
             ));
         }
 
-        if (!isShort && parsed.GetValue(SendTraces) is { Length: > 0 } collector)
+        if (!isShort && parsed.GetValue(OtlpEndpoint) is { Length: > 0 } collector)
         {
             string hostname = parsed.GetValue(Hostname)!;
             TraceExport.Add(host.Services, collector, hostname.Length > 0 ? hostname : Dns.GetHostName());

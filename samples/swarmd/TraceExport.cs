@@ -20,7 +20,7 @@ internal static class TraceExport
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"--send-traces '{collector}' must be a URL such as http://127.0.0.1:4318"
+                $"--otlp-endpoint '{collector}' must be a URL such as http://127.0.0.1:4318"
             );
         }
 

@@ -13,10 +13,10 @@ public sealed class BackupValidator : IDisposable
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
     /// <summary>Gets the header that identifies the backup's origin, or null before the first part is checked.</summary>
-    public BackupHead? Head { get; private set; }
+    public BackupHeader? Head { get; private set; }
 
     /// <summary>Gets the backup trailer, or null before the last part is checked.</summary>
-    public BackupEnd? End { get; private set; }
+    public BackupTrailer? End { get; private set; }
 
     /// <summary>Gets the number of objects checked so far.</summary>
     public ulong Objects { get; private set; }

@@ -61,7 +61,7 @@ public static class LabelValues
     {
         try
         {
-            return text is not null && SpecText.ParseBytes(text) is > 0 and var bytes ? bytes : null;
+            return text is not null && SpecParser.ParseBytes(text) is > 0 and var bytes ? bytes : null;
         }
         catch (SwarmException)
         {

@@ -119,11 +119,11 @@ internal sealed class OutboxRelay<TContext>(
 
         if (problem is null)
         {
-            OutboxLog.Continues(logger, outbox);
+            OutboxLog.OutboxRecovered(logger, outbox);
         }
         else
         {
-            OutboxLog.JobsWait(logger, problem, error);
+            OutboxLog.OutboxBlocked(logger, problem, error);
         }
     }
 
@@ -134,10 +134,10 @@ internal sealed class OutboxRelay<TContext>(
 internal static partial class OutboxLog
 {
     [LoggerMessage(EventId = 1401, Level = LogLevel.Warning, Message = "{Problem}")]
-    public static partial void JobsWait(ILogger logger, string problem, Exception? error);
+    public static partial void OutboxBlocked(ILogger logger, string problem, Exception? error);
 
     [LoggerMessage(EventId = 1402, Level = LogLevel.Information, Message = "the outbox for {Context} recovered")]
-    public static partial void Continues(ILogger logger, string context);
+    public static partial void OutboxRecovered(ILogger logger, string context);
 
     [LoggerMessage(
         EventId = 1403,

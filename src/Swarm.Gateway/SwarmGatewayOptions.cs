@@ -62,7 +62,7 @@ public sealed class SwarmGatewayOptions
     internal IPEndPoint HttpsEndPoint => ParseAddress(Https, nameof(Https));
 
     internal IPNetwork[] ParseTrustedProxies() =>
-        [.. TrustedProxies.Select(static text => SpecText.ParseAddressRange(text, $"SwarmGatewayOptions.{nameof(TrustedProxies)}"))];
+        [.. TrustedProxies.Select(static text => SpecParser.ParseAddressRange(text, $"SwarmGatewayOptions.{nameof(TrustedProxies)}"))];
 
     internal void Validate()
     {

@@ -11,10 +11,10 @@ public sealed class JobAttemptInfo
     /// <summary>Gets the attempt's outcome.</summary>
     public JobAttemptOutcome Outcome { get; init; }
 
-    /// <summary>Gets when the attempt started.</summary>
+    /// <summary>Gets the time when the attempt started.</summary>
     public DateTimeOffset StartedAt { get; init; }
 
-    /// <summary>Gets when the leader recorded the outcome, or null if the attempt is still running.</summary>
+    /// <summary>Gets the time when the leader recorded the outcome, or null if the attempt is still running.</summary>
     public DateTimeOffset? EndedAt { get; init; }
 
     /// <summary>Gets the duration measured by the host, or zero if the attempt is running or was lost.</summary>

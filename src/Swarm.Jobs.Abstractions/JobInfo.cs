@@ -25,13 +25,13 @@ public sealed class JobInfo
     /// <summary>Gets the reason the job is waiting.</summary>
     public JobWaitReason WaitReason { get; init; }
 
-    /// <summary>Gets when the job was enqueued.</summary>
+    /// <summary>Gets the time when the job was enqueued.</summary>
     public DateTimeOffset AddedAt { get; init; }
 
-    /// <summary>Gets when the current or last attempt started, or null if there has been none.</summary>
+    /// <summary>Gets the time when the current or last attempt started, or null if there has been none.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
-    /// <summary>Gets when the job succeeded, failed permanently or was canceled, or null if it is waiting or running.</summary>
+    /// <summary>Gets the time when the job succeeded, failed permanently or was canceled, or null if it is waiting or running.</summary>
     public DateTimeOffset? EndedAt { get; init; }
 
     /// <summary>Gets the host name of the current or last attempt, or null if there has been none.</summary>

@@ -25,7 +25,7 @@ public sealed class JobKindStatistics
     /// <summary>Gets the number of failed jobs that have not been retried or deleted.</summary>
     public long Failed { get; init; }
 
-    /// <summary>Gets when the oldest waiting job became due, or null if none is due.</summary>
+    /// <summary>Gets the time when the oldest waiting job became due, or null if none is due.</summary>
     public DateTimeOffset? OldestDueAt { get; init; }
 
     /// <summary>Gets the start of the period. It is later than requested if the history has been pruned.</summary>

@@ -19,7 +19,7 @@ public sealed class JobScheduleInfo
     /// <summary>Gets the time zone and other options.</summary>
     public JobScheduleOptions Options { get; init; } = new();
 
-    /// <summary>Gets when the schedule was first set or declared. Updates and restarts do not change it.</summary>
+    /// <summary>Gets the time when the schedule was first set or declared. Updates and restarts do not change it.</summary>
     public DateTimeOffset CreatedAt { get; init; }
 
     /// <summary>Gets whether the schedule was declared with <c>AddSchedule</c> rather than set at run time.</summary>

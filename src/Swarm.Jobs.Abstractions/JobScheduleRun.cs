@@ -16,13 +16,13 @@ public sealed class JobScheduleRun
     /// <summary>Gets the run's scheduled time, or null if it was triggered manually.</summary>
     public DateTimeOffset? ScheduledAt { get; init; }
 
-    /// <summary>Gets when the job was enqueued.</summary>
+    /// <summary>Gets the time when the job was enqueued.</summary>
     public DateTimeOffset EnqueuedAt { get; init; }
 
-    /// <summary>Gets when its latest attempt started, or null if none has.</summary>
+    /// <summary>Gets the time when its latest attempt started, or null if none has.</summary>
     public DateTimeOffset? StartedAt { get; init; }
 
-    /// <summary>Gets when the job succeeded, failed or was canceled, or null while it is waiting or running.</summary>
+    /// <summary>Gets the time when the job succeeded, failed or was canceled, or null while it is waiting or running.</summary>
     public DateTimeOffset? CompletedAt { get; init; }
 
     /// <summary>Gets the latest error, truncated to 200 characters, or null if there is none or the job succeeded.</summary>

@@ -113,7 +113,7 @@ internal sealed partial class JobManager
             {
                 JobState.Succeeded => JobList.Succeeded,
                 JobState.Failed => JobList.Failed,
-                JobState.Canceled => JobList.Cancelled,
+                JobState.Canceled => JobList.Canceled,
                 _ => throw new ArgumentOutOfRangeException(nameof(options), options.State, "Use ListAsync for waiting and running jobs."),
             },
             Partition = options.Partition ?? "",
@@ -219,7 +219,7 @@ internal sealed partial class JobManager
                 Outcome.Running => JobAttemptOutcome.Running,
                 Outcome.Succeeded => JobAttemptOutcome.Succeeded,
                 Outcome.Failed or Outcome.Retried => JobAttemptOutcome.Failed,
-                Outcome.Cancelled => JobAttemptOutcome.Canceled,
+                Outcome.Canceled => JobAttemptOutcome.Canceled,
                 Outcome.Lost => JobAttemptOutcome.Lost,
                 _ => JobAttemptOutcome.Interrupted,
             },
@@ -246,7 +246,7 @@ internal sealed partial class JobManager
             PeriodStart = DateTimeOffset.FromUnixTimeMilliseconds(sums.KnownSinceMs),
             SucceededInPeriod = sums.Total.Succeeded,
             FailedInPeriod = sums.Total.Failed,
-            CanceledInPeriod = sums.Total.Cancelled,
+            CanceledInPeriod = sums.Total.Canceled,
             MeanDuration = TimeSpan.FromMilliseconds(sums.Total.DurationMs) / Math.Max(1, sums.Total.Attempts),
         };
 
@@ -281,7 +281,7 @@ internal sealed partial class JobManager
                 $"{ClaimIds.Describe(job)} succeeded, but its result was not retained. Give the job a UniqueKey, or use EnqueueAndWaitAsync"
             ),
             State.Succeeded => connection.CreateResult(job.Job.Result.ToStringUtf8()),
-            State.Cancelled => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was canceled"),
+            State.Canceled => throw new SwarmException(SwarmErrorCode.Aborted, $"{ClaimIds.Describe(job)} was canceled"),
             State.Failed => throw new JobFailedException($"{ClaimIds.Describe(job)} failed: {job.Error}", ToInfo(job, isArchived)),
             _ => throw new JobFailedException($"an attempt of {ClaimIds.Describe(job)} failed: {job.Error}", ToInfo(job)),
         };

@@ -98,7 +98,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
         var options = new JobScheduleOptions
         {
             TimeZone = schedule.Rule.TimeZone,
-            Misfire = (MisfirePolicy)schedule.Rule.Missed,
+            Misfire = (MisfirePolicy)schedule.Rule.Misfire,
             Overlap = (OverlapPolicy)schedule.Rule.Overlap,
             Partition = schedule.Job.Partition.Length == 0 ? null : schedule.Job.Partition,
             Priority = schedule.Job.Priority,
@@ -111,7 +111,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
             Kind = kind,
             Queue = schedule.Queue,
             Cron = schedule.Rule.Expression,
-            Options = schedule.Rule.MaxMissed == 0 ? options : options with { MaxMisfires = (int)schedule.Rule.MaxMissed },
+            Options = schedule.Rule.MaxMisfires == 0 ? options : options with { MaxMisfires = (int)schedule.Rule.MaxMisfires },
             CreatedAt = DateTimeOffset.FromUnixTimeMilliseconds(schedule.CreatedMs),
             IsDeclared = schedule.IsDeclared,
             IsPaused = schedule.IsPaused,

@@ -125,7 +125,7 @@ public sealed class JobsFeature : ManagerFeature
         }
 
         // Keep a canceled job if other jobs depend on its completion.
-        bool mustEnd = claim.Job is { Batch.Length: > 0 } or { HasFollowers: true } or { Next: not null };
+        bool mustEnd = claim.Job is { Batch.Length: > 0 } or { HasContinuations: true } or { Next: not null };
         if (!ClaimRules.Of(claim.Work).IsInBackups || (claim.Stop == Stop.Cancel && !mustEnd))
         {
             return null;

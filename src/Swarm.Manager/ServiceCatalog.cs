@@ -20,7 +20,7 @@ internal sealed class ServiceCatalog : IReadOnlyList<ServerServiceDefinition>, I
 
     public int Count => _entries.Count;
 
-    /// <summary>Gets the number of services that nothing has used yet.</summary>
+    /// <summary>Gets the number of services that have not been created yet.</summary>
     public int UnboundCount => _entries.Count(static entry => !entry.Service.IsValueCreated);
 
     public ServerServiceDefinition this[int index] => _entries[index].Bind(null)!;

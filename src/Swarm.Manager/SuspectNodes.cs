@@ -133,13 +133,13 @@ public sealed class SuspectNodes
     // lose.
     private bool IsReplacementManager(Node node) =>
         !_present.Contains(node.Id)
-        && !node.SeemsLost()
+        && !node.AppearsLost()
         && (node.Spec?.DesiredRole == NodeRole.Manager || ManagerCandidates.IsCandidate(node));
 
     private bool IsPresent(ManagerMember member) =>
         member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable, IsLearner: false }
         && _state.Get<Node>(member.NodeId) is { } node
-        && !node.SeemsLost()
+        && !node.AppearsLost()
         && !node.HasAnnouncedStop();
 
     private bool IsLossTolerable(string nodeId, bool hasOtherNodes, IEnumerable<string> reliable)

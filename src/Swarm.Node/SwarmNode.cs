@@ -6,7 +6,7 @@ using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
-using Swarm.Hosting.Life;
+using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
 using Swarm.Rpc;
 

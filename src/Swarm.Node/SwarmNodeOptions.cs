@@ -192,8 +192,8 @@ public sealed class SwarmNodeOptions
             "SwarmNodeOptions.Cluster.MinPeers applies only when Peers is a single DNS name. Remove MinPeers, or set Peers to a DNS name."
         );
         Require(
-            Cluster.FoundingHosts.Count == 0 || Peers.Count > 0,
-            "SwarmNodeOptions.Cluster.FoundingHosts has no effect without Peers. Set Peers and Secret, or remove FoundingHosts."
+            Cluster.BootstrapHosts.Count == 0 || Peers.Count > 0,
+            "SwarmNodeOptions.Cluster.BootstrapHosts has no effect without Peers. Set Peers and Secret, or remove BootstrapHosts."
         );
         Require(
             Storage.IsEphemeral != true || Peers.Count > 0,

@@ -129,7 +129,7 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
     public Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default) =>
         GetAsync(run => run.ConnectAsync(_task, dependencies.Networks, port, cancellationToken));
 
-    public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) => Run().MeasureAsync();
+    public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) => Run().MeasureAsync();
 
     public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
         Task.FromResult(Run().ContainerStatus());

@@ -175,7 +175,7 @@ internal sealed class PluginSet
                     Reason = ReasonOf(filter),
                     Nodes = nodes,
                     Text = Explain(filter, context, reason, nodes),
-                    NodeText = filter is PluginFilter ? PluginFilter.AddMissing(context, reason) : reason,
+                    NodeMessage = filter is PluginFilter ? PluginFilter.AddMissing(context, reason) : reason,
                 }
             );
             foreach (QueueingHint hint in PluginProperties.Of(filter).Hints)
@@ -235,7 +235,7 @@ internal sealed class PluginSet
             Reason = PlacementReason.PluginFailed,
             Nodes = nodes,
             Text = text,
-            NodeText = text,
+            NodeMessage = text,
         };
     }
 

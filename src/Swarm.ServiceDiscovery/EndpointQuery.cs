@@ -22,5 +22,5 @@ public sealed record EndpointQuery(string Service, string? Port = null)
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool PrefersTasks { get; init; }
+    public bool PreferTasks { get; init; }
 }

@@ -98,7 +98,7 @@ public sealed class DistributedLockTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task HandleLostToken_IsCancelledByALoss_AndNotByTheRelease()
+    public async Task HandleLostToken_IsCanceledByALoss_AndNotByTheRelease()
     {
         IDistributedSynchronizationHandle released = await Lock(1).AcquireAsync();
         CancellationToken ofReleased = released.HandleLostToken;

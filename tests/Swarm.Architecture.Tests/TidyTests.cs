@@ -10,7 +10,7 @@ public sealed partial class TidyTests
     private static readonly string[] CodeFolders = ["src", "samples", "tests", "benchmarks"];
 
     [Fact]
-    public void SourceFiles_StartWithTheLicence() =>
+    public void SourceFiles_StartWithTheLicense() =>
         AssertNone(
             CSharp()
                 .Where(f =>

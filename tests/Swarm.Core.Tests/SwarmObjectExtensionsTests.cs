@@ -44,7 +44,7 @@ public sealed class SwarmObjectExtensionsTests
     {
         ServiceBuilder web = ServiceBuilder.Replicated("web", 3).Image("nginx").Canary(1, TimeSpan.FromMinutes(5));
 
-        Assert.Equal(TimeSpan.FromMinutes(5), web.ChangeCanary(count: 2).Build().GetCanaryPromotionDelay());
+        Assert.Equal(TimeSpan.FromMinutes(5), web.ConfigureCanary(count: 2).Build().GetCanaryPromotionDelay());
         Assert.Null(web.Canary(2).Build().GetCanaryPromotionDelay());
     }
 }

@@ -253,7 +253,7 @@ public sealed class ClusterTests : IAsyncLifetime
                 ServiceBuilder
                     .Replicated("published", 0)
                     .Image("web:1")
-                    .Publish(8080, 80, new PublishOptions { KeepsAddress = false })
+                    .Publish(8080, 80, new PublishOptions { PreserveClientAddress = false })
                     .PublishOnHost(8443, 443)
             )
         ).Id;

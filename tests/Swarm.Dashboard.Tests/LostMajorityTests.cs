@@ -17,7 +17,7 @@ namespace Swarm.Dashboard.Tests;
 public sealed class LostMajorityTests
 {
     [Fact]
-    public async Task Page_ShowsTheEarlierState_AndSaysSo()
+    public async Task Page_ShowsAStaleRead_AndSaysSo()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(managers: 3, workers: 0);
         string service = (await cluster.Client.Services.CreateAsync(TestWorkload.Service("web", 1))).Id;

@@ -84,7 +84,7 @@ public sealed class WorkTests : IAsyncLifetime
     [InlineData("retry", "job/mail", "refund-1", "waiting")]
     [InlineData("retryFailed", "job/mail", "refund-2", "waiting")]
     [InlineData("deleteFailed", "job/mail", "refund-2", null)]
-    [InlineData("cancel", "job/mail", "order-219", "cancelled")]
+    [InlineData("cancel", "job/mail", "order-219", "canceled")]
     [InlineData("cancel", "key/tenant", "acme.com/eu", "stopping")]
     [InlineData("delete", "job/mail", "refund-1", null)]
     [InlineData("revoke", "job/mail", "order-100", "failed")]

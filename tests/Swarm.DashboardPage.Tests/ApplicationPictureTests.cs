@@ -10,7 +10,7 @@ public sealed class ApplicationPictureTests(FaultyShop shop) : IClassFixture<Fau
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task FirstPage_WithLightAndDarkColours_IsPictured(bool isDark)
+    public async Task FirstPage_WithLightAndDarkColors_IsPictured(bool isDark)
     {
         await shop.AddPastAsync();
         await using Tab tab = await shop.OpenAsync(screen: new() { Width = 1440, Height = 1040 }, isDark: isDark);

@@ -13,7 +13,7 @@ public sealed class PictureTests(LargeCluster cluster)
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Cluster_WithLightAndDarkColours_IsPictured(bool isDark)
+    public async Task Cluster_WithLightAndDarkColors_IsPictured(bool isDark)
     {
         await using Tab tab = await cluster.OpenAsync(isDark: isDark);
         await tab.SeeAsync(".node .meter");

@@ -6,7 +6,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Checks each part of the page for people with disabilities, with light and dark colours, and on a phone.</summary>
+/// <summary>Checks each part of the page for people with disabilities, with light and dark colors, and on a phone.</summary>
 [Collection(LargeCluster.Name)]
 public sealed class UsabilityTests(LargeCluster cluster)
 {
@@ -23,7 +23,7 @@ public sealed class UsabilityTests(LargeCluster cluster)
         "task",
     ];
 
-    public static TheoryData<string, bool> PartsAndColours
+    public static TheoryData<string, bool> PartsAndColors
     {
         get
         {
@@ -41,7 +41,7 @@ public sealed class UsabilityTests(LargeCluster cluster)
     public static TheoryData<string> AllParts => [.. Parts];
 
     [Theory]
-    [MemberData(nameof(PartsAndColours))]
+    [MemberData(nameof(PartsAndColors))]
     public async Task Page_HasNoBarriers(string part, bool isDark)
     {
         await using Tab tab = await cluster.OpenAsync(await FindAsync(part), isDark: isDark);

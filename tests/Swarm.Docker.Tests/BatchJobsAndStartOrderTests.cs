@@ -9,8 +9,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>Tests jobs and the start order of services with containers on three engines.</summary>
-[Collection(BehaviourCluster.Name)]
-public sealed class BatchJobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLifetime
+[Collection(BehaviorCluster.Name)]
+public sealed class BatchJobsAndStartOrderTests(BehaviorCluster cluster) : IAsyncLifetime
 {
     private readonly DirectoryInfo _place = Directory.CreateTempSubdirectory("swarm-order-");
 

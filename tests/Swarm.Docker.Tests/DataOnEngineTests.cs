@@ -16,7 +16,7 @@ public sealed class DataOnEngineTests
 
     // moby#37517, moby#33080
     [Fact]
-    public async Task UnnamedVolume_IsReported_AndStaysOnlyIfItCanHaveData()
+    public async Task AnonymousVolume_IsReported_AndStaysOnlyIfItCanHaveData()
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();
 

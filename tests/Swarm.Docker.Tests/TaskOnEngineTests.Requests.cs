@@ -60,7 +60,7 @@ public sealed partial class TaskOnEngineTests
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
         ITaskController task = await on.RunAsync(EngineUnderTest.TaskOf("task1"));
 
-        TaskMeasurement? measured = await ((ITaskUsageSource)task).MeasureAsync(Cancel);
+        TaskResourceUsage? measured = await ((ITaskUsageSource)task).MeasureAsync(Cancel);
 
         Assert.True(measured is { MemoryBytes: > 0 } && measured.Value.CpuTime > TimeSpan.Zero, $"{measured}");
         await task.ShutdownAsync(Cancel);

@@ -155,7 +155,7 @@ public sealed class DashboardTests : IDisposable
         return http;
     }
 
-    // The first events can be signs of life.
+    // The first events can be keep-alives.
     private static async Task<string> ReadFirstStateAsync(HttpClient http)
     {
         await using Stream stream = await http.GetStreamAsync("api/live", Cancellation);

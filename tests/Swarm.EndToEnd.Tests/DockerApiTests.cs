@@ -72,7 +72,7 @@ public sealed class DockerApiTests : IDisposable
     }
 
     [Fact]
-    public async Task Certificates_OnlyClientsOfTheAuthorityCanConnect()
+    public async Task Certificates_OnlyClientsOfTheCaCanConnect()
     {
         using var authority = new TestCertificateAuthority();
         string certificates = await WriteCertificatesAsync(authority);
@@ -138,7 +138,7 @@ public sealed class DockerApiTests : IDisposable
     [Theory]
     [InlineData(false, "ca.pem contains no certificate")]
     [InlineData(true, "a certificate in ca.pem is corrupt")]
-    public async Task Certificates_AuthorityHasNoUsableKey_IsOneClearError(bool hasCertificate, string words)
+    public async Task Certificates_CaHasNoUsableKey_IsOneClearError(bool hasCertificate, string words)
     {
         using var authority = new TestCertificateAuthority();
         string certificates = await WriteCertificatesAsync(authority);

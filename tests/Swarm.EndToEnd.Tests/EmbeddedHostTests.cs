@@ -35,7 +35,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
             nodes.AddRange(starts.Reverse().Select(Start));
             foreach (Match ask in asks)
             {
-                await AnswersAsync(Localised(ask.Groups["url"].Value), Localised(ask.Groups["answer"].Value.Trim()), nodes);
+                await AnswersAsync(Localize(ask.Groups["url"].Value), Localize(ask.Groups["answer"].Value.Trim()), nodes);
             }
         }
         finally
@@ -54,7 +54,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     {
         await using NodeProcess alone = Start(First);
 
-        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), Localised("127.0.0.1:4302"), [alone]);
+        await AnswersAsync(Localize("http://127.0.0.1:5001/health"), Localize("127.0.0.1:4302"), [alone]);
 
         Assert.True(await alone.StopAsync() == 0, alone.Output);
         Assert.DoesNotContain("Exception", alone.Output, StringComparison.Ordinal);
@@ -66,14 +66,14 @@ public sealed partial class EmbeddedHostTests : IDisposable
     public async Task Host_StartedTwice_IsRejectedAndTheFirstGoesOn(string name)
     {
         await using NodeProcess first = Start(First);
-        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "missing peers", [first]);
+        await AnswersAsync(Localize("http://127.0.0.1:5001/health"), "missing peers", [first]);
 
         await using NodeProcess second = Start($"EmbeddedHost --node-name {name} --listen 127.0.0.1:4301 --urls http://127.0.0.1:5002");
         string output = await second.WaitForExitAsync();
 
         Assert.NotEqual(0, second.ExitCode);
         Assert.Contains("in use", output, StringComparison.Ordinal);
-        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "missing peers", [first]);
+        await AnswersAsync(Localize("http://127.0.0.1:5001/health"), "missing peers", [first]);
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
         NodeProcess.StartProgram(
             Tool.Path("EmbeddedHost"),
             [new("Cluster__Secret", new string('s', 32))],
-            [.. Localised($"{command} --peers 127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(' ').Skip(1), "--cluster-dir", _home]
+            [.. Localize($"{command} --peers 127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(' ').Skip(1), "--cluster-dir", _home]
         );
 
     private async Task AnswersAsync(string url, string words, IReadOnlyList<NodeProcess> nodes) =>
@@ -131,7 +131,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     // Replaces the ports in the document by free ports.
-    private string Localised(string text) =>
+    private string Localize(string text) =>
         Port()
             .Replace(text, m =>
             {

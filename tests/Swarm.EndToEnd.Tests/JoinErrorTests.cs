@@ -21,7 +21,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         RejectedAsync(["--join-addr", _cluster.Address, "--join-token", Flip(_cluster.WorkerToken)], "token");
 
     [Fact]
-    public Task TruncatedToken_IsRejectedBeforeAnythingIsDialled() =>
+    public Task TruncatedToken_IsRejectedBeforeAnythingIsDialed() =>
         RejectedAsync(
             ["--join-addr", "127.0.0.1:1", "--join-token", _cluster.WorkerToken[..^7]],
             "token",

@@ -9,7 +9,7 @@ public sealed class PlacementDocumentTests
     [Fact]
     public async Task Plugins_InTheDocument_PrintWhatItShows()
     {
-        string printed = await DocumentedCode.RunAsync(Document, "class LicenceSeats");
+        string printed = await DocumentedCode.RunAsync(Document, "class LicenseSeats");
 
         string document = await File.ReadAllTextAsync(Path.Combine(Tool.Root, Document));
         Assert.Contains($"```\n{printed.Trim()}\n```", document, StringComparison.Ordinal);

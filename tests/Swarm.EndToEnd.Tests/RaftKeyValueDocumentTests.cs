@@ -10,7 +10,7 @@ public sealed partial class RaftKeyValueDocumentTests
     private static readonly string[] Lines = File.ReadAllLines(Path.Combine(Tool.Root, "samples", "RaftKeyValue", "README.md"));
 
     [Fact]
-    public async Task Walk_GoesThroughTheDeathOfALeader()
+    public async Task Walk_GoesThroughALeaderCrash()
     {
         string walk = Assert.Single(Lines, l =>
             l.EndsWith("walk.sh", StringComparison.Ordinal) && !l.Contains(' ', StringComparison.Ordinal)
@@ -34,7 +34,7 @@ public sealed partial class RaftKeyValueDocumentTests
     {
         string home = Directory.CreateTempSubdirectory("raft-kv-doc-").FullName;
         var ports = new Dictionary<string, int>();
-        string Localised(string line) =>
+        string Localize(string line) =>
             Port()
                 .Replace(line.Replace(" kv/", $" {home}/", StringComparison.Ordinal), m =>
                     $":{(ports.TryGetValue(m.Value, out int port) ? port : ports[m.Value] = ProcessCluster.FreePort())}"
@@ -48,8 +48,8 @@ public sealed partial class RaftKeyValueDocumentTests
                 if (Ask().Match(line) is { Success: true } ask)
                 {
                     asked++;
-                    string command = Localised(ask.Groups["command"].Value);
-                    string answer = Localised(ask.Groups["answer"].Value);
+                    string command = Localize(ask.Groups["command"].Value);
+                    string answer = Localize(ask.Groups["answer"].Value);
                     ToolResult? last = null;
                     await Eventually.TrueAsync(
                         $"{command} answers '{answer}'",
@@ -63,7 +63,7 @@ public sealed partial class RaftKeyValueDocumentTests
                 }
                 else
                 {
-                    string[] args = [.. Localised(line).Split(' ').Skip(1)];
+                    string[] args = [.. Localize(line).Split(' ').Skip(1)];
                     members.Add(NodeProcess.StartProgram(Tool.Path("RaftKeyValue"), [], args));
 
                     // Wait until the program has started, as a reader would. Before that, a signal would end the program without a clean

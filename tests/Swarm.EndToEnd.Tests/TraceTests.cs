@@ -30,7 +30,7 @@ public sealed class TraceTests
         });
         await app.StartAsync(TestContext.Current.CancellationToken);
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 1, _ =>
-            ["--executor", "process", "--process-user", Environment.UserName, "--send-traces", collector + "/proxy/"]
+            ["--executor", "process", "--process-user", Environment.UserName, "--otlp-endpoint", collector + "/proxy/"]
         );
 
         (await cluster.CreateSleeperAsync("web", 1, "--constraint", "node.hostname==node-2")).Succeeded();

@@ -57,7 +57,7 @@ public abstract class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ProcessEndsRightAfterTheCommit_TheNextOneRunsTheJob_AndItsFollower()
+    public async Task ProcessEndsRightAfterTheCommit_TheNextOneRunsTheJob_AndItsContinuation()
     {
         await CommitAsync(static async jobs =>
             await jobs.EnqueueAsync(new Mail("second"), new() { After = (await jobs.EnqueueAsync(new Mail("first"))).Id })
@@ -172,7 +172,7 @@ public abstract class OutboxTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task JobThatHasNotLeftTheOutbox_CannotBeOvertaken_ByItsFollowerOrItsBatch()
+    public async Task JobThatHasNotLeftTheOutbox_CannotBeOvertaken_ByItsContinuationOrItsBatch()
     {
         await _host.StartAsync();
         string rolledBack = "";

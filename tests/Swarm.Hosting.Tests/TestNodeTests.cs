@@ -79,7 +79,7 @@ public sealed class TestNodeTests
     }
 
     [Fact]
-    public async Task Schedule_ClockStopsAtThePlannedTime_TheRunCanBeAwaited()
+    public async Task Schedule_ClockStopsAtTheOccurrence_TheRunCanBeAwaited()
     {
         await using var shop = new Shop { HasSchedule = true };
         using HttpClient http = shop.CreateClient();

@@ -27,7 +27,7 @@ internal sealed class QuickHandler(Recorder recorder, KnobFile knobs, ILogger<Qu
         );
 }
 
-/// <summary>Runs until its token is cancelled.</summary>
+/// <summary>Runs until its token is canceled.</summary>
 internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessJob>
 {
     public Task HandleAsync(EndlessJob job, JobAttempt attempt, CancellationToken cancellationToken) =>

@@ -10,7 +10,7 @@ internal enum EventKind
     /// <summary>A hold starts. Name: the resource. Number: the fencing token. Value: the checkpoint, or the position in the group.</summary>
     Start,
 
-    /// <summary>The cancellation token of a hold is cancelled.</summary>
+    /// <summary>The cancellation token of a hold is canceled.</summary>
     Cancel,
 
     /// <summary>A hold ends with a success.</summary>

@@ -3,7 +3,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>Leader-only work that runs until its token is cancelled.</summary>
+/// <summary>Leader-only work that runs until its token is canceled.</summary>
 internal sealed class LeaderWork(LeaderContext term, Recorder recorder) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>

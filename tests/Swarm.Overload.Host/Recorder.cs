@@ -48,7 +48,7 @@ internal sealed class Recorder(int host, string path) : IDisposable
         }
     }
 
-    /// <summary>Records the tokens that are cancelled, but whose callbacks still wait for a thread.</summary>
+    /// <summary>Records the tokens that are canceled, but whose callbacks still wait for a thread.</summary>
     public void FindCancellations()
     {
         foreach (((string resource, long fencingToken), CancellationToken token) in _uncancelled)

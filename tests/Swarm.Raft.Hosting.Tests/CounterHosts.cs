@@ -39,7 +39,7 @@ internal sealed class CounterHosts : IAsyncDisposable
     public void LoseDirectory(ulong id) => Directory.Delete(Path.Combine(_home, $"{id}"), recursive: true);
 
     /// <summary>Writes eight bytes behind the last record of a stopped member, and returns the file.</summary>
-    public string DamageEndOfLog(ulong id)
+    public string CorruptLogTail(ulong id)
     {
         string path = Directory.GetFiles(Path.Combine(_home, $"{id}"), "*.log").Max()!;
         byte[] content = File.ReadAllBytes(path);

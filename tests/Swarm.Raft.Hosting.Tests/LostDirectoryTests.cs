@@ -3,7 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Tests members that return with their old options and an empty or damaged directory.</summary>
+/// <summary>Tests members that return with their old options and an empty or corrupt directory.</summary>
 [Level(TestLevel.Long)]
 public sealed class LostDirectoryTests
 {
@@ -12,7 +12,7 @@ public sealed class LostDirectoryTests
     [InlineData("*.log", null)]
     [InlineData("member", 10)]
     [InlineData("member", null)]
-    public async Task Member_WithADamagedFile_LosesNothing_AndVotesAgainWithoutACommand(string file, int? length)
+    public async Task Member_WithACorruptFile_LosesNothing_AndVotesAgainWithoutACommand(string file, int? length)
     {
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
         await hosts.AddAsync(3, 0);
@@ -142,12 +142,12 @@ public sealed class LostDirectoryTests
     }
 
     [Fact]
-    public async Task Member_WithADamagedEndOfItsLog_ReportsWhatItRemoved()
+    public async Task Member_WithACorruptLogTail_ReportsWhatItRemoved()
     {
         await using CounterHosts hosts = await CounterHosts.StartAsync(1);
         await hosts.AddAsync(1, 1);
         hosts.Kill(1);
-        string log = hosts.DamageEndOfLog(1);
+        string log = hosts.CorruptLogTail(1);
 
         await hosts.StartAsync(1, 1);
 

@@ -24,7 +24,7 @@ public sealed class MemberBootstrapTests
     }
 
     [Fact]
-    public void FirstStart_NeedsEveryMemberOnce()
+    public void Bootstrap_NeedsEveryMemberOnce()
     {
         for (int i = 0; i < 5; i++)
         {

@@ -39,7 +39,7 @@ public sealed class RaftGroupErrorTests : IDisposable
                 third = Create(3, null)
         )
         {
-            // The first start needs all members.
+            // Bootstrap needs all members.
             await first.StartAsync();
             await second.StartAsync();
             await WaitForAsync(first, $"These members have not responded yet: 3 ({addresses[2]}).");
@@ -106,7 +106,7 @@ public sealed class RaftGroupErrorTests : IDisposable
     }
 
     [Fact]
-    public async Task Member_WithoutOthers_AfterAnUnfinishedFirstStart_StartsAlone()
+    public async Task Member_WithoutOthers_AfterAnUnfinishedBootstrap_StartsAlone()
     {
         var options = new RaftGroupOptions { Directory = _home };
         options.Members[1] = $"127.0.0.1:{TestPorts.Take()}";

@@ -183,7 +183,7 @@ public sealed class AdoptionTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Adopt_DamagedRecord_IsPreparedAgainAndOldProcessIsKilled()
+    public async Task Adopt_CorruptRecord_IsPreparedAgainAndOldProcessIsKilled()
     {
         ProcessSpec spec = Shell("echo pid $$; sleep 1000");
         string pid = await SaidAsync(await _fixture.StartAsync(spec), "pid ");

@@ -151,7 +151,7 @@ public sealed class ExecTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task WriteInput_ProgramDoesNotRead_CanBeCancelled()
+    public async Task WriteInput_ProgramDoesNotRead_CanBeCanceled()
     {
         ITaskController task = await _fixture.StartAsync(Forever);
         await using ITaskExec exec = await StartAsync(task, "exec sleep 1000");
@@ -208,7 +208,7 @@ public sealed class ExecTests : IAsyncDisposable
         ITaskController task = await _fixture.StartAsync("i=0; while [ $i -lt 300000 ]; do i=$((i+1)); done; echo done; " + Forever);
         _ = await SaidAsync(task, "done");
 
-        TaskMeasurement? measured = await ((ITaskUsageSource)task).MeasureAsync(Cancel);
+        TaskResourceUsage? measured = await ((ITaskUsageSource)task).MeasureAsync(Cancel);
 
         Assert.True(measured!.Value.CpuTime > TimeSpan.Zero, $"{measured}");
         Assert.InRange(measured.Value.MemoryBytes, 64 * 1024, 1024 * 1024 * 1024);
@@ -227,7 +227,7 @@ public sealed class ExecTests : IAsyncDisposable
         File.WriteAllText(Path.Combine(cgroup, "memory.current"), "10000\n");
         File.WriteAllText(Path.Combine(cgroup, "memory.stat"), "anon 6000\nfile 4000\ninactive_file 3000\n");
 
-        Assert.Equal(new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(2.5), MemoryBytes = 7000 }, new TaskCgroup(cgroup).Measure());
+        Assert.Equal(new TaskResourceUsage { CpuTime = TimeSpan.FromSeconds(2.5), MemoryBytes = 7000 }, new TaskCgroup(cgroup).Measure());
     }
 
     private static Task<ITaskExec> StartAsync(ITaskController task, string script, bool terminal = false) =>

@@ -92,11 +92,11 @@ public sealed class HostileTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Wait_RecordIsDamaged_TaskContinuesUntilItMustStop()
+    public async Task Wait_RecordIsCorrupt_TaskContinuesUntilItMustStop()
     {
         ProcessSpec spec = Shell("echo pid $$; sleep 1000");
         string pid = await SaidAsync(await _fixture.StartAsync(spec), "pid ");
-        await DamageAsync();
+        await CorruptAsync();
         ITaskController controller = _fixture.Controller(spec);
         Assert.Equal(TaskControllerErrorKind.Temporary, await KindAsync(controller.WaitAsync()));
         Assert.True(IsAlive(pid));
@@ -109,11 +109,11 @@ public sealed class HostileTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task End_RecordIsDamaged_EndsTheProcesses(bool remove)
+    public async Task End_RecordIsCorrupt_EndsTheProcesses(bool remove)
     {
         ProcessSpec spec = Shell("echo pid $$; sleep 1000");
         string pid = await SaidAsync(await _fixture.StartAsync(spec), "pid ");
-        await DamageAsync();
+        await CorruptAsync();
         ITaskController controller = _fixture.Controller(spec);
         await (remove ? controller.RemoveAsync() : controller.ShutdownAsync());
         Assert.False(IsAlive(pid));
@@ -183,7 +183,7 @@ public sealed class HostileTests : IAsyncDisposable
         Assert.Equal(137, (await ExitAsync(controller)).ExitCode);
     }
 
-    private async Task DamageAsync()
+    private async Task CorruptAsync()
     {
         await _fixture.DetachAsync();
         File.WriteAllText(Path.Combine(_fixture.TasksDirectory, "t1", "task.json"), "{ not json");

@@ -118,7 +118,7 @@ public sealed class LogTests : IDisposable
     }
 
     [Fact]
-    public async Task Follow_Cancelled_Ends()
+    public async Task Follow_Canceled_Ends()
     {
         using LineLog log = Open();
         using var stop = new CancellationTokenSource();

@@ -41,7 +41,7 @@ public sealed class PortWaitTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Start_CancelledWhileItWaits_CanBeStopped()
+    public async Task Start_CanceledWhileItWaits_CanBeStopped()
     {
         using var cancel = new CancellationTokenSource();
         (ITaskController controller, Task started) = await BeginAsync(ListenLater, cancel.Token);

@@ -101,7 +101,7 @@ public sealed class BaseClassTests
     }
 
     [Fact]
-    public async Task Controller_WorkIsCancelled_WaitEndsWithAnError()
+    public async Task Controller_WorkIsCanceled_WaitEndsWithAnError()
     {
         var controller = new OwnController(Mine) { WaitError = new OperationCanceledException() };
         TaskExitException ended = await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync());

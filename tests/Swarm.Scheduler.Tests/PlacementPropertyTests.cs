@@ -257,7 +257,7 @@ public sealed class PlacementPropertyTests
                 n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 80),
                 n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 81),
                 n.HeldTasks,
-                string.Join(',', RandomCluster.Services.Select(n.ActiveTasksOf)),
+                string.Join(',', RandomCluster.Services.Select(n.GetActiveTaskCount)),
                 string.Join(',', RandomCluster.Services.Select(s => Contains(set.NodesOf(s), n)))
             )
         );

@@ -99,7 +99,7 @@ public sealed class TaskPlacerTests
     }
 
     [Fact]
-    public void Place_Preferences_EqualisesBranchesNotNodes()
+    public void Place_Preferences_EqualizesBranchesNotNodes()
     {
         NodeSet nodes = Make.Nodes(Zoned("a", "east"), Zoned("b", "east"), Zoned("c", "east"), Zoned("d", "west"), Make.Node("e"));
 
@@ -232,7 +232,7 @@ public sealed class TaskPlacerTests
                     Reason = PlacementReason.Other,
                     Nodes = 1,
                     Text = "odd on 1 node",
-                    NodeText = "odd",
+                    NodeMessage = "odd",
                 },
             ],
             failure.Counts

@@ -146,7 +146,7 @@ public sealed class SpreadingWorkTests
                 program.Ledger.RanTwice.Enqueue(name);
             }
 
-            // The token is also cancelled if the host is killed.
+            // The token is also canceled if the host is killed.
             cancellationToken.Register(End);
             return Task.CompletedTask;
         }

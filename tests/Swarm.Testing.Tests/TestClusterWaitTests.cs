@@ -24,7 +24,7 @@ public sealed class TestClusterWaitTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task WaitUntil_Cancelled_ThrowsAndKeepsTheCluster(bool isFake)
+    public async Task WaitUntil_Canceled_ThrowsAndKeepsTheCluster(bool isFake)
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             new TestClusterOptions { Workers = 0, Time = isFake ? new FakeTimeProvider() : TimeProvider.System }
@@ -45,7 +45,7 @@ public sealed class TestClusterWaitTests
     }
 
     [Fact]
-    public async Task Calls_AlreadyCancelled_ChangeNothing()
+    public async Task Calls_AlreadyCanceled_ChangeNothing()
     {
         await using TestCluster cluster = await TestCluster.StartAsync(
             new TestClusterOptions { Workers = 0, Time = new FakeTimeProvider() }

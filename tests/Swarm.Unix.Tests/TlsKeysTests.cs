@@ -82,7 +82,7 @@ public sealed class TlsKeysTests
         }
     }
 
-    // RFC 7292, without a password. So no checksum finds the damage.
+    // RFC 7292, without a password. So no checksum detects the corruption.
     private static byte[] CreatePkcs12(byte[] certificate, byte[] pkcs8)
     {
         const string Data = "1.2.840.113549.1.7.1";

@@ -78,7 +78,7 @@ internal static class BackupCommands
         {
             await run.Cli.Error.WriteLineAsync(
                 $"Warning: the cluster kept {Human.Count((int)restored.Skipped, "object")} of its own. To use the backup's versions "
-                    + "instead, restore it into a new cluster whose hosts start with the WaitsForRestore option."
+                    + "instead, restore it into a new cluster whose hosts start with the WaitForRestore option."
             );
         }
     }

@@ -51,7 +51,7 @@ internal static class ClusterCaCommand
                     ByteString newKey = Read(run.Get(key));
                     ExternalCA[] authorities =
                     [
-                        .. (run.Get(external) ?? []).Select(static text => SpecText.ParseExternalCa(text, File.ReadAllText)),
+                        .. (run.Get(external) ?? []).Select(static text => SpecParser.ParseExternalCa(text, File.ReadAllText)),
                     ];
                     cluster = await run.Client.Clusters.UpdateAsync(
                         cluster.Id,

@@ -22,11 +22,11 @@ internal static class JobHistoryCommands
         Argument<string> kind = new("kind") { Description = "Job kind" };
         Option<string?> state = Flag.OneOf(
             "--state",
-            "State to list: succeeded (default), failed, retrying, cancelled, running or waiting",
+            "State to list: succeeded (default), failed, retrying, canceled, running or waiting",
             "succeeded",
             "failed",
             "retrying",
-            "cancelled",
+            "canceled",
             "running",
             "waiting"
         );
@@ -310,7 +310,7 @@ internal static class JobHistoryCommands
         fields.Add("ID", GetId(job.Work, job.Key));
         fields.AddIfSet("Queue", job.Explanation.Queue);
         bool isDeleted =
-            !details.IsStored && details.Runs[0].Outcome is not (JobRun.Types.Outcome.Succeeded or JobRun.Types.Outcome.Cancelled);
+            !details.IsStored && details.Runs[0].Outcome is not (JobRun.Types.Outcome.Succeeded or JobRun.Types.Outcome.Canceled);
         fields.Add("State", isDeleted ? "DELETED" : Wire.Name(job.State));
         fields.AddIfSet("Waits For", WaitReasons.Describe(job.Explanation.WaitReason));
         fields.Add("Added", FormatTime(job.Job.AddedMs));

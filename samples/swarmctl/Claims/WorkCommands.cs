@@ -15,7 +15,7 @@ internal static class WorkCommands
     private const int DefaultLimit = 100;
     private const int MaxLimit = 1_000_000;
 
-    private static readonly State[] StateOrder = [State.Failed, State.Running, State.Waiting, State.Cancelled, State.Succeeded, State.Busy];
+    private static readonly State[] StateOrder = [State.Failed, State.Running, State.Waiting, State.Canceled, State.Succeeded, State.Busy];
 
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The CLI context.</param>
@@ -72,12 +72,12 @@ internal static class WorkCommands
         Argument<string> work = WorkArgument();
         Option<string?> state = Flag.OneOf(
             "--state",
-            "Only show this state: waiting, running, failed, succeeded or cancelled",
+            "Only show this state: waiting, running, failed, succeeded or canceled",
             "waiting",
             "running",
             "failed",
             "succeeded",
-            "cancelled"
+            "canceled"
         );
         Option<long?> limit = Flag.Value(
             "--limit",

@@ -130,7 +130,7 @@ internal static class ClusterCommands
     private static Command Prefer(Cli cli) =>
         cli.CreateCommand("prefer", "Resolve a split brain by keeping this cluster and stopping the other one", [], async run =>
         {
-            Cluster cluster = await run.Client.Clusters.PreferAsync(run.Cancellation);
+            Cluster cluster = await run.Client.Clusters.MarkPreferredAsync(run.Cancellation);
             run.Output.WriteLine($"Cluster {cluster.Id} is now preferred. Any other cluster among its peers will stop its work.");
             run.Output.WriteLine("If this cluster was stopped, it will resume within a minute. Check with 'swarmctl node ls'.");
         });

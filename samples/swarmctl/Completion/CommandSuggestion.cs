@@ -54,7 +54,7 @@ internal static class CommandSuggestion
         // Allow one typo in a short word and more in longer ones.
         int max = Math.Max(words[0].Length / 3, 1);
         IEnumerable<string> names = command.Subcommands.Where(static c => !c.Hidden).SelectMany(static c => c.Aliases.Prepend(c.Name));
-        string? similar = SpecText.FindSimilar(words[0], names, max);
+        string? similar = SpecParser.FindSimilar(words[0], names, max);
         return similar is null ? null : $"{path} {similar}";
     }
 }

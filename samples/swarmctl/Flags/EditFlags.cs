@@ -37,7 +37,7 @@ internal sealed class EditFlags(
 
     /// <summary>Gets the key of a KEY=VALUE pair.</summary>
     /// <param name="text">The pair.</param>
-    public static string KeyOf(string text) => SpecText.ParsePair(text).Key;
+    public static string KeyOf(string text) => SpecParser.ParsePair(text).Key;
 
     /// <summary>Applies the flags to a list.</summary>
     /// <param name="result">The parsed command line.</param>
@@ -67,7 +67,7 @@ internal sealed class EditFlags(
 
         foreach (string pair in result.GetValue(_add) ?? [])
         {
-            (string key, string value) = SpecText.ParsePair(pair);
+            (string key, string value) = SpecParser.ParsePair(pair);
             map[key] = value;
         }
     }

@@ -42,7 +42,7 @@ internal sealed record FileReference
         ArgumentNullException.ThrowIfNull(text);
         int equals = text.IndexOf('=', StringComparison.Ordinal);
         bool hasFields = equals >= 0 && !text.AsSpan(0, equals).ContainsAny(",:");
-        return hasFields ? [ReadFields(SpecText.SplitFields(text))] : [.. text.Split(',').Select(ReadShort)];
+        return hasFields ? [ReadFields(SpecParser.SplitFields(text))] : [.. text.Split(',').Select(ReadShort)];
     }
 
     /// <summary>Converts this instance to a secret reference for a container spec.</summary>
@@ -76,7 +76,7 @@ internal sealed record FileReference
         var file = new FileReference("");
         foreach (string field in fields)
         {
-            (string key, string value) = SpecText.ParsePair(field);
+            (string key, string value) = SpecParser.ParsePair(field);
             FlagRules.FileFormat.Require(value.Length > 0);
             file = key.ToLowerInvariant() switch
             {
@@ -84,7 +84,7 @@ internal sealed record FileReference
                 "target" => file with { HasFile = true, FileName = value },
                 "uid" => file with { HasFile = true, Uid = Id(key, value) },
                 "gid" => file with { HasFile = true, Gid = Id(key, value) },
-                "mode" => file with { HasFile = true, Mode = SpecText.ParseMode(value, "0777") },
+                "mode" => file with { HasFile = true, Mode = SpecParser.ParseMode(value, "0777") },
                 _ => throw FlagRules.FileField.Rejection(key),
             };
         }

@@ -86,7 +86,7 @@ internal sealed class FilterFlag
     /// <returns>True if the label exists and matches the value, if one is given.</returns>
     public static bool HasLabel(IDictionary<string, string>? labels, string filter)
     {
-        (string key, string value) = SpecText.ParsePair(filter);
+        (string key, string value) = SpecParser.ParsePair(filter);
         return labels is not null
             && labels.TryGetValue(key, out string? actual)
             && (!filter.Contains('=', StringComparison.Ordinal) || actual == value);

@@ -16,7 +16,7 @@ internal static class Flag
     private static readonly Dictionary<string, string> _advice = new(StringComparer.Ordinal)
     {
         [FlagRules.MountFormat.Id] = "; repeat the flag for another mount",
-        [SpecText.RepeatedPortField.Id] = "; repeat the flag for another port",
+        [SpecParser.DuplicatePortField.Id] = "; repeat the flag for another port",
     };
 
     /// <summary>Creates a string flag.</summary>
@@ -173,7 +173,7 @@ internal static class Flag
     /// Gets the value of a <see cref="OneOf(string, string, string[])"/> flag as an enum, or null if the flag was omitted.
     /// </summary>
     public static T? GetWord<T>(this ParseResult result, Option<string?> option)
-        where T : struct, Enum => SpecText.ParseWord<T>(result.GetValue(option));
+        where T : struct, Enum => SpecParser.ParseEnum<T>(result.GetValue(option));
 
     /// <summary>Gets the value of a <see cref="Duration"/> flag as a Protobuf duration, or null if the flag was omitted.</summary>
     public static ProtoDuration? GetDuration(this ParseResult result, Option<TimeSpan?> option) =>

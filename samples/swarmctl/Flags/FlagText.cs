@@ -7,7 +7,7 @@ using MountType = Swarm.Api.Mount.Types.Type;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// Parses the flag syntax that only the command line uses. <see cref="SpecText"/> handles the syntax shared with Compose files.
+/// Parses the flag syntax that only the command line uses. <see cref="SpecParser"/> handles the syntax shared with Compose files.
 /// </summary>
 internal static class FlagText
 {
@@ -24,7 +24,7 @@ internal static class FlagText
         foreach (string field in text.Split(','))
         {
             bool isName = !field.Contains('=', StringComparison.Ordinal);
-            (string key, string value) = isName ? new("name", field) : SpecText.ParsePair(field);
+            (string key, string value) = isName ? new("name", field) : SpecParser.ParsePair(field);
             FlagRules.NetworkFormat.Require(value.Length > 0 && (key == "name" || networks.Count > 0));
             switch (key)
             {
@@ -35,7 +35,7 @@ internal static class FlagText
                     networks[^1].Aliases.Add(value);
                     break;
                 case "driver-opt":
-                    (string option, string setting) = SpecText.ParsePair(value);
+                    (string option, string setting) = SpecParser.ParsePair(value);
                     networks[^1].DriverAttachmentOpts[option] = setting;
                     break;
                 default:
@@ -82,14 +82,14 @@ internal static class FlagText
         string options = colon < 0 ? "" : text[(colon + 1)..];
         foreach (string option in options.Split([';', ','], StringSplitOptions.RemoveEmptyEntries))
         {
-            (string key, string value) = SpecText.ParsePair(option);
+            (string key, string value) = SpecParser.ParsePair(option);
             switch (key)
             {
                 case "size":
-                    mount.TmpfsOptions.SizeBytes = SpecText.ParseBytes(value);
+                    mount.TmpfsOptions.SizeBytes = SpecParser.ParseBytes(value);
                     break;
                 case "mode":
-                    mount.TmpfsOptions.Mode = SpecText.ParseMode(value, "7777");
+                    mount.TmpfsOptions.Mode = SpecParser.ParseMode(value, "7777");
                     break;
                 case "ro" or "rw":
                     mount.Readonly = key == "ro";
@@ -108,7 +108,7 @@ internal static class FlagText
     /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.Ulimit"/>).</exception>
     public static ContainerSpec.Types.Ulimit ParseUlimit(string text)
     {
-        (string name, string values) = SpecText.ParsePair(text);
+        (string name, string values) = SpecParser.ParsePair(text);
         string[] parts = values.Split(':');
         bool softOk = long.TryParse(parts[0], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long soft);
         bool hardOk = long.TryParse(parts[^1], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long hard);
@@ -126,7 +126,7 @@ internal static class FlagText
     /// <exception cref="SwarmException">The format is invalid (<see cref="FlagRules.GenericResource"/>).</exception>
     public static GenericResource ParseGenericResource(string text)
     {
-        (string kind, string value) = SpecText.ParsePair(text);
+        (string kind, string value) = SpecParser.ParsePair(text);
         bool ok = long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long count);
         FlagRules.GenericResource.Require(ok && kind.Length > 0);
         return new GenericResource

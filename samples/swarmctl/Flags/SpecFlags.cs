@@ -15,7 +15,7 @@ internal static class SpecFlags
         map.Clear();
         foreach (string pair in pairs)
         {
-            (string key, string value) = SpecText.ParsePair(pair);
+            (string key, string value) = SpecParser.ParsePair(pair);
             map[key] = value;
         }
     }

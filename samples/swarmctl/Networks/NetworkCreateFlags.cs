@@ -36,7 +36,7 @@ internal sealed class NetworkCreateFlags
         "--gateway",
         "Gateway addresses, at most one per subnet",
         "address",
-        static text => text.Split(',').Select(SpecText.ParseAddress)
+        static text => text.Split(',').Select(SpecParser.ParseAddress)
     );
 
     private readonly Option<KeyValuePair<string, string>[]> _reserved = Flag.Many(
@@ -160,11 +160,11 @@ internal sealed class NetworkCreateFlags
     }
 
     private static Option<IPNetwork[]> Ranges(string name, string description) =>
-        Flag.Many(name, description, "range", static text => text.Split(',').Select(SpecText.ParseSubnet));
+        Flag.Many(name, description, "range", static text => text.Split(',').Select(SpecParser.ParseSubnet));
 
     private static KeyValuePair<string, string> ParseReserved(string text)
     {
-        (string name, string address) = SpecText.ParsePair(text);
+        (string name, string address) = SpecParser.ParsePair(text);
         Cli.Require(name.Length > 0 && IPAddress.TryParse(address, out _), "use NAME=ADDRESS, such as router=10.5.0.2");
         return new(name, address);
     }

@@ -129,7 +129,7 @@ internal static class RebalanceCommand
             run.Output.WriteLine();
         }
 
-        foreach (FixedService service in plan.FixedServices)
+        foreach (ExcludedService service in plan.ExcludedServices)
         {
             run.Output.WriteLine($"Not moving the tasks of {names.Service(service.ServiceId)}: {service.Reason}.");
         }

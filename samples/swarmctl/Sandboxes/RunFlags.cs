@@ -19,7 +19,7 @@ internal sealed class RunFlags
     private readonly Option<string[]> _files = Flag.Texts("--file", "File or directory to copy in before the run", "LOCAL:REMOTE");
     private readonly Option<string[]> _collect = Flag.Texts("--collect", "File or directory to copy out after the run", "path");
     private readonly Option<string[]> _constraints = Flag.List("--constraint", "Placement constraint", "expression");
-    private readonly Option<long?> _cpus = Flag.Value("--cpus", "CPU limit, such as 0.5", "cores", SpecText.ParseCpus);
+    private readonly Option<long?> _cpus = Flag.Value("--cpus", "CPU limit, such as 0.5", "cores", SpecParser.ParseCpus);
     private readonly Option<long?> _memory = Size("--memory", "Memory limit. Default for a container: 512m").WithAlias("-m");
     private readonly Option<long?> _maxOutput = Size("--max-output", "Maximum size of each output stream, up to 1g. Default: 16m");
     private readonly Option<TimeSpan?> _timeout = Flag.Duration("--timeout", "Kill the program after this time. Default: 10m");
@@ -60,7 +60,7 @@ internal sealed class RunFlags
     public static Option<bool> Switch(string name, string description) =>
         new(name) { Description = description, Arity = ArgumentArity.Zero };
 
-    public static Option<long?> Size(string name, string description) => Flag.Value(name, description, "bytes", SpecText.ParseBytes);
+    public static Option<long?> Size(string name, string description) => Flag.Value(name, description, "bytes", SpecParser.ParseBytes);
 
     public SandboxBuilder Read(Invocation run)
     {
@@ -94,7 +94,7 @@ internal sealed class RunFlags
 
     private static SandboxBuilder AddLabel(SandboxBuilder spec, string text)
     {
-        (string key, string value) = SpecText.ParsePair(text);
+        (string key, string value) = SpecParser.ParsePair(text);
         return spec.Label(key, value);
     }
 

@@ -125,7 +125,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
                 }
 
                 IReadOnlyList<T> versions = await Operations(run).ListVersionsAsync(name, run.Cancellation);
-                if (versions.Count > 1 && versions.All(v => DataVersion.HasNameOf(v.Name, name)))
+                if (versions.Count > 1 && versions.All(v => DataVersion.MatchesBaseName(v.Name, name)))
                 {
                     await RequireUnusedAsync(run, name, versions);
                 }
@@ -201,7 +201,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
             .. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {ObjectNaming.GetName(s)} uses {v.Name}")),
             .. from service in services
             let certificate = service.Spec.Annotations.Labels.GetValueOrDefault(GatewayLabels.Certificate)
-            where type == ResourceType.Secret && certificate is not null && DataVersion.HasNameOf(certificate, name)
+            where type == ResourceType.Secret && certificate is not null && DataVersion.MatchesBaseName(certificate, name)
             select $"service {ObjectNaming.GetName(service)} uses it as its certificate",
         ];
         Cli.Require(

@@ -41,7 +41,7 @@ internal static class BatchJobFields
         string next = planned.Next?.ToDateTimeOffset().ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) ?? "";
         fields.AddIfSet(" Next Run", BatchJobSchedule.IsPaused(service.Spec.Annotations) ? "none, the schedule is paused" : next);
         fields.AddIfSet(" Problem", planned.Problem);
-        foreach (PlannedRun entry in planned.History.Reverse())
+        foreach (ScheduleOccurrence entry in planned.History.Reverse())
         {
             fields.Add(" Planned", ScheduleRecords.Describe(entry));
         }

@@ -78,7 +78,7 @@ internal sealed class WaitFlags
                                 {
                                     Timeout = timeout,
                                     StableFor = _stableFor,
-                                    AcceptsRollback = isUnchanged(id),
+                                    AllowRollback = isUnchanged(id),
                                 },
                                 progress,
                                 run.Cancellation

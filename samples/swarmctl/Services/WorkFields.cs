@@ -93,7 +93,7 @@ internal static class WorkFields
         fields.AddIfSet(indent + "Dir", container.Dir);
         fields.AddIfSet(indent + "User", container.User);
         fields.AddIfSet(indent + "Groups", List(container.Groups));
-        fields.AddIfSet(indent + "Security", List(SpecText.FormatSecurityOptions(container)));
+        fields.AddIfSet(indent + "Security", List(SpecParser.FormatSecurityOptions(container)));
         fields.AddIfSet(indent + "Read Only", container.ReadOnly ? "yes" : "");
         fields.AddIfSet(indent + "Max Processes", Number(container.PidsLimit));
         fields.AddIfSet(indent + "OOM Score", Number(container.OomScoreAdj));

@@ -46,7 +46,7 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
             ("summary", Structs.Text(story.Summary)),
             ("since", Structs.Time(story.Since)),
             ("advice", Structs.Text(story.Advice)),
-            ("nodes", Structs.List(story.Obstacles, ToStruct)),
+            ("nodes", Structs.List(story.IneligibleNodes, ToStruct)),
             ("earlierTasks", Structs.List(story.Attempts, ToStruct))
         );
 
@@ -119,8 +119,8 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
     public void Write(SlotExplanation story)
     {
         string since = story.Since is { } start ? $" (for {Human.FormatDuration(now - start).ToLowerInvariant()})" : "";
-        WriteLine($"{story.Name} {story.Summary}{since}{(story.Obstacles.Count > 0 ? ":" : ".")}");
-        WriteNodes(story.Obstacles);
+        WriteLine($"{story.Name} {story.Summary}{since}{(story.IneligibleNodes.Count > 0 ? ":" : ".")}");
+        WriteNodes(story.IneligibleNodes);
         if (story.Attempts.Count > 0)
         {
             WriteLine("Previous tasks:");
@@ -144,7 +144,7 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
             ("reason", Structs.Text(decision.Reason))
         );
 
-    private static Struct ToStruct(NodeObstacle obstacle) =>
+    private static Struct ToStruct(IneligibleNode obstacle) =>
         Structs.Of(
             ("node", Structs.Text(obstacle.Node)),
             ("reason", Structs.Text(Wire.Name(obstacle.Reason))),
@@ -174,7 +174,7 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
     // Slots with the same key are printed as one entry. Healthy slots with no earlier tasks differ only by node, so they share a key.
     private string KeyOf(SlotExplanation story)
     {
-        string[] texts = [story.Summary, .. story.Obstacles.Select(static o => o.Text), .. story.Attempts.Select(static a => a.Text)];
+        string[] texts = [story.Summary, .. story.IneligibleNodes.Select(static o => o.Text), .. story.Attempts.Select(static a => a.Text)];
         if (all)
         {
             return story.Name;
@@ -201,16 +201,16 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
             WriteLine("Recent occurrences:");
         }
 
-        foreach (PlannedRun entry in schedule.History.TakeLast(all ? int.MaxValue : MaxDecisions))
+        foreach (ScheduleOccurrence entry in schedule.History.TakeLast(all ? int.MaxValue : MaxDecisions))
         {
             WriteLine($"  {ScheduleRecords.Describe(entry)}.");
         }
     }
 
-    private void WriteNodes(IReadOnlyList<NodeObstacle> nodes)
+    private void WriteNodes(IReadOnlyList<IneligibleNode> nodes)
     {
         int shown = all ? nodes.Count : MaxNodes;
-        foreach (NodeObstacle node in nodes.Take(shown))
+        foreach (IneligibleNode node in nodes.Take(shown))
         {
             WriteLine($"  {node.Node}: {node.Text}");
         }

@@ -47,9 +47,9 @@ internal sealed class VolumeCreateFlags
         "group"
     );
 
-    private readonly Option<long?> _required = Flag.Value("--required-bytes", "Minimum size, such as 10g", "bytes", SpecText.ParseBytes);
+    private readonly Option<long?> _required = Flag.Value("--required-bytes", "Minimum size, such as 10g", "bytes", SpecParser.ParseBytes);
 
-    private readonly Option<long?> _limit = Flag.Value("--limit-bytes", "Maximum size (default: no limit)", "bytes", SpecText.ParseBytes);
+    private readonly Option<long?> _limit = Flag.Value("--limit-bytes", "Maximum size (default: no limit)", "bytes", SpecParser.ParseBytes);
 
     private readonly Option<Topology[]> _topologyRequired = Topologies(
         "--topology-required",
@@ -120,7 +120,7 @@ internal sealed class VolumeCreateFlags
 
         foreach (string pair in run.Get(_secrets) ?? [])
         {
-            (string key, string name) = SpecText.ParsePair(pair);
+            (string key, string name) = SpecParser.ParsePair(pair);
             spec.Secrets.Add(new VolumeSecret { Key = key, Secret = (await run.Client.Secrets.ResolveAsync(name, run.Cancellation)).Id });
         }
 

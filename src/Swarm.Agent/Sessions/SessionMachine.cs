@@ -66,7 +66,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         Open,
     }
 
-    /// <summary>Gets when the next <see cref="SessionInput.Ticked"/> is due, or null if no timer is needed.</summary>
+    /// <summary>Gets the time when the next <see cref="SessionInput.Ticked"/> is due, or null if no timer is needed.</summary>
     internal DateTimeOffset? NextDue =>
         Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
 

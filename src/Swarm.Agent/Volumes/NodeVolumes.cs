@@ -66,7 +66,7 @@ internal sealed partial class NodeVolumes
     /// </returns>
     internal async Task<IReadOnlyList<VolumeAssignment>> LoadAsync()
     {
-        if (_options.VolumePlugins is not { NeedDirectories: true } plugins)
+        if (_options.VolumePlugins is not { RequiresDirectories: true } plugins)
         {
             return [];
         }
@@ -290,7 +290,7 @@ internal sealed partial class NodeVolumes
         using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stopping);
         try
         {
-            await _pluginMailbox.RunAsync(() => call(new NodeVolumePlugin(name, invoker, plugins.NeedDirectories), end.Token));
+            await _pluginMailbox.RunAsync(() => call(new NodeVolumePlugin(name, invoker, plugins.RequiresDirectories), end.Token));
             return "";
         }
         catch (Exception e)

@@ -50,7 +50,7 @@ internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, Pipe
         };
         IReadOnlyList<Secret> secrets = await client.Secrets.ListAsync(cancellationToken: cancellationToken);
         HashSet<string> existing = [.. secrets.Select(static s => DataVersion.Of(s.Spec.Annotations).Name)];
-        options.KeptSecrets.UnionWith(
+        options.PreservedSecrets.UnionWith(
             GeneratedSecrets.Find(application, context.Services.GetRequiredService<IConfiguration>(), existing, environment.StackName + "_")
         );
         StackDeployment deployment = await client.DeployStackAsync(stack, options, cancellationToken);

@@ -60,7 +60,7 @@ public static class BackupFile
             }
         }
 
-        BackupHead head = reader.Head!;
+        BackupHeader head = reader.Head!;
         return new BackupSummary(
             head.ClusterId,
             head.ClusterName,
@@ -74,7 +74,7 @@ public static class BackupFile
         );
     }
 
-    private static void RequireRestorable(BackupHead head, string kind, IStoreObject o)
+    private static void RequireRestorable(BackupHeader head, string kind, IStoreObject o)
     {
         if (head.MaxObjectBytes > 0 && o.CalculateSize() > head.MaxObjectBytes)
         {

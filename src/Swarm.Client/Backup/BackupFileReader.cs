@@ -31,7 +31,7 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
     public StoreSnapshot? Slice { get; private set; }
 
     /// <summary>Gets the backup header, which describes its origin. Valid after the first read.</summary>
-    public BackupHead? Head => _check.Head;
+    public BackupHeader? Head => _check.Head;
 
     /// <summary>Reads the next part.</summary>
     /// <returns>The part, or null at the end of the backup.</returns>

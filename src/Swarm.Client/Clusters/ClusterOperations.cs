@@ -135,7 +135,7 @@ public class ClusterOperations : ObjectOperations<Cluster, Filters>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The updated cluster, with its keys redacted.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
-    public virtual async Task<Cluster> PreferAsync(CancellationToken cancellationToken = default)
+    public virtual async Task<Cluster> MarkPreferredAsync(CancellationToken cancellationToken = default)
     {
         Cluster cluster = await ResolveAsync(SwarmDefaults.ClusterName, cancellationToken);
         return await UpdateAsync(

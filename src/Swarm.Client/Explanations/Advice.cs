@@ -14,7 +14,7 @@ internal static class Advice
     /// <param name="obstacles">Why each node was rejected. The most common reason determines the advice.</param>
     /// <param name="missed">The constraints that the closest matching node fails.</param>
     /// <returns>The advice, or an empty string if there is none.</returns>
-    public static string For(IReadOnlyCollection<NodeObstacle> obstacles, string[] missed)
+    public static string For(IReadOnlyCollection<IneligibleNode> obstacles, string[] missed)
     {
         // A node that has not reported its description takes priority, because it may yet meet all constraints.
         PlacementReason? reason = obstacles.Any(static o => o.Reason == PlacementReason.NodeNotDescribed)

@@ -24,7 +24,7 @@ public static class ClientAddressReports
         }
 
         PublishOptions options = PublishOptions.Get(service.Spec?.Annotations, port);
-        if (!options.KeepsAddress)
+        if (!options.PreserveClientAddress)
         {
             return "keep-address=false is set";
         }

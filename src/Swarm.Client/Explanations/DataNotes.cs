@@ -49,7 +49,7 @@ internal static class DataNotes
         }
 
         string first =
-            PendingReason.SubjectOf(task) == PendingReason.DeletedVolume
+            PendingReason.GetSubject(task) == PendingReason.DeletedVolume
                 ? "If the engine's disk is missing, mount it"
                 : "Make this node available again: start it, rejoin it, or run \"swarmctl node activate\" if it is drained or paused";
         return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run \"swarmctl service forget-data "

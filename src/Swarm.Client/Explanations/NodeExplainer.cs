@@ -67,16 +67,16 @@ internal sealed class NodeExplainer
     /// <summary>Gets the nodes that cannot run a task.</summary>
     /// <param name="task">The task. If it is already assigned to a node, only that node is checked.</param>
     /// <returns>The nodes with their reasons, ordered by name.</returns>
-    public IReadOnlyList<NodeObstacle> Explain(ClusterTask task) =>
+    public IReadOnlyList<IneligibleNode> Explain(ClusterTask task) =>
         [
             .. (task.NodeId.Length == 0 ? Nodes : _nodes.Where(n => n.Id == task.NodeId))
                 .Select(n => Explain(task, n))
-                .OfType<NodeObstacle>(),
+                .OfType<IneligibleNode>(),
         ];
 
     /// <summary>Finds the constraints that keep a task off the closest matching node.</summary>
     /// <returns>The unmet constraints, or an empty array if no node was rejected because of constraints.</returns>
-    public string[] FindUnmetConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) =>
+    public string[] FindUnmetConstraints(ClusterTask task, IEnumerable<IneligibleNode> obstacles) =>
         obstacles
             .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
             .Select(o => GetUnmetConstraints(task, Find(o.NodeId)!))
@@ -84,7 +84,7 @@ internal sealed class NodeExplainer
             .MinBy(static missed => missed.Length)
         ?? [];
 
-    private NodeObstacle? Explain(ClusterTask task, Node node)
+    private IneligibleNode? Explain(ClusterTask task, Node node)
     {
         if (
             _placer.Check(task.WithNodeId(node.Id)).Failure is not { Counts: [FailureCount cause, ..] }
@@ -105,7 +105,7 @@ internal sealed class NodeExplainer
                 $"already has the maximum of {task.Spec.Placement.MaxReplicas.ToString(CultureInfo.InvariantCulture)} tasks of the service",
             PlacementReason.UnsupportedPlatform => DescribePlatform(task, node),
             PlacementReason.MissingPlugin when DescribePlugins(task, node) is { Length: > 0 } missing => missing,
-            PlacementReason.MissingPlugin or PlacementReason.Other => cause.NodeText ?? cause.Text,
+            PlacementReason.MissingPlugin or PlacementReason.Other => cause.NodeMessage ?? cause.Text,
             _ => cause.Text,
         };
         bool meetsConstraints = GetUnmetConstraints(task, node).Length == 0 && !ReservedNodes.Excludes(node, task.Spec);
@@ -115,7 +115,7 @@ internal sealed class NodeExplainer
             text += "; " + DescribeConstraints(task, node);
         }
 
-        return new NodeObstacle(node.Id, NameText.Of(node), cause.Reason, text)
+        return new IneligibleNode(node.Id, NameText.Of(node), cause.Reason, text)
         {
             IsOnlyUnavailable = cause.Reason == PlacementReason.NodeNotReady && meetsConstraints,
         };

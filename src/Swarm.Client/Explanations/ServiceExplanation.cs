@@ -18,7 +18,7 @@ public sealed record ServiceExplanation(
     string Summary,
     string Advice,
     IReadOnlyList<SlotExplanation> Slots,
-    IReadOnlyList<NodeObstacle> MissingNodes
+    IReadOnlyList<IneligibleNode> MissingNodes
 )
 {
     private const int MaxReasons = 3;
@@ -69,7 +69,7 @@ public sealed record ServiceExplanation(
         var explainer = new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now);
         ServiceProgress progress = ServiceProgress.Of(service, own);
         SlotExplanation[] slots = [.. ServiceFailures.SlotsOf(service, own).Where(SlotExplainer.IsCurrent).Select(explainer.Explain)];
-        IReadOnlyList<NodeObstacle> missing = explainer.ExplainMissing(own);
+        IReadOnlyList<IneligibleNode> missing = explainer.ExplainMissing(own);
         return new ServiceExplanation(
             progress,
             Summarize(service, progress),

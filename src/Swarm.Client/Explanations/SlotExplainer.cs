@@ -28,7 +28,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         ClusterTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
         IReadOnlyList<SlotAttempt> attempts = AttemptExplainer.Explain(slot, task, nodes);
         bool waitsForData = PendingReason.Has(task, PlacementReason.DataNotAvailable);
-        IReadOnlyList<NodeObstacle> obstacles = task.ObservedState() == TaskState.Pending && !waitsForData ? nodes.Explain(task) : [];
+        IReadOnlyList<IneligibleNode> obstacles = task.ObservedState() == TaskState.Pending && !waitsForData ? nodes.Explain(task) : [];
         (string Problem, string Advice)? blocked = IsReadyToStart(task) ? starts.Find(task.Annotations.GetStartDependencies()) : null;
         (SlotCondition condition, string summary) = Describe(slot, task, obstacles, blocked?.Problem);
         int restarts = task.GetRestarts();
@@ -89,7 +89,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     /// <summary>Finds the nodes on which a global service has no task.</summary>
     /// <returns>The nodes and their reasons, or an empty list if the service is not global.</returns>
-    public IReadOnlyList<NodeObstacle> ExplainMissing(IReadOnlyCollection<ClusterTask> tasks)
+    public IReadOnlyList<IneligibleNode> ExplainMissing(IReadOnlyCollection<ClusterTask> tasks)
     {
         if (service?.Spec.ModeCase is not (ServiceSpec.ModeOneofCase.Global or ServiceSpec.ModeOneofCase.GlobalJob))
         {
@@ -102,7 +102,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     /// <summary>Gets advice for a global service that has no task on any node.</summary>
     /// <returns>The advice, or an empty string if there is none.</returns>
-    public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindUnmetConstraints(CreateNext(), missing));
+    public string GetAdvice(IReadOnlyList<IneligibleNode> missing) => Advice.For(missing, nodes.FindUnmetConstraints(CreateNext(), missing));
 
     private Node? FindDrainingNode(List<ClusterTask> slot, ClusterTask newest) =>
         slot.Where(t => t.Id != newest.Id && t.MustRun())
@@ -118,7 +118,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         };
 
     // With start-first, the old task may hold something the new one needs: per-node replica capacity, a port, resources or a volume.
-    private bool WaitsForOldTask(List<ClusterTask> slot, ClusterTask task, IReadOnlyList<NodeObstacle> obstacles) =>
+    private bool WaitsForOldTask(List<ClusterTask> slot, ClusterTask task, IReadOnlyList<IneligibleNode> obstacles) =>
         service?.Spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
         && service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Paused
         && task.ObservedState() == TaskState.Pending
@@ -138,7 +138,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     private (SlotCondition Condition, string Summary) Describe(
         List<ClusterTask> slot,
         ClusterTask task,
-        IReadOnlyList<NodeObstacle> obstacles,
+        IReadOnlyList<IneligibleNode> obstacles,
         string? blocked
     )
     {
@@ -197,7 +197,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             : (SlotCondition.Waiting, $"{end} and has not been replaced yet{reason}");
     }
 
-    private string DescribePending(ClusterTask task, IReadOnlyList<NodeObstacle> obstacles)
+    private string DescribePending(ClusterTask task, IReadOnlyList<IneligibleNode> obstacles)
     {
         if (PendingReason.Has(task, PlacementReason.DataNotAvailable))
         {

@@ -10,7 +10,7 @@ namespace Swarm.Client;
 /// <param name="Condition">The machine-readable condition.</param>
 /// <param name="Summary">A description of the condition, to display after the name.</param>
 /// <param name="Since">When the newest task entered its current state, or null if unknown.</param>
-/// <param name="Obstacles">Why each unsuitable node cannot run the task. Empty once the task is assigned.</param>
+/// <param name="IneligibleNodes">Why each unsuitable node cannot run the task. Empty once the task is assigned.</param>
 /// <param name="Attempts">The previous tasks, newest first. The cluster retains only a limited history per slot.</param>
 /// <param name="Advice">A suggested fix. Empty if there is no problem or it will resolve itself.</param>
 public sealed record SlotExplanation(
@@ -19,7 +19,7 @@ public sealed record SlotExplanation(
     SlotCondition Condition,
     string Summary,
     DateTimeOffset? Since,
-    IReadOnlyList<NodeObstacle> Obstacles,
+    IReadOnlyList<IneligibleNode> IneligibleNodes,
     IReadOnlyList<SlotAttempt> Attempts,
     string Advice
 );

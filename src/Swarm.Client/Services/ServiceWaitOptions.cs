@@ -16,7 +16,7 @@ public sealed class ServiceWaitOptions
     /// Gets or sets whether the wait succeeds after an earlier rollback, once all tasks are running the current spec. Set this when you
     /// have not updated the service yourself. Default: false, which treats a rollback as an error.
     /// </summary>
-    public bool AcceptsRollback { get; set; }
+    public bool AllowRollback { get; set; }
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>

@@ -53,7 +53,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             Service service = cache.All<Service>()[0];
             ClusterTask[] all = cache.All<ClusterTask>();
             ServiceProgress seen = ServiceProgress.Of(service, all);
-            if (options.AcceptsRollback && seen.Phase == ServicePhase.RolledBack)
+            if (options.AllowRollback && seen.Phase == ServicePhase.RolledBack)
             {
                 // After a completed rollback, all tasks are running the current spec.
                 seen = seen with { Phase = ServicePhase.Converged, Reason = "" };

@@ -205,6 +205,6 @@ internal static class SpecReferences
     private static string GetFirstName(string name)
     {
         int end = name.LastIndexOf(".v", StringComparison.OrdinalIgnoreCase);
-        return end > 0 && DataVersion.HasNameOf(name, name[..end]) ? name[..end] : name;
+        return end > 0 && DataVersion.MatchesBaseName(name, name[..end]) ? name[..end] : name;
     }
 }

@@ -38,7 +38,7 @@ internal static class ContainerConverter
             Isolation = service.Word("isolation", Isolation.Default),
 
             // The address is not validated, because it may be "host-gateway".
-            Hosts = { service.Texts("extra_hosts").Select(SpecText.ToHostLine) },
+            Hosts = { service.Texts("extra_hosts").Select(SpecParser.ToHostLine) },
             DnsConfig = ConvertDns(service),
             OomScoreAdj = service.Parse("oom_score_adj", ComposeText.ParseSigned, 0L),
 
@@ -142,7 +142,7 @@ internal static class ContainerConverter
 
         ComposeMap values = isDisabled ? ComposeMap.Empty : check;
         int retries = (int)Math.Min(int.MaxValue, values.Parse("retries", ComposeText.ParseNumber, 0UL));
-        builder.ChangeHealthCheck(command: null, Time("interval"), Time("timeout"), retries, Time("start_period"), Time("start_interval"));
+        builder.ConfigureHealthCheck(command: null, Time("interval"), Time("timeout"), retries, Time("start_period"), Time("start_interval"));
         builder.Change(spec => spec.Healthcheck.Test.AddRange(isDisabled ? [ContainerBuilder.NoTest] : check.Texts("test")));
 
         // Docker stores unset durations as 0.

@@ -19,12 +19,12 @@ internal static class DeployConverter
         SetMode(deploy, builder);
         if (deploy.Map("update_config") is { } update)
         {
-            builder.ChangeUpdate(config => SetUpdate(update, config));
+            builder.ConfigureUpdate(config => SetUpdate(update, config));
         }
 
         if (deploy.Map("rollback_config") is { } rollback)
         {
-            builder.ChangeRollback(config => SetUpdate(rollback, config));
+            builder.ConfigureRollback(config => SetUpdate(rollback, config));
         }
 
         SetRestart(deploy.Map("restart_policy"), service.Text("restart"), builder);
@@ -55,7 +55,7 @@ internal static class DeployConverter
 
         // As in Docker, 0 selects the default monitor period.
         config.Monitor = section.Time("monitor") is { Ticks: not 0 } monitor ? GoDuration.ToMessage(monitor) : null;
-        config.MaxFailureRatio = section.Parse("max_failure_ratio", SpecText.ParseRatio, config.MaxFailureRatio);
+        config.MaxFailureRatio = section.Parse("max_failure_ratio", SpecParser.ParseRatio, config.MaxFailureRatio);
         config.FailureAction = section.Word("failure_action", config.FailureAction);
         config.Order = section.Word("order", config.Order);
     }
@@ -66,7 +66,7 @@ internal static class DeployConverter
         if (policy is not null)
         {
             ulong attempts = policy.Parse("max_attempts", ComposeText.ParseNumber, 0UL);
-            builder.Restart(SpecText.ParseWord<Condition>(policy.Text("condition")), policy.Time("delay"), attempts, policy.Time("window"));
+            builder.Restart(SpecParser.ParseEnum<Condition>(policy.Text("condition")), policy.Time("delay"), attempts, policy.Time("window"));
             return;
         }
 
@@ -84,7 +84,7 @@ internal static class DeployConverter
         new()
         {
             Constraints = { placement.Texts("constraints") },
-            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => SpecText.ToPreference(p.Text("spread"))) },
+            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => SpecParser.ToPreference(p.Text("spread"))) },
             MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
         };
 
@@ -97,13 +97,13 @@ internal static class DeployConverter
 
         var resources = new Resources
         {
-            NanoCpus = section.Parse("cpus", SpecText.ParseCpus, 0L),
-            MemoryBytes = section.Parse("memory", SpecText.ParseBytes, 0L),
+            NanoCpus = section.Parse("cpus", SpecParser.ParseCpus, 0L),
+            MemoryBytes = section.Parse("memory", SpecParser.ParseBytes, 0L),
         };
         foreach (ComposeMap item in section.List("generic_resources").Cast<ComposeMap>())
         {
             ComposeMap count = item.Map("discrete_resource_spec") ?? throw item.Reject("the key discrete_resource_spec is missing");
-            resources.Generic.Add(SpecText.ToResource(count.Text("kind"), count.Parse("value", ComposeText.ParseSigned, 0L)));
+            resources.Generic.Add(SpecParser.ToResource(count.Text("kind"), count.Parse("value", ComposeText.ParseSigned, 0L)));
         }
 
         return resources;

@@ -64,7 +64,7 @@ internal static class MountConverter
             case MountType.Tmpfs when mount.Map("tmpfs") is { } options:
                 converted.TmpfsOptions = new Mount.Types.TmpfsOptions
                 {
-                    SizeBytes = options.Parse("size", SpecText.ParseBytes, 0L),
+                    SizeBytes = options.Parse("size", SpecParser.ParseBytes, 0L),
                     Mode = options.Parse("mode", static mode => ComposeText.ParseMode(mode, ComposeText.MaxMode), 0U),
                 };
                 break;
@@ -106,7 +106,7 @@ internal static class MountConverter
             Propagation = options.Word("propagation", Propagation.Rprivate),
             Createmountpoint = options.Flag("create_host_path"),
         };
-        SpecText.SetRecursion(bind, options.Text("recursive"));
+        SpecParser.SetRecursion(bind, options.Text("recursive"));
         return bind;
     }
 

@@ -79,12 +79,12 @@ internal static class ServiceConverter
         var config = new PortConfig
         {
             Name = port.Text("name"),
-            TargetPort = port.Parse("target", SpecText.ParsePortNumber, 0U),
-            PublishedPort = port.Parse("published", SpecText.ParsePortNumber, 0U),
-            Protocol = port.Parse("protocol", SpecText.ParseProtocol, PortConfig.Types.Protocol.Tcp),
-            PublishMode = port.Parse("mode", SpecText.ParsePublishMode, PortConfig.Types.PublishMode.Ingress),
+            TargetPort = port.Parse("target", SpecParser.ParsePortNumber, 0U),
+            PublishedPort = port.Parse("published", SpecParser.ParsePortNumber, 0U),
+            Protocol = port.Parse("protocol", SpecParser.ParseProtocol, PortConfig.Types.Protocol.Tcp),
+            PublishMode = port.Parse("mode", SpecParser.ParsePublishMode, PortConfig.Types.PublishMode.Ingress),
         };
-        IPAddress? address = port.Parse<IPAddress?>("host_ip", SpecText.ParseAddress, null);
+        IPAddress? address = port.Parse<IPAddress?>("host_ip", SpecParser.ParseAddress, null);
 
         // Compose has no keys for the other publish options, so they come from a label that the user sets.
         PublishOptions options = PublishOptions.Get(service, config);

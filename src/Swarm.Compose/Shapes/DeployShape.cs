@@ -13,7 +13,7 @@ internal static class DeployShape
             ["delay"] = Shapes.Duration,
             ["failure_action"] = Shapes.OneOf("pause", "continue", "rollback"),
             ["monitor"] = Shapes.Duration,
-            ["max_failure_ratio"] = Shapes.Value(SpecText.ParseRatio),
+            ["max_failure_ratio"] = Shapes.Value(SpecParser.ParseRatio),
             ["order"] = Shapes.OneOf("stop-first", "start-first"),
         }
     );
@@ -24,7 +24,7 @@ internal static class DeployShape
             ["limits"] = Shapes.Keys(
                 new()
                 {
-                    ["cpus"] = Shapes.Value(SpecText.ParseCpus),
+                    ["cpus"] = Shapes.Value(SpecParser.ParseCpus),
                     ["memory"] = Shapes.Bytes,
                     ["pids"] = Shapes.Value(ComposeText.ParseSigned),
                 }
@@ -32,7 +32,7 @@ internal static class DeployShape
             ["reservations"] = Shapes.Keys(
                 new()
                 {
-                    ["cpus"] = Shapes.Value(SpecText.ParseCpus),
+                    ["cpus"] = Shapes.Value(SpecParser.ParseCpus),
                     ["memory"] = Shapes.Bytes,
                     ["generic_resources"] = Shapes.List(
                         Shapes.Keys(

@@ -33,9 +33,9 @@ internal static class FileShape
                         Shapes.Keys(
                             new()
                             {
-                                ["subnet"] = Shapes.Value(SpecText.ParseSubnet),
-                                ["ip_range"] = Shapes.Value(SpecText.ParseSubnet),
-                                ["gateway"] = Shapes.Value(SpecText.ParseAddress),
+                                ["subnet"] = Shapes.Value(SpecParser.ParseSubnet),
+                                ["ip_range"] = Shapes.Value(SpecParser.ParseSubnet),
+                                ["gateway"] = Shapes.Value(SpecParser.ParseAddress),
                                 ["aux_addresses"] = Shapes.Labels,
                             }
                         )

@@ -121,11 +121,11 @@ internal static partial class MountShape
             .With("target", new ComposeScalar(scalar.At, parts[0]));
         foreach (string option in parts.Length == 1 ? [] : parts[1].Split([';', ','], StringSplitOptions.RemoveEmptyEntries))
         {
-            (string key, string value) = SpecText.ParsePair(option);
+            (string key, string value) = SpecParser.ParsePair(option);
             switch (key)
             {
                 case "size" when !value.EndsWith('%'):
-                    new ComposeScalar(scalar.At, value).Parse(SpecText.ParseBytes);
+                    new ComposeScalar(scalar.At, value).Parse(SpecParser.ParseBytes);
                     mount = mount.WithDefault(new ComposeScalar(scalar.At, value), "tmpfs", key);
                     break;
                 case "mode":

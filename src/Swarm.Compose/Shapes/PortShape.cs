@@ -20,7 +20,7 @@ internal static class PortShape
             ["published"] = ReadPublished,
             ["protocol"] = Shapes.OneOf("tcp", "udp", "sctp"),
             ["mode"] = Shapes.OneOf("ingress", "host"),
-            ["host_ip"] = Shapes.Value(SpecText.ParseAddress),
+            ["host_ip"] = Shapes.Value(SpecParser.ParseAddress),
             ["name"] = Shapes.Text,
             ["app_protocol"] = Shapes.Ignored("published ports forward traffic regardless of the application protocol"),
         }
@@ -71,7 +71,7 @@ internal static class PortShape
                 SwarmErrorCode.InvalidArgument,
                 "use PUBLISHED:TARGET, such as 8080:80, or a mapping with target and published"
             )
-            : SpecText.ParsePublishedPorts(text);
+            : SpecParser.ParsePublishedPorts(text);
 
     private static ComposeMap Write(ComposePosition at, PortPublication port)
     {

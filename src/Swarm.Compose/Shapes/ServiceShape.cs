@@ -141,7 +141,7 @@ internal static class ServiceShape
         ["x-swarm-process"] = static (node, scope) =>
             _process(node is ComposeMap ? node : new ComposeMap(node.At, [], node.Merge).With("command", node), scope),
         ["scale"] = Shapes.Number,
-        ["cpus"] = Shapes.Value(SpecText.ParseCpus),
+        ["cpus"] = Shapes.Value(SpecParser.ParseCpus),
         ["mem_limit"] = Shapes.Bytes,
         ["mem_reservation"] = Shapes.Bytes,
         ["pids_limit"] = Shapes.Value(ComposeText.ParseSigned),

@@ -19,7 +19,7 @@ internal static class Shapes
     public static readonly Shape Duration = Value(GoDuration.Parse);
 
     /// <summary>A number of bytes, for example <c>512m</c>.</summary>
-    public static readonly Shape Bytes = Value(SpecText.ParseBytes);
+    public static readonly Shape Bytes = Value(SpecParser.ParseBytes);
 
     /// <summary>A string or a list of strings. Normalizes to a list.</summary>
     public static readonly Shape Strings = static (node, scope) =>
@@ -35,7 +35,7 @@ internal static class Shapes
 
         if (node is ComposeScalar scalar)
         {
-            return new ComposeList(node.At, [.. scalar.Parse(SpecText.SplitWords).Select(w => new ComposeScalar(node.At, w))], node.Merge);
+            return new ComposeList(node.At, [.. scalar.Parse(SpecParser.SplitWords).Select(w => new ComposeScalar(node.At, w))], node.Merge);
         }
 
         return List(Text)(node, scope);
@@ -229,7 +229,7 @@ internal static class Shapes
         foreach (ComposeScalar item in items)
         {
             string text = item.Text;
-            (string name, string value) = SpecText.ParsePair(text);
+            (string name, string value) = SpecParser.ParsePair(text);
             pairs = pairs.With(name, name.Length == text.Length ? createMissing(item.At) : new ComposeScalar(item.At, value));
         }
 
@@ -259,7 +259,7 @@ internal static class UnknownKeys
     public static SwarmException Reject(IReadOnlyList<ComposeEntry> unknown, IEnumerable<string> known)
     {
         string key = unknown[0].Key;
-        string? similar = SpecText.FindSimilar(key, known, MaxDifference);
+        string? similar = SpecParser.FindSimilar(key, known, MaxDifference);
         string advice = similar is null ? "" : $": use {similar}";
         string others = string.Join(", ", unknown.Skip(1).Select(static e => $"{e.Key} on line {e.At.Line}"));
         return ComposeRules.UnknownKey.Rejection(unknown[0].At, advice + (others.Length > 0 ? $". Other unknown keys: {others}" : ""));

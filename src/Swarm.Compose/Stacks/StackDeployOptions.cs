@@ -42,7 +42,7 @@ public sealed class StackDeployOptions
     /// </summary>
     /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ISet<string> KeptSecrets { get; } = new HashSet<string>(StringComparer.Ordinal);
+    public ISet<string> PreservedSecrets { get; } = new HashSet<string>(StringComparer.Ordinal);
 
     /// <summary>Gets or sets a progress reporter that receives each change. <c>Report</c> is called synchronously. Default: none.</summary>
     public IProgress<StackChange>? Progress { get; set; }

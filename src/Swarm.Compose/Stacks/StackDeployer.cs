@@ -120,7 +120,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
                 SecretSpec secret = stack.Secrets.First(s => s.Annotations.Name == change.Name);
                 if (deployed.FindSecret(change.Name) is { } latestSecret)
                 {
-                    if (options.KeptSecrets.Contains(change.Name))
+                    if (options.PreservedSecrets.Contains(change.Name))
                     {
                         return false;
                     }

@@ -54,7 +54,7 @@ public sealed class StackDeployment
             .. Services.Select(service =>
             {
                 ServiceWaitOptions own = options?.Copy() ?? new ServiceWaitOptions();
-                own.AcceptsRollback |= IsUnchanged(service.Id);
+                own.AllowRollback |= IsUnchanged(service.Id);
                 return service.WaitAsync(own, progress, cancellationToken);
             }),
         ];

@@ -45,7 +45,7 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
 
     /// <summary>Gets an enum value by name. The key's shape has already validated it.</summary>
     public T Word<T>(string key, T otherwise)
-        where T : struct, Enum => SpecText.ParseWord<T>(Text(key)) ?? otherwise;
+        where T : struct, Enum => SpecParser.ParseEnum<T>(Text(key)) ?? otherwise;
 
     /// <summary>Gets and parses a scalar value.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>

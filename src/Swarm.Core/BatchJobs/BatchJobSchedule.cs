@@ -91,7 +91,7 @@ public static class BatchJobSchedule
     /// <summary>Carries an existing pause over to the spec being deployed, unless that spec sets the paused label explicitly.</summary>
     /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static ServiceSpec KeepPause(ServiceSpec requested, ServiceSpec? stored)
+    public static ServiceSpec PreservePausedState(ServiceSpec requested, ServiceSpec? stored)
     {
         if (!IsPaused(stored?.Annotations) || !Has(requested) || requested.Annotations.Labels.ContainsKey(PausedLabel))
         {

@@ -6,7 +6,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Core;
 
@@ -20,7 +20,7 @@ public static class ScheduleRecords
 
     /// <summary>Formats a history entry for display.</summary>
     /// <returns>A message without a trailing period, such as "2027-01-10 03:30 UTC: ran (run 4)".</returns>
-    public static string Describe(PlannedRun entry)
+    public static string Describe(ScheduleOccurrence entry)
     {
         ArgumentNullException.ThrowIfNull(entry);
         string count = entry.HasMore ? $"at least {entry.Count}" : $"{entry.Count}";

@@ -35,7 +35,7 @@ public sealed record PublishOptions
     /// Gets whether client IP addresses are preserved on nodes that support it. When false, tasks see an ingress network address instead.
     /// The default is true.
     /// </summary>
-    public bool KeepsAddress { get; init; } = true;
+    public bool PreserveClientAddress { get; init; } = true;
 
     /// <summary>Gets the label name for a port. Mappings to the same target port share their options.</summary>
     /// <returns>The name.</returns>
@@ -66,7 +66,7 @@ public sealed record PublishOptions
             }
             else if (part is Translated or "keep-address=true")
             {
-                options = options with { KeepsAddress = part != Translated };
+                options = options with { PreserveClientAddress = part != Translated };
             }
             else if (
                 part.StartsWith(Address, StringComparison.Ordinal) && IPAddress.TryParse(part[Address.Length..], out IPAddress? address)
@@ -88,7 +88,7 @@ public sealed record PublishOptions
     public override string ToString() =>
         string.Join(
             ',',
-            ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, KeepsAddress ? "" : Translated]).Where(
+            ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, PreserveClientAddress ? "" : Translated]).Where(
                 static p => p.Length > 0
             )
         );

@@ -41,7 +41,7 @@ public static partial class SwarmObjectExtensions
         && LabelValues.Find(node.Spec.Annotations, DrainDeadline.StartLabel) is not null;
 
     /// <summary>Gets whether a node is down, or its process appears to have exited without announcing a shutdown.</summary>
-    public static bool SeemsLost(this Node node)
+    public static bool AppearsLost(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
         return node.Status?.State == NodeStatus.Types.State.Down || node.HasExited();

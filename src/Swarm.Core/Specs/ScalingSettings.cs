@@ -24,7 +24,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     internal const string WindowLabel = "swarm.scale.window";
 
     /// <summary>The label that sets the address of a Prometheus metrics endpoint.</summary>
-    internal const string EndpointLabel = "swarm.scale.metrics-page";
+    internal const string EndpointLabel = "swarm.scale.metrics-endpoint";
 
     private const int MaxTargets = 8;
     private const string LabelPrefix = "swarm.scale.";

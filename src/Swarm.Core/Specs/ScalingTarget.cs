@@ -72,7 +72,7 @@ public sealed record ScalingTarget(string Source, double Value, bool IsPercent)
     {
         try
         {
-            return SpecText.ParseBytes(text);
+            return SpecParser.ParseBytes(text);
         }
         catch (SwarmException)
         {

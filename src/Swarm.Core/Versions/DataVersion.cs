@@ -84,7 +84,7 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <param name="objectName">The name of the object, for example <c>password.v2</c>.</param>
     /// <param name="name">The name of the first version, for example <c>password</c>.</param>
     /// <returns>True if the names are equal or differ only by a version suffix.</returns>
-    public static bool HasNameOf(string objectName, string name)
+    public static bool MatchesBaseName(string objectName, string name)
     {
         ArgumentNullException.ThrowIfNull(objectName);
         string prefix = GetNamePrefix(name);

@@ -116,7 +116,7 @@ public static class DataLocationRecords
         }
 
         return location.EngineId == EngineVolumes.GetEngineId(node)
-            && (hasSameName || !location.HasTwin)
+            && (hasSameName || !location.HasDuplicateEngineId)
             && !IsReplaced(location, node)
             && (EngineVolumes.Has(node, location.Volume) ?? hasSameName);
     }

@@ -256,7 +256,7 @@ internal sealed class WorkActions(SwarmClient client)
     {
         Require(ClaimIds.GetKind(claim.Work) == WorkKind.Job, "only jobs can be deleted");
         Require(claim.State != State.Running, claim, "delete");
-        string continuations = claim.Job is { HasFollowers: true } ? " Its continuations are canceled." : "";
+        string continuations = claim.Job is { HasContinuations: true } ? " Its continuations are canceled." : "";
         string effect =
             claim.State == State.Succeeded
                 ? "Frees its ID. The history keeps its attempts, and may keep its arguments and result."

@@ -96,7 +96,7 @@ internal sealed record SlotDetails(
     IReadOnlyList<Attempt> Attempts
 )
 {
-    /// <summary>Gets when the newest task entered its current state, if known.</summary>
+    /// <summary>Gets the time when the newest task entered its current state, if known.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>Gets a suggested fix, if any.</summary>

@@ -87,11 +87,11 @@ internal sealed record CauseRow(
 /// <summary>A job attempt, or the final outcome of a job that did not run.</summary>
 /// <param name="Key">The job ID.</param>
 /// <param name="Outcome">
-/// The outcome: <c>running</c>, <c>succeeded</c>, <c>failed</c>, <c>retried</c>, <c>cancelled</c>, <c>lost</c> or <c>released</c>.
+/// The outcome: <c>running</c>, <c>succeeded</c>, <c>failed</c>, <c>retried</c>, <c>canceled</c>, <c>lost</c> or <c>released</c>.
 /// </param>
 internal sealed record RunRow(string Key, string Outcome)
 {
-    /// <summary>Gets when the job was enqueued, in the format of the <c>added</c> query parameter.</summary>
+    /// <summary>Gets the time when the job was enqueued, in the format of the <c>added</c> query parameter.</summary>
     public long AddedMs { get; init; }
 
     public DateTimeOffset? Started { get; init; }
@@ -155,7 +155,7 @@ internal sealed record JobPage(ClaimRow Job, bool IsStored, IReadOnlyList<RunRow
 internal sealed record JobData(string Arguments, IReadOnlyDictionary<string, string> Headers, string? Checkpoint);
 
 /// <summary>The job counts for a batch. <c>Open</c> counts waiting and running jobs.</summary>
-internal sealed record BatchRow(long Open, long Succeeded, long Failed, long Cancelled, bool IsClosed);
+internal sealed record BatchRow(long Open, long Succeeded, long Failed, long Canceled, bool IsClosed);
 
 /// <summary>A recurring job schedule.</summary>
 /// <param name="Work">The job kind's ID.</param>

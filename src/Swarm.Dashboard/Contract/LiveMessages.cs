@@ -36,7 +36,7 @@ internal sealed record NodeRow(string Id, string Name, string Role, string State
     /// <summary>Gets whether the node has missed its heartbeats.</summary>
     public bool IsSilent { get; init; }
 
-    /// <summary>Gets when the drain will stop the remaining tasks, or null if none is waiting for a replacement.</summary>
+    /// <summary>Gets the time when the drain will stop the remaining tasks, or null if none is waiting for a replacement.</summary>
     public DateTimeOffset? DrainDeadline { get; init; }
 
     /// <summary>Gets the node's address, if known.</summary>
@@ -89,7 +89,7 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
     /// <summary>Gets whether an update or a rollback is in progress.</summary>
     public bool IsUpdating { get; init; }
 
-    /// <summary>Gets when the last update or rollback, if any, finished, or when it started if it is unfinished.</summary>
+    /// <summary>Gets the time when the last update or rollback, if any, finished, or when it started if it is unfinished.</summary>
     public DateTimeOffset? UpdateAt { get; init; }
 
     /// <summary>Gets whether the service has a previous spec to roll back to.</summary>
@@ -142,7 +142,7 @@ internal sealed record TaskRow(string Id, string State)
     /// <summary>Gets whether the task has been asked to stop.</summary>
     public bool IsStopping { get; init; }
 
-    /// <summary>Gets when the task entered its current state, if known.</summary>
+    /// <summary>Gets the time when the task entered its current state, if known.</summary>
     public DateTimeOffset? Since { get; init; }
 
     /// <summary>

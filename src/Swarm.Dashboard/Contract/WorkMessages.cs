@@ -35,14 +35,14 @@ internal sealed record WorkDetails(WorkRow Work, IReadOnlyList<ClaimRow> Claims)
 /// <summary>A job, key, leader-only work item or lock request. Arguments, results and checkpoints are never included.</summary>
 /// <param name="Id">The claim's ID within its work.</param>
 /// <param name="Key">The key, job ID or lock name. Empty for leader-only work.</param>
-/// <param name="State">The state: <c>waiting</c>, <c>running</c>, <c>failed</c>, <c>succeeded</c> or <c>cancelled</c>.</param>
+/// <param name="State">The state: <c>waiting</c>, <c>running</c>, <c>failed</c>, <c>succeeded</c> or <c>canceled</c>.</param>
 /// <param name="Since">When the claim entered this state.</param>
 internal sealed record ClaimRow(string Id, string Key, string State, DateTimeOffset Since)
 {
     /// <summary>Gets the ID of the node that holds the claim, is waiting for the lock or ran the failed job, if any.</summary>
     public string? Node { get; init; }
 
-    /// <summary>Gets when a waiting claim's delay expires, or null if it is not delayed.</summary>
+    /// <summary>Gets the time when a waiting claim's delay expires, or null if it is not delayed.</summary>
     public DateTimeOffset? NotBefore { get; init; }
 
     /// <summary>Gets what the claim is waiting for, or null if it is not waiting or is about to start.</summary>
@@ -57,7 +57,7 @@ internal sealed record ClaimRow(string Id, string Key, string State, DateTimeOff
     /// <summary>Gets the last attempt's error, if any. Users who may not read arguments see only the exception type.</summary>
     public string? Error { get; init; }
 
-    /// <summary>Gets when the job was enqueued, in Unix milliseconds. Distinguishes jobs that reuse an ID.</summary>
+    /// <summary>Gets the time when the job was enqueued, in Unix milliseconds. Distinguishes jobs that reuse an ID.</summary>
     public long AddedMs { get; init; }
 
     public string? Partition { get; init; }

@@ -58,7 +58,7 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
             slot.TaskId,
             RowText.Of(slot.Condition),
             slot.Summary,
-            [.. slot.Obstacles.Select(Create)],
+            [.. slot.IneligibleNodes.Select(Create)],
             [.. slot.Attempts.Select(static a => new Attempt(a.TaskId, a.Text, a.At, a.Count, a.HasFailed))]
         )
         {
@@ -66,7 +66,7 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
             Advice = RowText.OrNull(slot.Advice),
         };
 
-    private static Obstacle Create(NodeObstacle obstacle) => new(obstacle.NodeId, obstacle.Node, obstacle.Text);
+    private static Obstacle Create(IneligibleNode obstacle) => new(obstacle.NodeId, obstacle.Node, obstacle.Text);
 
     private static List<Revision> CreateHistory(ServiceHistory history, bool showsValues)
     {

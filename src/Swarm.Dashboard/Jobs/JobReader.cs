@@ -9,7 +9,7 @@ using Swarm.Dashboard.Http;
 using Swarm.Dashboard.Rows;
 using Swarm.Jobs;
 using JobList = Swarm.Api.Ext.ListJobsRequest.Types.List;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Dashboard.Jobs;
 
@@ -95,7 +95,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
                     ? list
                     : throw new SwarmException(
                         SwarmErrorCode.InvalidArgument,
-                        "'list' must be waiting, running, retrying, failed, succeeded or cancelled"
+                        "'list' must be waiting, running, retrying, failed, succeeded or canceled"
                     ),
             Partition = http.GetText("partition"),
             ErrorText = http.GetText("error"),
@@ -143,7 +143,7 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
             Batch = ToLink(job.Batch),
             BatchCounts = ended is null
                 ? null
-                : new BatchRow(open?.Open ?? 0, ended.Succeeded, ended.Failed, ended.Cancelled, open?.IsClosed ?? true),
+                : new BatchRow(open?.Open ?? 0, ended.Succeeded, ended.Failed, ended.Canceled, open?.IsClosed ?? true),
         };
     }
 

@@ -149,7 +149,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         // "docker service update" sends this parameter, and "docker stack deploy" does not.
         spec =
             request.Query("registryAuthFrom").Length == 0
-                ? DeployedReplicas.Deploy(BatchJobSchedule.KeepPause(spec, stored.Spec), stored.Spec)
+                ? DeployedReplicas.Deploy(BatchJobSchedule.PreservePausedState(spec, stored.Spec), stored.Spec)
                 : spec;
         Rollback rollback = request.Query("rollback") switch
         {

@@ -86,7 +86,7 @@ internal sealed record DockerPluginPrivilege
 [OmitEmpty]
 internal sealed record DockerRestartPolicy
 {
-    /// <summary>Gets or sets when a task restarts: <c>none</c>, <c>on-failure</c> or <c>any</c>.</summary>
+    /// <summary>Gets or sets the time when a task restarts: <c>none</c>, <c>on-failure</c> or <c>any</c>.</summary>
     public string Condition { get; set; } = "";
 
     public long? Delay { get; set; }

@@ -35,7 +35,7 @@ internal sealed class ServicePublication(GatewayRoute route)
         var query = new EndpointQuery(service.Name, service.Port)
         {
             Schemes = service.Protocol is null ? [] : [service.Protocol == Uri.UriSchemeHttps ? Uri.UriSchemeHttps : Uri.UriSchemeHttp],
-            PrefersTasks = service.IsSticky,
+            PreferTasks = service.IsSticky,
         };
         SwarmEndpointList? before = _found;
         _found = await endpoints.FindAsync(query, cancellationToken);

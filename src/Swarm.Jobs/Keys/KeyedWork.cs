@@ -58,7 +58,7 @@ internal sealed class KeyedWork(string id, KeyedWorkOptions options, Func<ClaimR
         long started = time.GetTimestamp();
         if (Rules.IsLogged)
         {
-            ClaimLog.WorkStarts(runner.Logger, ClaimIds.GetName(Offer.Work), run.Claim.FencingToken);
+            ClaimLog.WorkStarting(runner.Logger, ClaimIds.GetName(Offer.Work), run.Claim.FencingToken);
         }
 
         try

@@ -53,7 +53,7 @@ internal sealed partial class ClaimCommandBatch
         job switch
         {
             { Job.Next: not null } => State.Waiting,
-            { Stop: Stop.Cancel } => State.Cancelled,
+            { Stop: Stop.Cancel } => State.Canceled,
             _ => job.State,
         };
 
@@ -86,7 +86,7 @@ internal sealed partial class ClaimCommandBatch
             State state = GetEffectiveState(stored);
 
             // A deleted job lingers until its continuations have been processed.
-            bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Cancelled };
+            bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Canceled };
             if (!isDeleted && ShouldKeepExisting(sent, state))
             {
                 if (
@@ -110,7 +110,7 @@ internal sealed partial class ClaimCommandBatch
         }
 
         work.Limit = sent.Limit > 0 && caller.Role != CallerRole.RestrictedClient ? sent.Limit : work.Limit;
-        bool isOneMore = stored?.State is null or State.Succeeded or State.Cancelled;
+        bool isOneMore = stored?.State is null or State.Succeeded or State.Canceled;
         if ((isOneMore ? GetLimitError(work, ClaimRules.Of(work.Work)) : GetReplacementLimitError(work, stored!, job)) is { } limit)
         {
             return ToResult(limit);
@@ -124,7 +124,7 @@ internal sealed partial class ClaimCommandBatch
         {
             Claim added = JobClaims.Create(command.Work, command.Key, job);
             AddNewJob(work, command, added, stored);
-            if (sent is { IsRelayed: true, After.Length: > 0 } && claims.Find(sent.After) is { State: State.Cancelled })
+            if (sent is { IsRelayed: true, After.Length: > 0 } && claims.Find(sent.After) is { State: State.Canceled })
             {
                 // Storing it as canceled lets its own continuations in the outbox be canceled too.
                 claims.Cancel(added);
@@ -219,7 +219,7 @@ internal sealed partial class ClaimCommandBatch
     private void AddNewJob(WorkStatus work, ClaimCommand command, Claim claim, Claim? ended)
     {
         Enqueue sent = command.Enqueue;
-        claim.Job.HasFollowers = ended?.Job.HasFollowers == true;
+        claim.Job.HasContinuations = ended?.Job.HasContinuations == true;
         claim.FencingToken = ended?.FencingToken ?? 0;
         Claim? predecessor = FindPredecessor(command, claim);
         if (sent.WaitsForBatch && claims.FindBatch(ClaimIds.Of(claim)) is { IsCanceled: true })
@@ -236,9 +236,9 @@ internal sealed partial class ClaimCommandBatch
         if (predecessor is not null)
         {
             claim.Job.After = sent.After;
-            if (!predecessor.Job.HasFollowers)
+            if (!predecessor.Job.HasContinuations)
             {
-                predecessor.Job.HasFollowers = true;
+                predecessor.Job.HasContinuations = true;
                 claims.Write(predecessor);
             }
         }
@@ -246,7 +246,7 @@ internal sealed partial class ClaimCommandBatch
         if (batch is not null)
         {
             claim.Job.Batch = batch.Job;
-            if (ended is { State: State.Failed or State.Cancelled } && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
+            if (ended is { State: State.Failed or State.Canceled } && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
             {
                 // Take the replaced job's place in the batch counts.
                 claims.ReturnToBatch(ended);
@@ -277,7 +277,7 @@ internal sealed partial class ClaimCommandBatch
         }
 
         ClaimErrors.Require(
-            !claim.Job.HasFollowers && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
+            !claim.Job.HasContinuations && sent.After != ClaimIds.Of(claim) && sent.After != sent.Batch && !sent.WaitsForBatch,
             "this job cannot be a continuation, because it could end up waiting for itself"
         );
         if (IsOrphanToFail(sent))
@@ -299,7 +299,7 @@ internal sealed partial class ClaimCommandBatch
         return predecessor?.State switch
         {
             null or State.Succeeded => null,
-            State.Cancelled when !sent.IsRelayed => throw WrongState(predecessor, "was canceled, so it cannot have continuations"),
+            State.Canceled when !sent.IsRelayed => throw WrongState(predecessor, "was canceled, so it cannot have continuations"),
             _ => predecessor,
         };
     }
@@ -327,13 +327,13 @@ internal sealed partial class ClaimCommandBatch
 
         switch (predecessor.State)
         {
-            case State.Cancelled:
+            case State.Canceled:
                 throw WrongState(predecessor, "was canceled, so it cannot have continuations. Retry it first");
             case State.Succeeded:
                 cancelled.Job.After = "";
                 break;
             default:
-                predecessor.Job.HasFollowers = true;
+                predecessor.Job.HasContinuations = true;
                 claims.Write(predecessor);
                 break;
         }

@@ -83,7 +83,7 @@ internal sealed partial class ClaimCommandBatch
             return AddJob(command, stored);
         }
 
-        if (existing is { State: State.Waiting or State.Running } or { Job: { HasFollowers: true } or { WaitsForBatch: true } })
+        if (existing is { State: State.Waiting or State.Running } or { Job: { HasContinuations: true } or { WaitsForBatch: true } })
         {
             return AddJob(command.WithWork(existing.Work), existing).WithWork(existing.Work);
         }

@@ -158,7 +158,7 @@ internal sealed partial class ClaimCommandBatch
         if (!stored.Job.UnreadableBy.Contains(holder.ProcessId))
         {
             stored.Job.UnreadableBy.Add(holder.ProcessId);
-            _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.HasEnded)];
+            _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.IsExpired)];
             return _leases.Exists(lease =>
                 !stored.Job.UnreadableBy.Contains(lease.ProcessId) && lease.Offers.Any(o => o.Work == stored.Work)
             );
@@ -305,7 +305,7 @@ internal sealed partial class ClaimCommandBatch
         bool isOvertaken = job.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + failure.DelayMs;
         if (stored.Stop == Stop.Cancel)
         {
-            claims.End(stored, State.Cancelled, details);
+            claims.End(stored, State.Canceled, details);
         }
         else if (failure.IsFinal || isOvertaken)
         {

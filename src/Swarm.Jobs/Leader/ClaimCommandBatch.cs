@@ -310,7 +310,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         ClaimErrors.Require(ClaimIds.IsValidKey(sent.Name), "the lock name is empty, too long, or contains a control character");
         int slash = command.Key.LastIndexOf('/');
         ClaimErrors.Require(slash > 0, "a lock key must start with its lease ID");
-        if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { HasEnded: false } lease || lease.NodeId != caller.NodeId)
+        if (ClaimRecords.FindLease(claims.Store, command.Key[..slash]) is not { IsExpired: false } lease || lease.NodeId != caller.NodeId)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "this host has lost its lease. Try again in a moment");
         }
@@ -446,7 +446,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             RelinkToPredecessor(stored);
             claims.ReturnToBatch(stored);
             stored.Failures = 0;
-            stored.Crashes?.Deaths = 0;
+            stored.Crashes?.CrashCount = 0;
             stored.Error = "";
             stored.Job?.ErrorType = "";
             claims.Enqueue(stored);
@@ -481,7 +481,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     private void RemoveWork(WorkStatus work)
     {
         RequireOperator();
-        if (ClaimRecords.GetAllLeases(claims.Store).Any(lease => !lease.HasEnded && lease.Offers.Any(offer => offer.Work == work.Work)))
+        if (ClaimRecords.GetAllLeases(claims.Store).Any(lease => !lease.IsExpired && lease.Offers.Any(offer => offer.Work == work.Work)))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

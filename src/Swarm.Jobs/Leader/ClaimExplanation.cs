@@ -69,7 +69,7 @@ internal static class ClaimExplanation
         {
             State.Succeeded => Outcome.Succeeded,
             State.Failed => Outcome.Failed,
-            _ => Outcome.Cancelled,
+            _ => Outcome.Canceled,
         };
 
     private static WaitReason FindWaitReason(Claim claim, WorkStatus work, DateTimeOffset now)

@@ -165,7 +165,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             work.Schedule = named is { IsDeclared: true } && named.Work == work.Work ? named.Status : null;
         }
 
-        IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.HasEnded && !lease.IsReplaced);
+        IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.IsExpired && !lease.IsReplaced);
         foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
         {
             response.Hosts.Add(work, (uint)hosts);

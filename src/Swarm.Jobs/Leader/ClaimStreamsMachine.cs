@@ -341,8 +341,8 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
 
         CountInGroup(before, -1);
         CountInGroup(after, 1);
-        _heldWithContinuations -= before is { Job.HasFollowers: true } ? 1 : 0;
-        _heldWithContinuations += after is { Job.HasFollowers: true } ? 1 : 0;
+        _heldWithContinuations -= before is { Job.HasContinuations: true } ? 1 : 0;
+        _heldWithContinuations += after is { Job.HasContinuations: true } ? 1 : 0;
 
         // The holder need not receive its own checkpoints.
         if (

@@ -23,7 +23,7 @@ internal sealed partial class ClaimTransaction
         }
 
         ForgetLostHosts(claim);
-        crashes.Deaths = 0;
+        crashes.CrashCount = 0;
         crashes.TrialSize = 0;
         crashes.Quarantines = 0;
         crashes.SuspectBuild = "";
@@ -66,9 +66,9 @@ internal sealed partial class ClaimTransaction
         }
 
         crashes.LostLeaseIds.Remove(leaseId);
-        crashes.DeadLeaseIds.Add(leaseId);
+        crashes.CrashedLeaseIds.Add(leaseId);
         UpdateCrashCount(crashes);
-        if (crashes.DeadLeaseIds.Count < ClaimLimits.MaxCrashes)
+        if (crashes.CrashedLeaseIds.Count < ClaimLimits.MaxCrashes)
         {
             Write(claim);
         }
@@ -80,7 +80,7 @@ internal sealed partial class ClaimTransaction
         {
             Fail(
                 claim,
-                $"{ClaimLimits.MaxCrashes} processes died while holding this job, and at least {crashes.Deaths} had started it. "
+                $"{ClaimLimits.MaxCrashes} processes died while holding this job, and at least {crashes.CrashCount} had started it. "
                     + "Check whether its handler exits the process, runs out of memory or overflows the stack"
             );
         }
@@ -89,19 +89,19 @@ internal sealed partial class ClaimTransaction
     /// <summary>Clears a suspect job of crashes that were attributed to other work.</summary>
     public void ClearAttributedCrashes(Claim claim, IReadOnlySet<string> leaseIds)
     {
-        foreach (string leaseId in claim.Crashes.DeadLeaseIds.Where(leaseIds.Contains).ToList())
+        foreach (string leaseId in claim.Crashes.CrashedLeaseIds.Where(leaseIds.Contains).ToList())
         {
             DropLostHost(claim, leaseId);
         }
 
-        claim.Crashes.WasAcquitted = true;
+        claim.Crashes.WereCrashesCleared = true;
         Write(claim);
     }
 
     /// <summary>Gives a quarantined claim one more attempt in isolation. If that crashes too, the next quarantine is longer.</summary>
     public void EndQuarantine(Claim claim)
     {
-        DropLostHost(claim, claim.Crashes.DeadLeaseIds.FirstOrDefault(""));
+        DropLostHost(claim, claim.Crashes.CrashedLeaseIds.FirstOrDefault(""));
         claim.Error = "";
         claim.IsFailedByLeader = false;
         Release(claim);
@@ -111,13 +111,13 @@ internal sealed partial class ClaimTransaction
         claim.CountLostHosts() >= ClaimLimits.MaxCrashes && ClaimRules.Of(claim.Work).RunsIndefinitely;
 
     private static void UpdateCrashCount(CrashRecord crashes) =>
-        crashes.Deaths = (uint)crashes.DeadLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);
+        crashes.CrashCount = (uint)crashes.CrashedLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);
 
     private static void DropLostHost(Claim claim, string leaseId)
     {
         claim.DelayMs = IsUndecided(claim) ? 0 : claim.DelayMs;
         claim.Crashes.LostLeaseIds.Remove(leaseId);
-        claim.Crashes.DeadLeaseIds.Remove(leaseId);
+        claim.Crashes.CrashedLeaseIds.Remove(leaseId);
         UpdateCrashCount(claim.Crashes);
     }
 
@@ -129,9 +129,9 @@ internal sealed partial class ClaimTransaction
         }
 
         crashes.LostLeaseIds.Clear();
-        crashes.DeadLeaseIds.Clear();
+        crashes.CrashedLeaseIds.Clear();
         crashes.UnconfirmedLeaseId = "";
-        crashes.WasAcquitted = false;
+        crashes.WereCrashesCleared = false;
         crashes.SharedCrashes = 0;
         crashes.IsOnProbation = false;
     }
@@ -208,7 +208,7 @@ internal sealed partial class ClaimTransaction
     {
         claim.Crashes.Quarantines++;
         TimeSpan duration = CrashPolicy.GetQuarantine(claim.Crashes.Quarantines, claim.Crashes.ProbationDoublings);
-        uint crashes = claim.Crashes.Deaths + claim.Crashes.Quarantines - 1;
+        uint crashes = claim.Crashes.CrashCount + claim.Crashes.Quarantines - 1;
         ClearHolder(claim, State.Failed);
         claim.NodeId = "";
         claim.DelayMs = (long)duration.TotalMilliseconds;

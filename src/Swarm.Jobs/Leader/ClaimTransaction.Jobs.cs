@@ -110,7 +110,7 @@ internal sealed partial class ClaimTransaction
         }
         else
         {
-            End(claim, State.Cancelled);
+            End(claim, State.Canceled);
         }
     }
 
@@ -180,7 +180,7 @@ internal sealed partial class ClaimTransaction
                 counts.Failed = Add(counts.Failed);
                 break;
             default:
-                counts.Cancelled = Add(counts.Cancelled);
+                counts.Canceled = Add(counts.Canceled);
                 break;
         }
 

@@ -82,7 +82,7 @@ internal sealed partial class ClaimTransaction
     {
         if (claim.State is State.Waiting or State.Running)
         {
-            CountInBatch(claim, State.Cancelled);
+            CountInBatch(claim, State.Canceled);
         }
 
         RemoveRecord(ClaimIds.Of(claim));
@@ -99,7 +99,7 @@ internal sealed partial class ClaimTransaction
     /// <summary>Deletes a job that is not running. A job with continuations is first kept in a final state for them to observe.</summary>
     public void Delete(Claim claim)
     {
-        if (!claim.Job.HasFollowers)
+        if (!claim.Job.HasContinuations)
         {
             Remove(claim);
             return;
@@ -107,12 +107,12 @@ internal sealed partial class ClaimTransaction
 
         if (claim.State == State.Waiting)
         {
-            CountInBatch(claim, State.Cancelled);
+            CountInBatch(claim, State.Canceled);
         }
 
         claim.Job.KeepMs = 0;
         claim.Job.Next = null;
-        WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Cancelled);
+        WriteEnded(claim, claim.State == State.Succeeded ? State.Succeeded : State.Canceled);
     }
 
     /// <summary>Cancels a waiting claim, or asks a running claim's holder to stop.</summary>
@@ -122,7 +122,7 @@ internal sealed partial class ClaimTransaction
         claim.Job?.Next = null;
         if (claim.State == State.Waiting || (claim.State == State.Failed && ClaimRules.Of(claim.Work).RunsIndefinitely))
         {
-            End(claim, State.Cancelled);
+            End(claim, State.Canceled);
         }
         else if (claim.State == State.Running && (claim.Stop != Stop.Cancel || hadNext))
         {
@@ -167,7 +167,7 @@ internal sealed partial class ClaimTransaction
     {
         if (claim.Stop == Stop.Cancel || ClaimRules.Of(claim.Work).IsHeldByCaller)
         {
-            End(claim, State.Cancelled, details);
+            End(claim, State.Canceled, details);
             return;
         }
 
@@ -217,19 +217,19 @@ internal sealed partial class ClaimTransaction
         if (job.Next is not null)
         {
             Claim next = JobClaims.Create(claim.Work, claim.Key, job.Next);
-            next.Job.HasFollowers = job.HasFollowers;
+            next.Job.HasContinuations = job.HasContinuations;
             next.FencingToken = claim.FencingToken;
             Enqueue(next);
             return;
         }
 
-        if (state == State.Cancelled)
+        if (state == State.Canceled)
         {
             // Keep it long enough for callers to observe the cancellation, or to retry the job.
             job.KeepMs = Math.Max(job.KeepMs, MinCanceledKeepMs);
         }
 
-        if (state != State.Failed && job.KeepMs == 0 && !job.HasFollowers)
+        if (state != State.Failed && job.KeepMs == 0 && !job.HasContinuations)
         {
             RemoveRecord(ClaimIds.Of(claim));
             return;
@@ -245,7 +245,7 @@ internal sealed partial class ClaimTransaction
         claim.DelayMs = 0;
         ForgetLostHosts(claim);
         claim.Job.UnreadableBy.Clear();
-        if (state != State.Cancelled)
+        if (state != State.Canceled)
         {
             // Only a canceled job keeps its dependencies, so that a retry waits for them again.
             claim.Job.After = "";

@@ -23,7 +23,7 @@ internal static class HostSessions
     /// <returns>The session id.</returns>
     public static long Open(IStoreTransaction tx, HostLease created)
     {
-        HashSet<long> inUse = [.. ClaimRecords.GetAllLeases(tx).Where(static l => !l.HasEnded).Select(static l => l.SessionId)];
+        HashSet<long> inUse = [.. ClaimRecords.GetAllLeases(tx).Where(static l => !l.IsExpired).Select(static l => l.SessionId)];
         HostSession? own = null;
         foreach (HostSession session in ClaimRecords.GetAllSessions(tx).ToList())
         {

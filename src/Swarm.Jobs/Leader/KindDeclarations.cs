@@ -12,7 +12,7 @@ internal static class KindDeclarations
     {
         WorkStatus status = stored.Clone();
         bool isNewest = true;
-        foreach (HostLease lease in leases.Where(static lease => !lease.HasEnded).OrderByDescending(static lease => lease.Position))
+        foreach (HostLease lease in leases.Where(static lease => !lease.IsExpired).OrderByDescending(static lease => lease.Position))
         {
             if (lease.Offers.FirstOrDefault(other => other.Work == status.Work) is not { } offer)
             {

@@ -27,7 +27,7 @@ internal static class JobConfiguration
         ["MaxConcurrency"] = static (options, key) => options.MaxConcurrency = IsEmpty(key) ? null : ReadInt32(key),
         ["Priority"] = static (options, key) => options.Priority = ReadInt32(key),
         ["FailedRetention"] = static (options, key) => options.FailedRetention = IsEmpty(key) ? null : ReadDuration(key),
-        ["KeepsArgumentsInHistory"] = static (options, key) => options.KeepsArgumentsInHistory = ReadBoolean(key),
+        ["KeepArgumentsInHistory"] = static (options, key) => options.KeepArgumentsInHistory = ReadBoolean(key),
         ["MaxJobs"] = static (options, key) => options.MaxJobs = ReadInt32(key),
         ["Retention"] = static (options, key) => options.Retention = ReadDuration(key),
         ["ShutdownGrace"] = static (options, key) => options.ShutdownGrace = ReadDuration(key),

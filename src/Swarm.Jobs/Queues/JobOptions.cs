@@ -60,7 +60,7 @@ public sealed class JobOptions
     /// Gets or sets whether the history keeps a successful job's arguments, headers and result, if they total at most 2 KiB.
     /// </summary>
     /// <value>Default: true, which keeps them for up to 31 days. Set to false for personal data that must not be retained.</value>
-    public bool KeepsArgumentsInHistory { get; set; } = true;
+    public bool KeepArgumentsInHistory { get; set; } = true;
 
     /// <summary>Gets or sets the maximum number of waiting, running and failed jobs of this kind. Further jobs are rejected.</summary>
     /// <value>Default: 1,000,000. From 1 to 5,000,000. Manager memory may impose a lower limit.</value>

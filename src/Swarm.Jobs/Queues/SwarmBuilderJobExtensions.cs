@@ -170,7 +170,7 @@ public static class SwarmBuilderJobExtensions
             options.FormerNames = [.. inherited.FormerNames.Select(static former => former + ClaimIds.FailureSuffix)];
 
             // A failure job contains the arguments of the job that failed.
-            options.KeepsArgumentsInHistory &= inherited.KeepsArgumentsInHistory;
+            options.KeepArgumentsInHistory &= inherited.KeepArgumentsInHistory;
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
         )
         {
             MinFencingToken = leases.MinFencingToken,
-            WaitsForRestore = options.Recovery.WaitsForRestore,
+            WaitForRestore = options.Recovery.WaitForRestore,
             Host = context,
             HostStarted = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted,
             StartNode = context.EnsureNodeStartedAsync,
@@ -79,7 +79,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
         }
         catch (SwarmException e)
         {
-            ClaimLog.StopNotSaved(runner.Logger, e.Message);
+            ClaimLog.ShutdownNotRecorded(runner.Logger, e.Message);
         }
     }
 }

@@ -11,11 +11,11 @@ internal static partial class ClaimLog
     {
         if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Shutdown })
         {
-            WorkStops(logger, ClaimIds.GetName(run.Claim.Work));
+            WorkStopping(logger, ClaimIds.GetName(run.Claim.Work));
         }
         else if (run is { Work.Rules.IsLogged: true, Stop: StopReason.Moved })
         {
-            WorkMoves(logger, ClaimIds.GetName(run.Claim.Work));
+            WorkMoving(logger, ClaimIds.GetName(run.Claim.Work));
         }
     }
 
@@ -24,14 +24,14 @@ internal static partial class ClaimLog
         Level = LogLevel.Information,
         Message = "starting the leader-only work {Work} with fencing token {FencingToken}"
     )]
-    public static partial void WorkStarts(ILogger logger, string work, long fencingToken);
+    public static partial void WorkStarting(ILogger logger, string work, long fencingToken);
 
     [LoggerMessage(
         EventId = 41,
         Level = LogLevel.Information,
         Message = "stopping the leader-only work {Work} because the host is shutting down"
     )]
-    public static partial void WorkStops(ILogger logger, string work);
+    public static partial void WorkStopping(ILogger logger, string work);
 
     [LoggerMessage(
         EventId = 42,
@@ -46,7 +46,7 @@ internal static partial class ClaimLog
         Level = LogLevel.Critical,
         Message = "{Work} did not stop within {Seconds} s of being canceled, so another host may now run it concurrently. {Cause}"
     )]
-    public static partial void WorkOverdue(ILogger logger, string work, double seconds, string cause);
+    public static partial void WorkStopTimedOut(ILogger logger, string work, double seconds, string cause);
 
     [LoggerMessage(
         EventId = 44,
@@ -68,7 +68,7 @@ internal static partial class ClaimLog
         Level = LogLevel.Warning,
         Message = "the host is shutting down, but this work is ignoring cancellation: {Work}"
     )]
-    public static partial void WorkLeft(ILogger logger, string work);
+    public static partial void WorkAbandoned(ILogger logger, string work);
 
     [LoggerMessage(
         EventId = 69,
@@ -85,7 +85,7 @@ internal static partial class ClaimLog
         Level = LogLevel.Warning,
         Message = "{Work} is still running after being canceled, so no other host can start it. {Cause}. To unblock it, restart this host"
     )]
-    public static partial void WorkHangs(ILogger logger, string work, string cause);
+    public static partial void WorkStuck(ILogger logger, string work, string cause);
 
     [LoggerMessage(EventId = 68, Level = LogLevel.Error, Message = "{Problem}")]
     public static partial void LockNotDisposed(ILogger logger, string problem);
@@ -95,7 +95,7 @@ internal static partial class ClaimLog
         Level = LogLevel.Information,
         Message = "stopping the leader-only work {Work} because it is moving to another host"
     )]
-    public static partial void WorkMoves(ILogger logger, string work);
+    public static partial void WorkMoving(ILogger logger, string work);
 
     [LoggerMessage(
         EventId = 72,
@@ -103,7 +103,7 @@ internal static partial class ClaimLog
         Message = "{Work} is still in StartAsync after {Seconds} s. "
             + "Other keys will start without waiting for it. Add a timeout to its connections"
     )]
-    public static partial void StartHangs(ILogger logger, string work, double seconds);
+    public static partial void StartStuck(ILogger logger, string work, double seconds);
 
     [LoggerMessage(EventId = 70, Level = LogLevel.Warning, Message = "attempt {Attempt} of {Job} failed. Retrying in {Delay}")]
     public static partial void AttemptFailed(ILogger logger, uint attempt, string job, string delay, Exception error);
@@ -123,7 +123,7 @@ internal static partial class ClaimLog
         Level = LogLevel.Information,
         Message = "{Count} long-running jobs are still running. They will be stopped in {Seconds} s unless this host regains a lease"
     )]
-    public static partial void LongJobsContinue(ILogger logger, int count, double seconds);
+    public static partial void LongJobsStillRunning(ILogger logger, int count, double seconds);
 
     [LoggerMessage(
         EventId = 79,
@@ -150,7 +150,7 @@ internal static partial class ClaimLog
     public static partial void OutboxJobWillNotRun(ILogger logger, string job, string reason);
 
     [LoggerMessage(EventId = 64, Level = LogLevel.Warning, Message = "cannot record the shutdown in the state directory: {Reason}")]
-    public static partial void StopNotSaved(ILogger logger, string reason);
+    public static partial void ShutdownNotRecorded(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 76, Level = LogLevel.Warning, Message = "{Callback} threw an exception, which was ignored")]
     public static partial void CallbackFailed(ILogger logger, string callback, Exception error);

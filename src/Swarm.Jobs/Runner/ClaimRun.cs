@@ -51,7 +51,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Gets or sets whether the leader has recorded the claim as long-running.</summary>
     public bool IsLong { get; set; }
 
-    /// <summary>Gets or sets when a long-running claim expires after its lease is lost, or null while it has a valid lease.</summary>
+    /// <summary>Gets or sets the time when a long-running claim expires after its lease is lost, or null while it has a valid lease.</summary>
     public DateTimeOffset? KeptUntil { get; set; }
 
     /// <summary>Gets or sets whether the host has lost a lease during this run.</summary>
@@ -66,7 +66,7 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     /// <summary>Gets or sets the deadline for the work to honor its stop request.</summary>
     public DateTimeOffset OverdueAt { get; set; }
 
-    /// <summary>Gets or sets when the job started or, for a key, when the timer first saw it starting.</summary>
+    /// <summary>Gets or sets the time when the job started or, for a key, when the timer first saw it starting.</summary>
     public DateTimeOffset? StartingSince { get; set; }
 
     public bool IsOverdue { get; set; }
@@ -126,7 +126,7 @@ internal enum RunStage
 internal enum StopReason
 {
     Moved,
-    Cancelled,
+    Canceled,
     TimedOut,
     Shutdown,
 

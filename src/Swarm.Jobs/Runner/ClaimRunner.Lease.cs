@@ -36,7 +36,7 @@ internal sealed partial class ClaimRunner
     private int _unsupportedCount;
 
     /// <summary>Gets or sets whether this host declines work until the cluster reports that a backup has been restored.</summary>
-    public bool WaitsForRestore { get; set; }
+    public bool WaitForRestore { get; set; }
 
     // Work can't finish while the thread pool is starved. During shutdown that would leave it running nowhere, so give up much sooner.
     private bool MustGiveUpLease =>
@@ -127,7 +127,7 @@ internal sealed partial class ClaimRunner
         OnLeaseLost();
         if (_runs.NextKeptExpiry is { } end)
         {
-            ClaimLog.LongJobsContinue(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
+            ClaimLog.LongJobsStillRunning(Logger, _runs.Kept, Math.Round((end - now).TotalSeconds));
         }
     }
 
@@ -183,7 +183,7 @@ internal sealed partial class ClaimRunner
             LeaseId = _lease.LeaseId,
 
             // A new lease gets no work until the host confirms it. Otherwise a host that receives no responses would collect work forever.
-            IsStarting = !_lease.IsHeld || !HostStarted.IsCancellationRequested || !_hasEnoughManagers || WaitsForRestore,
+            IsStarting = !_lease.IsHeld || !HostStarted.IsCancellationRequested || !_hasEnoughManagers || WaitForRestore,
             IsStopping = IsStopping,
             Release = _phase == Phase.Releasing,
             Web = FindWebEndpoint(),
@@ -310,7 +310,7 @@ internal sealed partial class ClaimRunner
         }
 
         _clusterProblems = response.Problems;
-        WaitsForRestore &= !response.IsRestored;
+        WaitForRestore &= !response.IsRestored;
 
         if (response.Rejection.Length > 0 && response.Rejection != _rejection)
         {
@@ -396,11 +396,11 @@ internal sealed partial class ClaimRunner
             problems.Add(("start", Text));
         }
 
-        if (WaitsForRestore)
+        if (WaitForRestore)
         {
             const string Text =
                 "this host will not run jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
-                + "or start the host without the WaitsForRestore option";
+                + "or start the host without the WaitForRestore option";
             problems.Add(("restore", Text));
         }
 

@@ -316,7 +316,7 @@ internal sealed partial class ClaimRunner
 
         if (_runs.Executing.Count > 0)
         {
-            ClaimLog.WorkLeft(Logger, Describe(_runs.Executing));
+            ClaimLog.WorkAbandoned(Logger, Describe(_runs.Executing));
         }
 
         if (Reports.UnreportedJobs > 0)
@@ -340,7 +340,7 @@ internal sealed partial class ClaimRunner
         _runs.OnTimer(_clock.Now);
         if (!hadSlowStarts && _runs.SlowStarts.Count > 0)
         {
-            ClaimLog.StartHangs(Logger, Describe(_runs.SlowStarts), ClaimRunsMachine.MaxStartTime.TotalSeconds);
+            ClaimLog.StartStuck(Logger, Describe(_runs.SlowStarts), ClaimRunsMachine.MaxStartTime.TotalSeconds);
         }
 
         Step();
@@ -477,12 +477,12 @@ internal sealed partial class ClaimRunner
         if (byHold[false].ToList() is { Count: > 0 } lost)
         {
             LeaseTimes times = lost[0].IsLong ? _times.Long : _times;
-            ClaimLog.WorkOverdue(Logger, Describe(lost), (times.EndAfter - times.StopAfter).TotalSeconds, ExplainDelay(lost));
+            ClaimLog.WorkStopTimedOut(Logger, Describe(lost), (times.EndAfter - times.StopAfter).TotalSeconds, ExplainDelay(lost));
         }
 
         if (byHold[true].ToList() is { Count: > 0 } hanging)
         {
-            ClaimLog.WorkHangs(Logger, Describe(hanging), ExplainDelay(hanging));
+            ClaimLog.WorkStuck(Logger, Describe(hanging), ExplainDelay(hanging));
         }
     }
 

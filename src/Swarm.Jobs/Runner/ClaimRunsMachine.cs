@@ -48,13 +48,13 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
     /// <summary>Gets the keys that are still starting after <see cref="MaxStartTime"/>.</summary>
     public IReadOnlyCollection<ClaimRun> SlowStarts => _slowStarts;
 
-    /// <summary>Gets when to call <see cref="StartDelayed"/>, or null if no key is being throttled.</summary>
+    /// <summary>Gets the time to call <see cref="StartDelayed"/>, or null if no key is being throttled.</summary>
     public DateTimeOffset? NextStart => _throttle.NextTimer;
 
     /// <summary>Gets the number of long-running jobs that have outlived their lease.</summary>
     public int Kept => _kept.Count;
 
-    /// <summary>Gets when to call <see cref="ExpireKept"/>, or null if no job has outlived its lease.</summary>
+    /// <summary>Gets the time to call <see cref="ExpireKept"/>, or null if no job has outlived its lease.</summary>
     public DateTimeOffset? NextKeptExpiry => _kept.Min(static run => run.KeptUntil);
 
     /// <summary>Gets whether no run needs a timer. Started keys, leader-only work and held locks need none.</summary>
@@ -371,7 +371,7 @@ internal sealed class ClaimRunsMachine(IEnumerable<ClaimWork> work, LeaseTimes t
         }
         if (claim.Stop != Claim.Types.Stop.None)
         {
-            Stop(run, claim.Stop == Claim.Types.Stop.Move ? StopReason.Moved : StopReason.Cancelled, now);
+            Stop(run, claim.Stop == Claim.Types.Stop.Move ? StopReason.Moved : StopReason.Canceled, now);
         }
 
         StartNext(queue, now);

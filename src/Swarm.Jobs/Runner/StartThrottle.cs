@@ -26,7 +26,7 @@ internal sealed class StartThrottle
     private DateTimeOffset? _intervalEnd;
     private DateTimeOffset _decreased;
 
-    /// <summary>Gets when more keys can start, or null if the last key was not delayed.</summary>
+    /// <summary>Gets the time when more keys can start, or null if the last key was not delayed.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Resets to the lowest rate, because starting keys may have caused the lease loss.</summary>

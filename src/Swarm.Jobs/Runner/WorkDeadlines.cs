@@ -11,10 +11,10 @@ internal sealed record WorkDeadlines(TimeSpan? Timeout, TimeSpan? CancelLocks)
     /// <summary>The default shutdown timeout of a .NET host. It bounds the wait for a leader if the host sets no limit.</summary>
     public static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>Gets when jobs and keys are canceled, regardless of their grace period.</summary>
+    /// <summary>Gets the time when jobs and keys are canceled, regardless of their grace period.</summary>
     public TimeSpan? CancelWork => CancelLocks - Reserve;
 
-    /// <summary>Gets when the node stops even if work ignores its token.</summary>
+    /// <summary>Gets the time when the node stops even if work ignores its token.</summary>
     public TimeSpan? AbandonWork => Timeout - (Reserve / 2);
 
     private TimeSpan? Reserve => Timeout - CancelLocks;

@@ -77,10 +77,10 @@ internal static class BackupContent
             .Concat(chunk.Volumes)
             .Concat(chunk.Services);
 
-    public static BackupHead CreateHeader(StoreView state, DateTimeOffset now, string program)
+    public static BackupHeader CreateHeader(StoreView state, DateTimeOffset now, string program)
     {
         Cluster? cluster = state.All<Cluster>().FirstOrDefault();
-        return new BackupHead
+        return new BackupHeader
         {
             ContentVersion = BackupValidator.ContentVersion,
             ClusterId = cluster?.Id ?? "",

@@ -64,7 +64,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
     {
         StoreView state = await _read(context.CancellationToken);
         using var check = new BackupValidator();
-        BackupHead head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program);
+        BackupHeader head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program);
         head.MaxObjectBytes = (uint)RestoreObjects.GetMaxSize(_options.MaxEntryBytes);
         await WriteAsync(new BackupPart { Head = head });
         foreach (StoreSnapshot chunk in BackupContent.GetChunks(state, _options.Admission.Kinds, _options.MaxPartBytes))
@@ -76,7 +76,7 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         await WriteAsync(
             new BackupPart
             {
-                End = new BackupEnd { Objects = objects, Digest = ByteString.CopyFrom(check.Digest()) },
+                End = new BackupTrailer { Objects = objects, Digest = ByteString.CopyFrom(check.Digest()) },
             }
         );
         BackupLog.Saved(_logger, DescribeCaller(context), state.Index, objects);

@@ -153,7 +153,7 @@ internal sealed class RelayCaller(string sender, string hostname)
     /// <summary>Gets or sets the IDs of the relays that this caller reads from. Empty until it reports them.</summary>
     public List<string> Relays { get; set; } = [];
 
-    /// <summary>Gets or sets when to start a detour for each relay that only other callers can reach.</summary>
+    /// <summary>Gets or sets the time when to start a detour for each relay that only other callers can reach.</summary>
     public Dictionary<string, TimeSpan> DetourDue { get; set; } = [];
 
     public bool IsDetoured { get; set; }

@@ -28,7 +28,7 @@ internal sealed class ReconcileQueueMachine(ReconcilerOptions options)
     /// <summary>Gets the last error of each failing resource, ordered by name.</summary>
     public IReadOnlyDictionary<string, string> Errors => _errors;
 
-    /// <summary>Gets when the next attempt can start, or null if nothing is waiting or there is no capacity.</summary>
+    /// <summary>Gets the time when the next attempt can start, or null if nothing is waiting or there is no capacity.</summary>
     public DateTimeOffset? NextDue => Peek()?.Time;
 
     /// <summary>Schedules a resource if its ID or generation is new. No later input moves an attempt ahead of the given time.</summary>

@@ -54,7 +54,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     public IReadOnlyCollection<ObjectKind> Kinds =>
         [ObjectKind.Cluster, ObjectKind.Node, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Volume, ObjectKind.Task];
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
         TimerQueue.Earliest(
             _heartbeats.NextTimer,

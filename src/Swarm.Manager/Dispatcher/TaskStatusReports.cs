@@ -25,7 +25,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
     private DateTimeOffset _oldest;
     private long _waitingBytes;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Validates and queues a node's report.</summary>

@@ -93,7 +93,7 @@ internal sealed class DataLocationController : IController
         DataLocation moved = location.Clone();
         moved.NodeId = node.Id;
         moved.EngineId = "";
-        moved.HasTwin = false;
+        moved.HasDuplicateEngineId = false;
         moved.Identity = "";
         Describe(moved, node, tx);
         Write(tx, id, moved);
@@ -226,7 +226,7 @@ internal sealed class DataLocationController : IController
         if (engine.Length > 0 && engine != location.EngineId)
         {
             location.EngineId = engine;
-            location.HasTwin = head.All<Node>()
+            location.HasDuplicateEngineId = head.All<Node>()
                 .Any(n => n.Id != node.Id && n.Status?.State == NodeStatus.Types.State.Ready && EngineVolumes.GetEngineId(n) == engine);
         }
 

@@ -27,7 +27,7 @@ internal sealed partial class LogBrokerMachine(LogBrokerOptions options, IIdGene
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Service, ObjectKind.Node];
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_slowReaders.Next, _connectLimits.Next, _responseLimits.Next);
 
     /// <summary>The number of open subscriptions.</summary>

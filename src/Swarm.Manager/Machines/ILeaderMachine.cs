@@ -15,7 +15,7 @@ internal interface ILeaderMachine
     /// </summary>
     IReadOnlyCollection<ObjectKind> Kinds { get; }
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     DateTimeOffset? NextTimer { get; }
 
     /// <summary>Gets the pending outputs, which the runner executes after each input.</summary>

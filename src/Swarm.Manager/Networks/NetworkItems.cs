@@ -195,7 +195,7 @@ internal static class NetworkItems
         {
             Port = port,
             IsLocal = options.IsLocal,
-            IsTranslated = !options.KeepsAddress,
+            IsTranslated = !options.PreserveClientAddress,
             HostAddress = options.HostAddress?.ToString() ?? "",
         };
 }

@@ -29,7 +29,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     private readonly TimerQueue<string> _timers = new();
     private readonly InsertionOrderSet<string> _markedNodes = new();
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
 
     /// <summary>The number of open streams.</summary>

@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Manager;
 
@@ -34,9 +34,9 @@ public abstract class CronPlanner
     public bool HasChanged => !Status.Equals(_stored);
 
     /// <summary>Gets the run to start in the transaction that stores <see cref="Status"/>, or null if there is none.</summary>
-    public PlannedRun? Starting { get; private set; }
+    public ScheduleOccurrence? Starting { get; private set; }
 
-    /// <summary>Gets when to plan again, or null if no occurrence is left.</summary>
+    /// <summary>Gets the time when to plan again, or null if no occurrence is left.</summary>
     public DateTimeOffset? Due { get; private set; }
 
     /// <summary>Gets whether to plan again when the current run finishes.</summary>
@@ -54,7 +54,7 @@ public abstract class CronPlanner
     /// <summary>Gets whether occurrences are recorded as paused instead of started. The default is false.</summary>
     protected virtual bool IsPaused => false;
 
-    /// <summary>Gets when the current rule took effect. The default is null, meaning when it is first planned.</summary>
+    /// <summary>Gets the time when the current rule took effect. The default is null, meaning when it is first planned.</summary>
     protected virtual DateTimeOffset? ChangedAt => null;
 
     /// <summary>Gets whether no host can run the work, in which case occurrences wait until their deadline. The default is false.</summary>
@@ -104,7 +104,7 @@ public abstract class CronPlanner
     {
         ArgumentNullException.ThrowIfNull(context);
         List<string> warnings = [];
-        foreach (PlannedRun entry in Status.History.Where(entry => !_stored.History.Contains(entry)))
+        foreach (ScheduleOccurrence entry in Status.History.Where(entry => !_stored.History.Contains(entry)))
         {
             context.CountEvent(entry.Outcome == Outcome.Running ? "run" : entry.Outcome.ToString().ToLowerInvariant());
             if (entry.Outcome is Outcome.Failed or Outcome.Skipped or Outcome.Missed)
@@ -129,9 +129,9 @@ public abstract class CronPlanner
     );
 
     /// <summary>Checks whether a run has finished. The failure is null if it succeeded.</summary>
-    protected abstract bool HasFinished(PlannedRun run, out string? failure);
+    protected abstract bool HasFinished(ScheduleOccurrence run, out string? failure);
 
-    /// <summary>Gets when the last run finished, or the minimum time if unknown.</summary>
+    /// <summary>Gets the time when the last run finished, or the minimum time if unknown.</summary>
     private protected virtual DateTimeOffset GetLastFinishTime(DateTimeOffset now) => DateTimeOffset.MinValue;
 
     private CronSchedule? ReadSchedule(out string? problem)
@@ -158,7 +158,7 @@ public abstract class CronPlanner
 
     private void RecordFinishedRuns()
     {
-        foreach (PlannedRun entry in Status.History)
+        foreach (ScheduleOccurrence entry in Status.History)
         {
             if (entry.Outcome == Outcome.Running && HasFinished(entry, out string? error))
             {
@@ -228,7 +228,7 @@ public abstract class CronPlanner
             DateTimeOffset possible = wasBusy && schedule.Overlap == CronOverlap.Wait ? busyUntil : planned;
             if (FindObstacle(schedule, planned, wasBusy, isLate: possible <= tooLate || planned < firstKept) is ({ } outcome, { } reason))
             {
-                PlannedRun entry = history.Add(planned, outcome, reason);
+                ScheduleOccurrence entry = history.Add(planned, outcome, reason);
                 if (count >= (HasShortHistory ? ShortHistoryMisfires : MaxCountedMisfires) && next < lastLost)
                 {
                     entry.HasMore = true;

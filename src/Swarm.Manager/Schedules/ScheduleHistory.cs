@@ -2,7 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Manager;
 
@@ -19,7 +19,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
     private const int MaxSkipped = 3;
 
     /// <summary>Gets the entry for the unfinished run, or null if there is none.</summary>
-    public PlannedRun? Running => status.History.FirstOrDefault(static entry => entry.Outcome == Outcome.Running);
+    public ScheduleOccurrence? Running => status.History.FirstOrDefault(static entry => entry.Outcome == Outcome.Running);
 
     /// <summary>Gets the next occurrence after a given time, skipping any that already ran before the clock was set back.</summary>
     public DateTimeOffset? GetNext(DateTimeOffset after)
@@ -64,7 +64,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
         status.Handled.FirstOrDefault(range => range.First.ToTime() <= time && time <= range.Last.ToTime())?.Last.ToTime();
 
     /// <summary>Records an occurrence. One that starts no run is merged into the previous entry if the outcome and reason match.</summary>
-    public PlannedRun Add(DateTimeOffset time, Outcome outcome, string reason = "")
+    public ScheduleOccurrence Add(DateTimeOffset time, Outcome outcome, string reason = "")
     {
         // Mark only occurrences that ran. If the clock is ahead, the others must be able to run once it is corrected.
         if (outcome == Outcome.Running)
@@ -85,10 +85,10 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
             return last;
         }
 
-        var entry = new PlannedRun
+        var entry = new ScheduleOccurrence
         {
             Outcome = outcome,
-            Times = new PlannedRange { First = time.ToTimestamp(), Last = time.ToTimestamp() },
+            Times = new OccurrenceRange { First = time.ToTimestamp(), Last = time.ToTimestamp() },
             Count = 1,
             Reason = reason,
         };
@@ -102,7 +102,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
     }
 
     /// <summary>Gets the entry that shows the schedule is failing or stuck, or null if it is healthy.</summary>
-    public PlannedRun? FindProblem()
+    public ScheduleOccurrence? FindProblem()
     {
         if (Running is not null && status.History[^1] is { Outcome: Outcome.Skipped, Count: >= MaxSkipped } skipped)
         {
@@ -120,7 +120,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
         return null;
     }
 
-    private static bool HasFinished(PlannedRun entry) => entry.Outcome != Outcome.Running;
+    private static bool HasFinished(ScheduleOccurrence entry) => entry.Outcome != Outcome.Running;
 
     private bool FollowsHandled(DateTimeOffset time) =>
         status.Handled is [.., var range] && range.Last.ToTime() is { } last && schedule.GetNext(last) == time;
@@ -129,7 +129,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
     {
         if (!FollowsHandled(time))
         {
-            status.Handled.Add(new PlannedRange { First = time.ToTimestamp() });
+            status.Handled.Add(new OccurrenceRange { First = time.ToTimestamp() });
         }
 
         status.Handled[^1].Last = time.ToTimestamp();

@@ -59,7 +59,7 @@ internal static class TaskQueries
     /// <summary>Gets the creation time of a task.</summary>
     public static DateTimeOffset CreatedAt(this ClusterTask task) => At(task.Meta?.CreatedAt ?? task.Status?.Timestamp);
 
-    /// <summary>Gets when the manager applied the task's current status, falling back to when the agent reported it.</summary>
+    /// <summary>Gets the time when the manager applied the task's current status, falling back to when the agent reported it.</summary>
     public static DateTimeOffset StatusAt(this ClusterTask task) =>
         At(task.Status?.AppliedAt ?? task.Status?.Timestamp ?? task.Meta?.UpdatedAt);
 

@@ -50,7 +50,7 @@ internal sealed class DnsForwarder
         if (upstreams.Length == 0)
         {
             _counters.Answered();
-            exchange.WriteResponse(_options.ResponseWithoutUpstreams);
+            exchange.WriteResponse(_options.NoUpstreamResponseCode);
             return;
         }
 

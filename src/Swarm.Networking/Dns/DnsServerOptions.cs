@@ -42,7 +42,7 @@ public sealed class DnsServerOptions
     /// Gets or sets the response code for names outside the zone when there are no <see cref="Upstreams"/>. The default is SERVFAIL, which
     /// some resolvers, such as musl's, retry for several seconds. Use <see cref="DnsResponseCode.NameError"/> to avoid that delay.
     /// </summary>
-    public DnsResponseCode ResponseWithoutUpstreams { get; set; } = DnsResponseCode.ServerFailure;
+    public DnsResponseCode NoUpstreamResponseCode { get; set; } = DnsResponseCode.ServerFailure;
 
     /// <summary>
     /// Gets or sets the maximum UDP response size, from 512 to 16,384 bytes. The client's limit also applies. The default of 4,096 suits
@@ -80,8 +80,8 @@ public sealed class DnsServerOptions
         Check(UpstreamAttempts is >= 1 and <= 10, nameof(UpstreamAttempts), "must be from 1 to 10");
         Check(MaxForwardedQueries is >= 1 and <= 10_000, nameof(MaxForwardedQueries), "must be from 1 to 10000");
         Check(
-            ResponseWithoutUpstreams is DnsResponseCode.ServerFailure or DnsResponseCode.NameError or DnsResponseCode.Refused,
-            nameof(ResponseWithoutUpstreams),
+            NoUpstreamResponseCode is DnsResponseCode.ServerFailure or DnsResponseCode.NameError or DnsResponseCode.Refused,
+            nameof(NoUpstreamResponseCode),
             "must be ServerFailure, NameError or Refused"
         );
         Check(MaxUdpBytes is >= DnsMessage.MinUdpBytes and <= 16 * 1024, nameof(MaxUdpBytes), "must be from 512 to 16384");

@@ -342,7 +342,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
         public bool IsInDoubt => GoneSince is not null || BehindSince is not null;
 
-        /// <summary>Gets or sets when a forwarder last mentioned the sender, or null if none has recently.</summary>
+        /// <summary>Gets or sets the time when a forwarder last mentioned the sender, or null if none has recently.</summary>
         public TimeSpan? LastForwarded { get; set; }
 
         public TimeSpan LastMissed { get; set; }

@@ -29,10 +29,10 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
 
     public bool IsLocal => address.Length == 0;
 
-    /// <summary>Gets when the relay first responded to the current call, or null if no call is established.</summary>
+    /// <summary>Gets the time when the relay first responded to the current call, or null if no call is established.</summary>
     public TimeSpan? OpenSince => _call?.Opened;
 
-    /// <summary>Gets when the relay last responded, or when this link was created.</summary>
+    /// <summary>Gets the time when the relay last responded, or when this link was created.</summary>
     public TimeSpan LastResponse { get; private set; } = runner.Now;
 
     /// <summary>Gets whether the manager has no relay, like a SwarmKit manager.</summary>

@@ -31,13 +31,13 @@ public sealed record HostLoad
     /// <summary>Gets the total time for which the thread pool was starved.</summary>
     public TimeSpan TotalBlocked => Stalls.Blocked;
 
-    /// <summary>Gets when the thread pool was last starved, or null if it never was.</summary>
+    /// <summary>Gets the time when the thread pool was last starved, or null if it never was.</summary>
     public long? LastBlockTimestamp => Stalls.LastBlock;
 
     /// <summary>Gets the total time for which the whole process was paused, for example by the garbage collector or a debugger.</summary>
     public TimeSpan TotalPaused => Stalls.Paused;
 
-    /// <summary>Gets when the process resumed from its last pause, or null if it was never paused.</summary>
+    /// <summary>Gets the time when the process resumed from its last pause, or null if it was never paused.</summary>
     public long? LastPauseTimestamp => Stalls.LastPause;
 
     /// <summary>Gets a description of the last pause and its likely cause, or an empty string if there was none.</summary>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
 using Swarm.Api;
-using Swarm.Hosting.Life;
+using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
 using Swarm.Rpc;
 

@@ -68,6 +68,6 @@ internal static class GenericResourceParser
         }
 
         Format.Require(count >= 0, text);
-        return SpecText.ToResource(kind, count);
+        return SpecParser.ToResource(kind, count);
     }
 }

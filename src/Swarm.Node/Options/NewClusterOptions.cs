@@ -16,7 +16,7 @@ public sealed class NewClusterOptions
     /// key or specify its own root certificate.
     /// </summary>
     /// <value>Empty by default, in which case the managers sign certificates.</value>
-    public IReadOnlyList<ExternalCA> ExternalAuthorities { get; set; } = [];
+    public IReadOnlyList<ExternalCA> ExternalCas { get; set; } = [];
 
     /// <summary>
     /// Gets or sets the ranges from which a new cluster allocates IPv4 subnets to networks that don't specify one. Choose ranges that are
@@ -39,7 +39,7 @@ public sealed class NewClusterOptions
     internal NewClusterOptions Copy()
     {
         var copy = (NewClusterOptions)MemberwiseClone();
-        copy.ExternalAuthorities = [.. ExternalAuthorities];
+        copy.ExternalCas = [.. ExternalCas];
         copy.AddressPools = [.. AddressPools];
         return copy;
     }

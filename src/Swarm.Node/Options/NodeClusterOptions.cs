@@ -38,7 +38,7 @@ public sealed class NodeClusterOptions
     /// effect on an existing cluster.
     /// </summary>
     /// <value>Empty by default. Requires <see cref="SwarmNodeOptions.Peers"/>.</value>
-    public IReadOnlyList<string> FoundingHosts { get; set; } = [];
+    public IReadOnlyList<string> BootstrapHosts { get; set; } = [];
 
     /// <summary>
     /// Gets or sets the target number of managers. The leader promotes nodes up to this number, preferring separate machines and keeping
@@ -97,7 +97,7 @@ public sealed class NodeClusterOptions
     internal NodeClusterOptions Copy()
     {
         var copy = (NodeClusterOptions)MemberwiseClone();
-        copy.FoundingHosts = [.. FoundingHosts];
+        copy.BootstrapHosts = [.. BootstrapHosts];
         return copy;
     }
 }

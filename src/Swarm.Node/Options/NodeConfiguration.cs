@@ -23,7 +23,7 @@ internal static class NodeConfiguration
         ["Addresses:HttpPort"] = static (options, key) => options.Addresses.HttpPort = ReadInt32(key),
         ["Addresses:Listen"] = static (options, key) => options.Addresses.Listen = ReadString(key),
         ["Cluster:CanVote"] = static (options, key) => options.Cluster.CanVote = ReadBoolean(key),
-        ["Cluster:FoundingHosts"] = static (options, key) => options.Cluster.FoundingHosts = ReadList(key),
+        ["Cluster:BootstrapHosts"] = static (options, key) => options.Cluster.BootstrapHosts = ReadList(key),
         ["Cluster:IsOptional"] = static (options, key) => options.Cluster.IsOptional = ReadBoolean(key),
         ["Cluster:JoinAddress"] = static (options, key) => options.Cluster.JoinAddress = ReadString(key),
 
@@ -36,9 +36,9 @@ internal static class NodeConfiguration
         ["NewCluster:AddressPools"] = static (options, key) => options.NewCluster.AddressPools = ReadList(key),
         ["NewCluster:AutoLock"] = static (options, key) => options.NewCluster.AutoLock = ReadBoolean(key),
         ["NewCluster:DataPathPort"] = static (options, key) => options.NewCluster.DataPathPort = ReadInt32(key),
-        ["NewCluster:ExternalAuthorities"] = static (options, key) =>
-            options.NewCluster.ExternalAuthorities = [
-                .. ReadEntries(key).Select(static text => SpecText.ParseExternalCa(text, File.ReadAllText)),
+        ["NewCluster:ExternalCas"] = static (options, key) =>
+            options.NewCluster.ExternalCas = [
+                .. ReadEntries(key).Select(static text => SpecParser.ParseExternalCa(text, File.ReadAllText)),
             ],
 
         ["NewCluster:SubnetSize"] = static (options, key) => options.NewCluster.SubnetSize = ReadInt32(key),
@@ -49,7 +49,7 @@ internal static class NodeConfiguration
         ["Placement:ReservedFor"] = static (options, key) => options.Placement.ReservedFor = ReadString(key),
         ["Recovery:ForceNewCluster"] = static (options, key) => options.Recovery.ForceNewCluster = ReadBoolean(key),
         ["Recovery:ForceNewClusterFrom"] = static (options, key) => options.Recovery.ForceNewClusterFrom = ReadString(key),
-        ["Recovery:WaitsForRestore"] = static (options, key) => options.Recovery.WaitsForRestore = ReadBoolean(key),
+        ["Recovery:WaitForRestore"] = static (options, key) => options.Recovery.WaitForRestore = ReadBoolean(key),
         ["Storage:IsEphemeral"] = static (options, key) =>
             options.Storage.IsEphemeral = ReadString(key).Length == 0 ? null : ReadBoolean(key),
         ["Storage:LockTimeout"] = static (options, key) => options.Storage.LockTimeout = ReadDuration(key),

@@ -24,7 +24,7 @@ public sealed class NodeRecoveryOptions
     /// should hold back their own work too, so that nothing starts without its data. Set it on all hosts.
     /// </summary>
     /// <value>The default is false.</value>
-    public bool WaitsForRestore { get; set; }
+    public bool WaitForRestore { get; set; }
 
     internal NodeRecoveryOptions Copy() => (NodeRecoveryOptions)MemberwiseClone();
 }

@@ -149,7 +149,7 @@ internal sealed class ServiceDeclaration
     {
         // Preserve a batch job's force-update counter, because changing it would trigger a run.
         TaskSpec task = BatchJobRuns.IsBatchJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
-        ServiceSpec deployed = BatchJobSchedule.KeepPause(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
+        ServiceSpec deployed = BatchJobSchedule.PreservePausedState(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
         stored.Annotations = deployed.Annotations;
         stored.Task = task;
         stored.Endpoint = Spec.Endpoint;

@@ -76,7 +76,7 @@ internal sealed class ServiceDeclarer(
 
     /// <summary>Checks whether declarations must be deferred until a backup is restored.</summary>
     public bool MustWait(SwarmNode node) =>
-        node.Context.Options.Recovery.WaitsForRestore && declarations.Any() && node.Manager is { IsRestored: false };
+        node.Context.Options.Recovery.WaitForRestore && declarations.Any() && node.Manager is { IsRestored: false };
 
     /// <summary>Creates missing services and updates those that a declaration supersedes.</summary>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>

@@ -11,7 +11,7 @@ namespace Swarm.Rpc;
 /// </summary>
 public static class StaleReads
 {
-    private const string AcceptHeader = "swarm-accept-earlier-state";
+    private const string AcceptHeader = "swarm-allow-stale";
     private const string SinceTrailer = "swarm-no-leader-since";
 
     /// <summary>Adds the header that opts a call in to stale reads.</summary>

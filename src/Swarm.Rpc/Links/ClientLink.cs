@@ -101,7 +101,7 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
         switch (type)
         {
             case FrameType.Greeting when !_isOpen:
-                OnGreeting(LinkGreeting.Parser.ParseFrom(payload));
+                OnGreeting(LinkHandshake.Parser.ParseFrom(payload));
                 break;
             case FrameType.GoAway:
                 Retire();
@@ -133,7 +133,7 @@ internal sealed class ClientLink(Mailbox mailbox, Func<CallInvoker> getHttp2) : 
         }
     }
 
-    private void OnGreeting(LinkGreeting greeting)
+    private void OnGreeting(LinkHandshake greeting)
     {
         if (greeting.MaxCalls == 0)
         {

@@ -10,7 +10,7 @@ namespace Swarm.Rpc.Links;
 
 internal enum FrameType : byte
 {
-    /// <summary>A <see cref="LinkGreeting"/>, sent once by the server.</summary>
+    /// <summary>A <see cref="LinkHandshake"/>, sent once by the server.</summary>
     Greeting = 1,
 
     /// <summary>Tells the client to use a new link for future calls.</summary>

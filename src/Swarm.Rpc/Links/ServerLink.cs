@@ -30,7 +30,7 @@ internal sealed class ServerLink(Mailbox mailbox, MethodTable methods, PeerIdent
 
     public void Greet()
     {
-        Send(FrameType.Greeting, 0, new LinkGreeting { MaxCalls = (uint)maxCalls }.ToByteArray());
+        Send(FrameType.Greeting, 0, new LinkHandshake { MaxCalls = (uint)maxCalls }.ToByteArray());
         if (maxCalls == 0)
         {
             CloseWhenIdle();

@@ -15,7 +15,7 @@ public interface IVolumePlugins
 
     /// <summary>Gets whether the plugins need directories on this machine. Simulated plugins do not.</summary>
     /// <value>The default is true.</value>
-    bool NeedDirectories => true;
+    bool RequiresDirectories => true;
 
     /// <summary>Finds a plugin.</summary>
     /// <param name="name">The name of the plugin.</param>

@@ -50,7 +50,7 @@ internal sealed class TaskSockets(Uri engine, string? api)
         }
     }
 
-    /// <summary>Deletes a task's socket copy, if any.</summary>
+    /// <summary>Deletes the socket that was created for a task, if any.</summary>
     public void Delete(string taskId)
     {
         if (api is not null && OperatingSystem.IsLinux())

@@ -29,7 +29,7 @@ internal sealed partial class DockerTaskController
         return exec!;
     }
 
-    public async Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default)
+    public async Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
         if (_container.Id is null && await _container.FindAsync(cancellationToken) is null)
@@ -60,7 +60,7 @@ internal sealed partial class DockerTaskController
 
         const int nanosPerTick = 100;
         ulong removable = _removableFiles.Select(name => details.Stats?.TryGetValue(name, out ulong bytes) == true ? bytes : 0).Max();
-        return new TaskMeasurement
+        return new TaskResourceUsage
         {
             CpuTime = TimeSpan.FromTicks((long)(processors.TotalUsage / nanosPerTick)),
             MemoryBytes = (long)(removable < memory ? memory - removable : memory),

@@ -51,7 +51,7 @@ internal sealed partial class ProcessRun
     }
 
     /// <summary>Returns the combined resource usage of the task's processes, or null if the task is not running.</summary>
-    public async Task<TaskMeasurement?> MeasureAsync()
+    public async Task<TaskResourceUsage?> MeasureAsync()
     {
         if (!IsRunning)
         {
@@ -66,7 +66,7 @@ internal sealed partial class ProcessRun
 
         var tree = new ProcessTree(_directory.Work, null, _services.Scanner);
         List<ProcessEntry> processes = tree.Find(await _services.Measurements.GetAsync(), record.SupervisorPid);
-        return new TaskMeasurement
+        return new TaskResourceUsage
         {
             CpuTime = TimeSpan.FromTicks(processes.Sum(static entry => entry.CpuTime.Ticks)),
             MemoryBytes = processes.Sum(static entry => entry.MemoryBytes),

@@ -98,9 +98,9 @@ internal sealed class TaskCgroup(string path)
     public bool HasOutOfMemoryKill() => _cgroup.GetNumber("memory.events", "oom_kill") > 0;
 
     /// <summary>Returns the cgroup's CPU and memory usage, or null if either is unavailable.</summary>
-    public TaskMeasurement? Measure() =>
+    public TaskResourceUsage? Measure() =>
         _cgroup.GetNumber("cpu.stat", "usage_usec") is { } microseconds && _cgroup.GetNumber("memory.current") is { } memory
-            ? new TaskMeasurement
+            ? new TaskResourceUsage
             {
                 CpuTime = TimeSpan.FromMicroseconds(microseconds),
                 MemoryBytes = Math.Max(0, memory - (_cgroup.GetNumber("memory.stat", "inactive_file") ?? 0)),

@@ -7,5 +7,5 @@ public interface ITaskUsageSource
     /// <summary>Measures the task's resource usage. The agent calls this every few seconds while a client is watching.</summary>
     /// <param name="cancellationToken">Cancels the measurement.</param>
     /// <returns>The measurement, or null if the task is not running or this node cannot measure it.</returns>
-    Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default);
+    Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default);
 }

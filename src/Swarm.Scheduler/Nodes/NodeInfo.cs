@@ -100,7 +100,7 @@ public sealed class NodeInfo
     /// <summary>Gets a service's active task count on the node, using the same rules as <see cref="ActiveTasks"/>.</summary>
     /// <param name="serviceId">The service ID.</param>
     /// <returns>The number of tasks.</returns>
-    public int ActiveTasksOf(string serviceId) => _activeByService.GetValueOrDefault(serviceId);
+    public int GetActiveTaskCount(string serviceId) => _activeByService.GetValueOrDefault(serviceId);
 
     /// <summary>Gets whether a host port is in use. A task holds its ports until it has stopped.</summary>
     /// <param name="port">The port on the host.</param>
@@ -118,7 +118,7 @@ public sealed class NodeInfo
     public bool IsReserved(string kind, string name) => _generic.IsReserved(kind, name);
 
     /// <summary>
-    /// Gets how many of a service's running tasks are excluded from <see cref="ActiveTasksOf"/> because they are about to stop.
+    /// Gets how many of a service's running tasks are excluded from <see cref="GetActiveTaskCount"/> because they are about to stop.
     /// </summary>
     internal int OutgoingTasksOf(string serviceId) => _outgoingByService?.GetValueOrDefault(serviceId) ?? 0;
 

@@ -345,7 +345,7 @@ public sealed class NodeSet
         List(node);
         if (node.IsReady && serviceId.Length > 0)
         {
-            int tasks = node.ActiveTasksOf(serviceId);
+            int tasks = node.GetActiveTaskCount(serviceId);
             _services.Move(serviceId, node, tasks - sign, tasks);
         }
     }

@@ -92,7 +92,7 @@ internal sealed class GroupContext
             .Where(n => n.IsReady && IsAvoided(n) && order.Contains(n))
             .OrderBy(RankOf);
 
-    public int ServiceTasksOf(NodeInfo node) => _serviceId.Length == 0 ? 0 : node.ActiveTasksOf(_serviceId);
+    public int ServiceTasksOf(NodeInfo node) => _serviceId.Length == 0 ? 0 : node.GetActiveTaskCount(_serviceId);
 
     public SpreadRank RankOf(NodeInfo node) =>
         IsBinPacked

@@ -19,5 +19,5 @@ public readonly record struct FailureCount
     /// <summary>
     /// Gets the reason as it applies to a single node, without the count, or null if the rejection did not come from a filter.
     /// </summary>
-    public string? NodeText { get; init; }
+    public string? NodeMessage { get; init; }
 }

@@ -23,7 +23,7 @@ public static class PendingReason
     /// <summary>The label value when the task is waiting for networks.</summary>
     public const string Networks = "networks";
 
-    /// <summary>The <c>SubjectOf</c> value for a task whose local volume no longer exists on its node.</summary>
+    /// <summary>The <c>GetSubject</c> value for a task whose local volume no longer exists on its node.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string DeletedVolume = "deleted-volume";
@@ -33,7 +33,7 @@ public static class PendingReason
 
     /// <summary>Sets the reason why a task is pending.</summary>
     /// <param name="reason">The label value, or an empty string to remove the label.</param>
-    /// <param name="subject">What the task is waiting for. See <see cref="SubjectOf"/>.</param>
+    /// <param name="subject">What the task is waiting for. See <see cref="GetSubject"/>.</param>
     /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -42,7 +42,7 @@ public static class PendingReason
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(reason);
         ArgumentNullException.ThrowIfNull(subject);
-        if (Of(task) == reason && SubjectOf(task) == subject)
+        if (Of(task) == reason && GetSubject(task) == subject)
         {
             return task;
         }
@@ -76,7 +76,7 @@ public static class PendingReason
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static string SubjectOf(ClusterTask task)
+    public static string GetSubject(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Annotations?.Labels.TryGetValue(SubjectLabel, out string? subject) == true ? subject : "";
@@ -86,7 +86,7 @@ public static class PendingReason
     /// <returns>
     /// The reason that applies to the most nodes, such as <c>insufficient-resources</c>, or an empty string if the task is not pending.
     /// </returns>
-    public static string MainOf(ClusterTask task)
+    public static string GetPrimary(ClusterTask task)
     {
         string reasons = Of(task);
         int end = reasons.AsSpan().IndexOfAny('=', ',');

@@ -58,14 +58,14 @@ public sealed class RebalancePlanner(TaskPlacer placer)
                 .NodeIds.Where(id => !tried.Contains(id))
                 .Select(Find)
                 .OfType<NodeInfo>()
-                .OrderByDescending(n => n.ActiveTasksOf(service.Id))
+                .OrderByDescending(n => n.GetActiveTaskCount(service.Id))
                 .ThenByDescending(static n => n.ActiveTasks)
                 .ThenBy(static n => n.Id, StringComparer.Ordinal)
                 .FirstOrDefault()
                 is { } node
         )
         {
-            bool canImprove = service.Labels.Count > 0 || node.ActiveTasksOf(service.Id) > 1;
+            bool canImprove = service.Labels.Count > 0 || node.GetActiveTaskCount(service.Id) > 1;
             if (!canImprove || !TryMove(service, node, isServiceOnly: true, now))
             {
                 tried.Add(node.Id);
@@ -148,7 +148,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
             }
         }
 
-        int nodes = Compare(from.ActiveTasksOf(service.Id), to.ActiveTasksOf(service.Id));
+        int nodes = Compare(from.GetActiveTaskCount(service.Id), to.GetActiveTaskCount(service.Id));
         return nodes != 0 ? nodes > 0 : !isServiceOnly && Compare(from.ActiveTasks, to.ActiveTasks) > 0;
     }
 
@@ -165,7 +165,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
 
     // Counts the service's tasks on all nodes that match this one on the first "depth" labels.
     private int CountTasks(MovableService service, NodeInfo like, int depth) =>
-        placer.Nodes.Nodes.Where(n => HaveSameLabels(service, n, like, depth)).Sum(n => n.ActiveTasksOf(service.Id));
+        placer.Nodes.Nodes.Where(n => HaveSameLabels(service, n, like, depth)).Sum(n => n.GetActiveTaskCount(service.Id));
 
     private static bool HaveSameLabels(MovableService service, NodeInfo a, NodeInfo b, int depth) =>
         service.Labels.Take(depth).All(label => label.Of(a.Node) == label.Of(b.Node));

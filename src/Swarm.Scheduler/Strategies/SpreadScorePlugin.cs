@@ -20,6 +20,6 @@ internal sealed class SpreadScorePlugin : IScorePlugin
     {
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(node);
-        return IScorePlugin.MaxScore / (node.ActiveTasksOf(context.Task.ServiceId) + 1);
+        return IScorePlugin.MaxScore / (node.GetActiveTaskCount(context.Task.ServiceId) + 1);
     }
 }

@@ -97,7 +97,7 @@ internal sealed class EndpointSelector(
         }
 
         if (
-            query.PrefersTasks
+            query.PreferTasks
             && ports.Find(p =>
                 p is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: > 0 } && p.TargetPort == published.TargetPort
             )

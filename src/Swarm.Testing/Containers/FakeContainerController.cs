@@ -121,10 +121,10 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         }
     }
 
-    public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult<TaskMeasurement?>(
+    public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) =>
+        Task.FromResult<TaskResourceUsage?>(
             Container?.MainProcess is { Exit: null } main
-                ? new TaskMeasurement { MemoryBytes = main.Files.Values.Sum(static file => file.LongLength) }
+                ? new TaskResourceUsage { MemoryBytes = main.Files.Values.Sum(static file => file.LongLength) }
                 : null
         );
 

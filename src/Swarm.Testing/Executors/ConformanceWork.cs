@@ -46,7 +46,7 @@ public sealed record ConformanceWork
     public string? SecretId { get; init; }
 
     /// <summary>Gets whether the spec must fail permanently during prepare, for example because the executable does not exist.</summary>
-    public bool CannotBePrepared { get; init; }
+    public bool FailsToPrepare { get; init; }
 
     /// <summary>
     /// Gets whether the workload first copies standard input to standard output. Requires <see cref="ConformanceFeatures.Attach"/> or

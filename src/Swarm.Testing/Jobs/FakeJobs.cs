@@ -159,11 +159,11 @@ public sealed class FakeJobs
         {
             Succeeded = Count(_succeeded, id),
             Failed = Count(_failed, id),
-            Cancelled = Count(_canceled, id),
+            Canceled = Count(_canceled, id),
         };
         return new BatchRecord
         {
-            Open = (uint)_commands.Count(command => command.Enqueue?.Batch == id) - ended.Succeeded - ended.Failed - ended.Cancelled,
+            Open = (uint)_commands.Count(command => command.Enqueue?.Batch == id) - ended.Succeeded - ended.Failed - ended.Canceled,
             Ended = ended,
             IsClosed = _closedBatches.Contains(id),
         };

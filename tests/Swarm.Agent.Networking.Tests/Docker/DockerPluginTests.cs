@@ -102,7 +102,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Join_IsCancelled_HasAReason()
+    public async Task Join_IsCanceled_HasAReason()
     {
         await _plugin.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel);
         await CreateNetworkAsync();

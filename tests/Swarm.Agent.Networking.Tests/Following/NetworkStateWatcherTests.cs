@@ -123,7 +123,7 @@ public sealed class NetworkStateWatcherTests
     }
 
     [Fact]
-    public void Manager_WithoutThisService_EndsTheFollower()
+    public void Manager_WithoutThisService_StopsTheWatcher()
     {
         using var closed = new CancellationTokenSource();
         Task run = Run("other-software", closed.Token);
@@ -132,7 +132,7 @@ public sealed class NetworkStateWatcherTests
     }
 
     [Fact]
-    public void Session_Ends_EndsTheFollower()
+    public void Session_Ends_StopsTheWatcher()
     {
         using var closed = new CancellationTokenSource();
         Task run = Run("manager", closed.Token);

@@ -37,7 +37,7 @@ public sealed class GossipTransportTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Stranger_WithoutTheKeys_GetsNoResponse()
+    public async Task UnknownPeer_WithoutTheKeys_GetsNoResponse()
     {
         Member first = Create("first");
         await first.StartAsync([]);

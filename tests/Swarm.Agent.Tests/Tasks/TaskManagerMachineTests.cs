@@ -90,7 +90,7 @@ public sealed class TaskManagerMachineTests
     }
 
     [Fact]
-    public void Ended_TemporaryError_TriesAgainAfterASecond()
+    public void OperationCompleted_TemporaryError_TriesAgainAfterASecond()
     {
         TaskManagerMachine machine = Make(Samples.Task("t1"));
         RunTo(machine, TaskOperation.Prepare);
@@ -122,7 +122,7 @@ public sealed class TaskManagerMachineTests
     [InlineData(TaskOperation.Prepare, TaskState.Rejected)]
     [InlineData(TaskOperation.Start, TaskState.Failed)]
     [InlineData(TaskOperation.Wait, TaskState.Failed)]
-    internal void Ended_Failure_EndsTheTaskWithTheReason(TaskOperation operation, TaskState expected)
+    internal void OperationCompleted_Failure_EndsTheTaskWithTheReason(TaskOperation operation, TaskState expected)
     {
         TaskManagerMachine machine = Make(Samples.Task("t1"));
         RunTo(machine, operation);

@@ -124,16 +124,16 @@ public sealed class BackupTests : IDisposable
 
         for (int i = 0; i < whole.Length; i++)
         {
-            await CheckDamagedAsync(whole[..i]);
+            await CheckCorruptAsync(whole[..i]);
             byte[] flipped = [.. whole];
             flipped[i] ^= (byte)(1 << (i % 8));
-            await CheckDamagedAsync(flipped);
+            await CheckCorruptAsync(flipped);
         }
 
-        await CheckDamagedAsync([.. whole, 0]);
+        await CheckCorruptAsync([.. whole, 0]);
         Assert.Contains(
             "is incomplete",
-            (await CheckDamagedAsync(whole[..(whole.Length - LastFrame(whole))])).Message,
+            (await CheckCorruptAsync(whole[..(whole.Length - LastFrame(whole))])).Message,
             StringComparison.Ordinal
         );
     }
@@ -148,13 +148,13 @@ public sealed class BackupTests : IDisposable
         {
             byte[] flipped = [.. whole];
             flipped[i] ^= 0x40;
-            await CheckDamagedAsync(flipped, Key);
+            await CheckCorruptAsync(flipped, Key);
         }
 
         byte[] forged = [.. whole];
         forged[72 + 4 + 20] ^= 1;
         RecomputeHashes(forged);
-        SwarmException error = await CheckDamagedAsync(forged, Key, SwarmErrorCode.PermissionDenied);
+        SwarmException error = await CheckCorruptAsync(forged, Key, SwarmErrorCode.PermissionDenied);
         Assert.Contains("is encrypted with a different key", error.Message, StringComparison.Ordinal);
     }
 
@@ -171,9 +171,9 @@ public sealed class BackupTests : IDisposable
         await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Overwrite = true, OverwriteOtherCluster = true }, Cancellation);
         byte[] plain = await File.ReadAllBytesAsync(Path, Cancellation);
 
-        SwarmException wrong = await CheckDamagedAsync(isSealed, new BackupKey("another long text"), SwarmErrorCode.PermissionDenied);
-        SwarmException none = await CheckDamagedAsync(isSealed, null, SwarmErrorCode.PermissionDenied);
-        SwarmException needless = await CheckDamagedAsync(plain, Key, SwarmErrorCode.PermissionDenied);
+        SwarmException wrong = await CheckCorruptAsync(isSealed, new BackupKey("another long text"), SwarmErrorCode.PermissionDenied);
+        SwarmException none = await CheckCorruptAsync(isSealed, null, SwarmErrorCode.PermissionDenied);
+        SwarmException needless = await CheckCorruptAsync(plain, Key, SwarmErrorCode.PermissionDenied);
 
         Assert.Contains("is encrypted with a different key", wrong.Message, StringComparison.Ordinal);
         Assert.Contains("is encrypted. Provide", none.Message, StringComparison.Ordinal);
@@ -189,13 +189,13 @@ public sealed class BackupTests : IDisposable
         newer[8] = 2;
         RecomputeHashes(newer);
 
-        Assert.Contains("format version 2", (await CheckDamagedAsync(newer)).Message, StringComparison.Ordinal);
+        Assert.Contains("format version 2", (await CheckCorruptAsync(newer)).Message, StringComparison.Ordinal);
         Assert.Contains(
             "is not a cluster backup",
-            (await CheckDamagedAsync("#!/bin/sh\n# something else entirely"u8.ToArray())).Message,
+            (await CheckCorruptAsync("#!/bin/sh\n# something else entirely"u8.ToArray())).Message,
             StringComparison.Ordinal
         );
-        Assert.Contains("is not a cluster backup", (await CheckDamagedAsync([])).Message, StringComparison.Ordinal);
+        Assert.Contains("is not a cluster backup", (await CheckCorruptAsync([])).Message, StringComparison.Ordinal);
         SwarmException missing = await Assert.ThrowsAsync<SwarmException>(() => BackupFile.CheckAsync(Path + "x", null, Cancellation));
         Assert.Equal(SwarmErrorCode.NotFound, missing.Code);
     }
@@ -336,7 +336,7 @@ public sealed class BackupTests : IDisposable
     }
 
     [Fact]
-    public async Task Restore_OfADamagedFile_SendsNothing()
+    public async Task Restore_OfACorruptFile_SendsNothing()
     {
         await using TestManager from = await OldClusterAsync(3);
         await using TestManager to = await NewClusterAsync();
@@ -418,7 +418,7 @@ public sealed class BackupTests : IDisposable
 
     private void OnlyTheFile() => Assert.Equal([Path], Directory.EnumerateFileSystemEntries(_directory));
 
-    private static async Task<SwarmException> CheckDamagedAsync(
+    private static async Task<SwarmException> CheckCorruptAsync(
         byte[] bytes,
         BackupKey? key = null,
         SwarmErrorCode code = SwarmErrorCode.InvalidArgument

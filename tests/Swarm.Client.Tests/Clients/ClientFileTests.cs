@@ -74,7 +74,7 @@ public sealed class ClientFileTests : IDisposable
     [InlineData("rootCertificate", "\"text\"", "contains no PEM certificate")]
     [InlineData("certificate", null, "the text \"certificate\" is missing")]
     [InlineData("key", "\"text\"", "the private key does not match the client's certificate")]
-    public void Parse_DamagedProperty_SaysWhatIsWrong(string property, string? value, string message)
+    public void Parse_CorruptProperty_SaysWhatIsWrong(string property, string? value, string message)
     {
         string path = Path.Combine(_home, "alice.swarm");
         _file.Save(path);
@@ -96,7 +96,7 @@ public sealed class ClientFileTests : IDisposable
     [Theory]
     [InlineData("rootCertificate")]
     [InlineData("certificate")]
-    public void Parse_DamagedSignature_SaysSo(string property)
+    public void Parse_CorruptSignature_SaysSo(string property)
     {
         string path = Path.Combine(_home, "alice.swarm");
         _file.Save(path);

@@ -49,7 +49,7 @@ public sealed class FromFileTests
 
     /// <summary>The network can separate a manager from the others, while the client reaches all of them.</summary>
     [Fact]
-    public async Task AcceptEarlierState_PrefersAManagerWithALeader()
+    public async Task AllowStaleReads_PrefersAManagerWithALeader()
     {
         await using ServedManagers managers = await ServedManagers.StartAsync(3);
         await using SwarmClient client = SwarmClient.FromFile(await managers.CreateFileAsync("alice"));
@@ -71,14 +71,14 @@ public sealed class FromFileTests
     }
 
     [Fact]
-    public async Task Swarmctl_ShowsAnEarlierState_OnlyOnRequest()
+    public async Task Swarmctl_AllowsStaleReads_OnlyOnRequest()
     {
         await using ServedManagers managers = await ServedManagers.StartAsync(1);
         managers.WithoutLeader[0] = DateTimeOffset.UtcNow.AddMinutes(-3);
 
         CtlResult script = await managers.CtlAsync("node", "ls");
-        CtlResult person = await managers.CtlAsync("node", "ls", "--earlier-state");
-        CtlResult services = await managers.CtlAsync("stack", "services", "shop", "--earlier-state");
+        CtlResult person = await managers.CtlAsync("node", "ls", "--allow-stale");
+        CtlResult services = await managers.CtlAsync("stack", "services", "shop", "--allow-stale");
 
         Assert.Equal((0, ""), (script.Exit, script.Error));
         Assert.Equal(0, person.Exit);

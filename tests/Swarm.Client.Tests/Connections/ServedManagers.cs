@@ -49,7 +49,7 @@ internal sealed class ServedManagers : IAsyncDisposable
     /// <summary>Gets the lines that the log service of all managers returns.</summary>
     public LogLines Logs { get; } = new(new LogMessage { Data = Google.Protobuf.ByteString.CopyFromUtf8("line\n") });
 
-    /// <summary>Gets the managers without a leader, and since when. They respond with an earlier state to callers that accept it.</summary>
+    /// <summary>Gets the managers without a leader, and since when. They serve stale reads to callers that allow them.</summary>
     public ConcurrentDictionary<int, DateTimeOffset> WithoutLeader { get; } = [];
 
     private string Socket => Path.Combine(Home, "swarm.sock");

@@ -48,9 +48,9 @@ public sealed class ServiceExplanationTests
                 "host-n3: is drained",
                 "host-n4: does not meet node.labels.disk==ssd",
             ],
-            slot.Obstacles.Select(static o => $"{o.Node}: {o.Text}")
+            slot.IneligibleNodes.Select(static o => $"{o.Node}: {o.Text}")
         );
-        Assert.Equal(PlacementReason.ConstraintNotMet, slot.Obstacles[1].Reason);
+        Assert.Equal(PlacementReason.ConstraintNotMet, slot.IneligibleNodes[1].Reason);
         Assert.Contains("--label-add", slot.Advice, StringComparison.Ordinal);
     }
 
@@ -195,7 +195,7 @@ public sealed class ServiceExplanationTests
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting], [former, next], _now).Slots);
 
         Assert.StartsWith("Add the missing label to a node", slot.Advice, StringComparison.Ordinal);
-        Assert.Equal("n2", Assert.Single(slot.Obstacles).NodeId);
+        Assert.Equal("n2", Assert.Single(slot.IneligibleNodes).NodeId);
     }
 
     [Fact]
@@ -215,8 +215,8 @@ public sealed class ServiceExplanationTests
             ServiceExplanation.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots
         );
 
-        Assert.Equal("has not reported its capabilities yet", slot.Obstacles[0].Text);
-        Assert.StartsWith("does not meet node.labels.db==true", slot.Obstacles[1].Text, StringComparison.Ordinal);
+        Assert.Equal("has not reported its capabilities yet", slot.IneligibleNodes[0].Text);
+        Assert.StartsWith("does not meet node.labels.db==true", slot.IneligibleNodes[1].Text, StringComparison.Ordinal);
         Assert.StartsWith("Wait for the node to report its capabilities", slot.Advice, StringComparison.Ordinal);
     }
 
@@ -259,7 +259,7 @@ public sealed class ServiceExplanationTests
             ServiceExplanation.Of(service, [waiting, other], [CreateNode("n1", GiB), withGpu], _now).Slots
         );
 
-        Assert.Equal(["2 gpu needed, none free", "port 8080/tcp is already in use"], slot.Obstacles.Select(static o => o.Text));
+        Assert.Equal(["2 gpu needed, none free", "port 8080/tcp is already in use"], slot.IneligibleNodes.Select(static o => o.Text));
     }
 
     [Fact]
@@ -289,8 +289,8 @@ public sealed class ServiceExplanationTests
 
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting], [old, plain], _now).Slots);
 
-        Assert.Equal("cannot connect tasks to networks: the kernel has no VXLAN", slot.Obstacles[0].Text);
-        Assert.Contains("no network driver overlay", slot.Obstacles[1].Text, StringComparison.Ordinal);
+        Assert.Equal("cannot connect tasks to networks: the kernel has no VXLAN", slot.IneligibleNodes[0].Text);
+        Assert.Contains("no network driver overlay", slot.IneligibleNodes[1].Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -345,7 +345,7 @@ public sealed class ServiceExplanationTests
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
         Assert.Equal("is waiting for a node: no suitable node (no licence on 1 node)", slot.Summary);
-        Assert.Empty(slot.Obstacles);
+        Assert.Empty(slot.IneligibleNodes);
     }
 
     [Fact]

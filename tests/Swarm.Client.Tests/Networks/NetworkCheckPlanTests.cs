@@ -40,7 +40,7 @@ public sealed class NetworkCheckPlanTests
     [InlineData(TaskState.New, "network front has no free address", true)]
     [InlineData(TaskState.Running, "", false)]
     [InlineData(TaskState.Complete, "", true)]
-    public void HasEnded_TaskOfACheck_DoesNotWaitForMissingAddresses(TaskState state, string reason, bool hasEnded)
+    public void HasFinished_TaskOfACheck_DoesNotWaitForMissingAddresses(TaskState state, string reason, bool hasEnded)
     {
         ClusterTask task = Create(1).Tasks[0];
         task.Status.State = state;

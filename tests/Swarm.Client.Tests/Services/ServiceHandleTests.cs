@@ -175,7 +175,7 @@ public sealed class ServiceHandleTests
     }
 
     [Fact]
-    public async Task Calls_Cancelled_ThrowTheExceptionOfDotNet()
+    public async Task Calls_Canceled_ThrowTheExceptionOfDotNet()
     {
         await using TestManager manager = await TestManager.StartAsync();
         using var stop = new CancellationTokenSource();

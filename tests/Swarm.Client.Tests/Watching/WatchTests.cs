@@ -209,7 +209,7 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public async Task Watch_Cancelled_ThrowsTheExceptionOfDotNet()
+    public async Task Watch_Canceled_ThrowsTheExceptionOfDotNet()
     {
         await using TestManager manager = await TestManager.StartAsync();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Cancellation);

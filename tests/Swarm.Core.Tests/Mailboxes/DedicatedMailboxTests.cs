@@ -36,7 +36,7 @@ public sealed class DedicatedMailboxTests
 
     // corefx#26572: the continuation of the caller ran on the thread that had completed its task, and blocked it.
     [Fact]
-    public async Task Continuation_OfTheApplication_NeverRunsOnAVitalThread()
+    public async Task Continuation_OfTheApplication_NeverRunsOnADedicatedThread()
     {
         var done = new TaskCompletionSource();
         Task<bool> wasVital = await Task.Factory.StartNew(ContinueAsync, default, TaskCreationOptions.None, TaskScheduler.Default);
@@ -109,7 +109,7 @@ public sealed class DedicatedMailboxTests
     }
 
     [Fact]
-    public void FakeClock_ControlsTheTimersOfVitalMailboxes()
+    public void FakeClock_ControlsTheTimersOfDedicatedMailboxes()
     {
         var clock = new FakeTimeProvider();
         Task delay = Task.Delay(TimeSpan.FromHours(1), new ThreadPoolMailboxFactory(clock).CreateDedicated("vital").Time);

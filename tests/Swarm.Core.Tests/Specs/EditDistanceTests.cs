@@ -21,8 +21,8 @@ public sealed class EditDistanceTests
     {
         string[] known = ["--executor", "--external-ca"];
 
-        Assert.Equal("--executor", SpecText.FindSimilar("--exector", known, 3));
-        Assert.Null(SpecText.FindSimilar("--verbose", known, 3));
-        Assert.Null(SpecText.FindSimilar("--verbose", [], 3));
+        Assert.Equal("--executor", SpecParser.FindSimilar("--exector", known, 3));
+        Assert.Null(SpecParser.FindSimilar("--verbose", known, 3));
+        Assert.Null(SpecParser.FindSimilar("--verbose", [], 3));
     }
 }

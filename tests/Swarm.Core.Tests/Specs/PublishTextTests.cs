@@ -81,7 +81,7 @@ public sealed class PublishTextTests
         ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Publish(text);
 
         Assert.Equal(label, string.Concat(spec.Annotations.Labels.Values));
-        Assert.Equal(label.Length == 0, PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]).KeepsAddress);
+        Assert.Equal(label.Length == 0, PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]).PreserveClientAddress);
     }
 
     [Fact]

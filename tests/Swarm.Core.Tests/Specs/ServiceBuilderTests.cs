@@ -334,9 +334,9 @@ public sealed class ServiceBuilderTests
     {
         ServiceBuilder service = ServiceBuilder.Replicated("db").Image("postgres").Container(static c => c.HealthCheck("a", retries: 2));
 
-        Assert.Equal(new HealthConfig { Test = { "CMD-SHELL", "b" }, Retries = 2 }, Check(static c => c.ChangeHealthCheck("b")));
+        Assert.Equal(new HealthConfig { Test = { "CMD-SHELL", "b" }, Retries = 2 }, Check(static c => c.ConfigureHealthCheck("b")));
         Assert.Equal(new HealthConfig { Test = { "NONE" } }, Check(static c => c.NoHealthCheck()));
-        Assert.Equal(new HealthConfig { Retries = 3 }, Check(static c => c.ChangeHealthCheck(retries: 3)));
+        Assert.Equal(new HealthConfig { Retries = 3 }, Check(static c => c.ConfigureHealthCheck(retries: 3)));
 
         HealthConfig Check(Action<ContainerBuilder> change) => service.Container(change).Build().Task.Container.Healthcheck;
     }

@@ -17,13 +17,13 @@ public sealed class SplitWordsTests
     [InlineData("a#b '#c' #d e\nf #", "a#b|#c|f")]
     [InlineData("echo $HOME && x > y", "echo|$HOME|&&|x|>|y")]
     public void SplitWords_CommandLine_HasTheWordsOfAShell(string text, string words) =>
-        Assert.Equal(words, string.Join('|', SpecText.SplitWords(text)));
+        Assert.Equal(words, string.Join('|', SpecParser.SplitWords(text)));
 
     [Theory]
     [InlineData("'a")]
     [InlineData("a \"b")]
     public void SplitWords_OpenQuote_IsRejected(string text) =>
-        Assert.Equal("the closing quote is missing", Assert.Throws<SwarmException>(() => SpecText.SplitWords(text)).Message);
+        Assert.Equal("the closing quote is missing", Assert.Throws<SwarmException>(() => SpecParser.SplitWords(text)).Message);
 
     [Fact]
     public void SplitWords_AnyQuotedWords_AreTheSame() =>
@@ -36,6 +36,6 @@ public sealed class SplitWordsTests
             {
                 string line = string.Join(' ', words.Select(static w => $"'{w.Replace("'", "'\\''", StringComparison.Ordinal)}'"));
 
-                Assert.Equal(words, SpecText.SplitWords(line));
+                Assert.Equal(words, SpecParser.SplitWords(line));
             });
 }

@@ -14,10 +14,10 @@ public sealed class TextTests
     [InlineData("\"say \"\"x\"\"\"", "say \"x\"")]
     [InlineData("A=\"x\"", "A=\"x\"")]
     [InlineData("", "")]
-    public void Fields_AtCommas_QuotesKeepThem(string text, string parts) => Assert.Equal(parts.Split('|'), SpecText.SplitFields(text));
+    public void Fields_AtCommas_QuotesKeepThem(string text, string parts) => Assert.Equal(parts.Split('|'), SpecParser.SplitFields(text));
 
     [Fact]
-    public void Fields_OpenQuote_IsRejected() => Assert.Throws<SwarmException>(static () => SpecText.SplitFields("\"a,b"));
+    public void Fields_OpenQuote_IsRejected() => Assert.Throws<SwarmException>(static () => SpecParser.SplitFields("\"a,b"));
 
     [Theory]
     [InlineData("0", 0)]
@@ -26,7 +26,7 @@ public sealed class TextTests
     [InlineData("1GiB", 1_073_741_824)]
     [InlineData("1.5kb", 1536)]
     [InlineData("2 T", 2_199_023_255_552)]
-    public void Bytes_Size_IsRead(string text, long bytes) => Assert.Equal(bytes, SpecText.ParseBytes(text));
+    public void Bytes_Size_IsRead(string text, long bytes) => Assert.Equal(bytes, SpecParser.ParseBytes(text));
 
     [Theory]
     [InlineData("")]
@@ -34,18 +34,18 @@ public sealed class TextTests
     [InlineData("-1")]
     [InlineData("12x")]
     [InlineData("9999999p")]
-    public void Bytes_NoSize_IsRejected(string text) => Assert.Throws<SwarmException>(() => SpecText.ParseBytes(text));
+    public void Bytes_NoSize_IsRejected(string text) => Assert.Throws<SwarmException>(() => SpecParser.ParseBytes(text));
 
     [Theory]
     [InlineData("0.5", 500_000_000)]
     [InlineData("2", 2_000_000_000)]
-    public void NanoCpus_Number_IsRead(string text, long nanos) => Assert.Equal(nanos, SpecText.ParseCpus(text));
+    public void NanoCpus_Number_IsRead(string text, long nanos) => Assert.Equal(nanos, SpecParser.ParseCpus(text));
 
     [Theory]
     [InlineData("x")]
     [InlineData("-1")]
     [InlineData("0.0000000001")]
-    public void NanoCpus_NoNumber_IsRejected(string text) => Assert.Throws<SwarmException>(() => SpecText.ParseCpus(text));
+    public void NanoCpus_NoNumber_IsRejected(string text) => Assert.Throws<SwarmException>(() => SpecParser.ParseCpus(text));
 
     [Theory]
     [InlineData("web:80", "web", 80, 0, PortConfig.Types.Protocol.Tcp, PublishMode.Ingress)]

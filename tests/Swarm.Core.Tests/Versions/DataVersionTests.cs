@@ -71,7 +71,7 @@ public sealed class DataVersionTests
     [InlineData("password.v2b", false)]
     [InlineData("password2", false)]
     public void HasNameOf_ObjectName_MayEndWithANumber(string objectName, bool expected) =>
-        Assert.Equal(expected, DataVersion.HasNameOf(objectName, "password"));
+        Assert.Equal(expected, DataVersion.MatchesBaseName(objectName, "password"));
 
     [Fact]
     public void LatestVersions_Labels_AreSortedByKind()

@@ -165,7 +165,7 @@ public sealed class WorkCommandTests
 
     [Theory]
     [InlineData("retry mail b", "mail", "c:FAILED\na:WAITING\nb:WAITING\n")]
-    [InlineData("cancel mail a", "mail", "b:FAILED\nc:FAILED\na:CANCELLED\n")]
+    [InlineData("cancel mail a", "mail", "b:FAILED\nc:FAILED\na:CANCELED\n")]
     [InlineData("delete mail:b mail:c", "mail", "a:WAITING\n")]
     [InlineData("delete mail b c", "mail", "a:WAITING\n")]
     [InlineData("revoke locks import", "lock/", "import:WAITING\n")]
@@ -269,9 +269,9 @@ public sealed class WorkCommandTests
     private static async Task<TestManager> StartWithScheduleAsync()
     {
         TestManager manager = await StartAsync();
-        var missed = new PlannedRun
+        var missed = new ScheduleOccurrence
         {
-            Outcome = PlannedRun.Types.Outcome.Missed,
+            Outcome = ScheduleOccurrence.Types.Outcome.Missed,
             Times = new() { First = new Timestamp() },
         };
         var schedule = new ScheduleStatus

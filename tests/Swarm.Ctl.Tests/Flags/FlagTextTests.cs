@@ -40,7 +40,7 @@ public sealed class FlagTextTests
     public void Tmpfs_ShortAndLongForm_AreEqual() =>
         Assert.Equal(
             FlagText.ParseTmpfs("/t:size=64m;mode=1777"),
-            SpecText.ParseMount("type=tmpfs,target=/t,tmpfs-size=64m,tmpfs-mode=1777")
+            SpecParser.ParseMount("type=tmpfs,target=/t,tmpfs-size=64m,tmpfs-mode=1777")
         );
 
     [Fact]

@@ -27,7 +27,7 @@ public sealed class ScalingCommandTests : IDisposable
     [InlineData("--replicas 1..2 --scale-on cpu=5%,cpu=6%", "contain the same source twice")]
     [InlineData("--replicas 1..2 --scale-on memory=80%", "requires a memory reservation or limit")]
     [InlineData("--replicas 1..2 --scale-window 2h", "from 0s to 1h")]
-    [InlineData("--replicas 1..2 --scale-metrics-page :1@other/", "use :PORT/PATH")]
+    [InlineData("--replicas 1..2 --scale-metrics-endpoint :1@other/", "use :PORT/PATH")]
     [InlineData("--replicas 1..2 --mode global", "only a replicated service")]
     [InlineData("--replicas 0..2", "nothing can start the service")]
     [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count connections")]

@@ -535,14 +535,14 @@ public sealed class ServiceSpecMapperTests
             "--security-opt",
             "apparmor=my-profile"
         );
-        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], SpecText.FormatSecurityOptions(spec.Task.Container));
+        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], SpecParser.FormatSecurityOptions(spec.Task.Container));
 
         Update(spec, ["--container-label", "a=b"]);
-        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], SpecText.FormatSecurityOptions(spec.Task.Container));
+        Assert.Equal(["no-new-privileges", "apparmor=my-profile"], SpecParser.FormatSecurityOptions(spec.Task.Container));
 
         Update(spec, ["--security-opt", "seccomp=unconfined"]);
 
-        Assert.Equal(["seccomp=unconfined"], SpecText.FormatSecurityOptions(spec.Task.Container));
+        Assert.Equal(["seccomp=unconfined"], SpecParser.FormatSecurityOptions(spec.Task.Container));
     }
 
     [Fact]

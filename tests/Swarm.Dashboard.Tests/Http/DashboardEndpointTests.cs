@@ -123,7 +123,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
     [InlineData("192.0.2.1:5000", true, 200)]
     [InlineData("[::1]:5000", true, 200)]
     [InlineData("other.example:5000", false, 200)]
-    public async Task AllowAnonymous_AcceptsOnlyNamesThatStrangersCannotHave(string host, bool isBrowser, int status)
+    public async Task AllowAnonymous_AcceptsOnlyNamesThatUntrustedHostsCannotHave(string host, bool isBrowser, int status)
     {
         await using DashboardApp open = await DashboardApp.StartAsync(
             _cluster.Client,

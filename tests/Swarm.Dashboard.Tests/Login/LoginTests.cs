@@ -129,7 +129,7 @@ public sealed class LoginTests : IAsyncLifetime
     }
 
     [Fact]
-    public void Use_OldLinks_DoNotWork()
+    public void Redeem_OldLinks_DoNotWork()
     {
         string old = CodeOf(_links.Create(isReadOnly: true));
         _time.Advance(SwarmDashboardLinks.Lifetime - TimeSpan.FromSeconds(1));

@@ -60,7 +60,7 @@ public sealed class LogFeedTests
 
     /// <summary>Proxies close connections that are silent for a minute.</summary>
     [Fact]
-    public async Task NoOutput_SendsSignsOfLife()
+    public async Task NoOutput_SendsKeepAlives()
     {
         var time = new FakeTimeProvider();
         await using var client = new SwarmClient(new ReceivedOutput([], end: null));

@@ -55,7 +55,7 @@ internal sealed class Tab : IAsyncDisposable
     /// <summary>Opens a page.</summary>
     /// <param name="chromium">The browser.</param>
     /// <param name="screen">The screen. Default: <see cref="Screens.Laptop"/>.</param>
-    /// <param name="isDark">True if the user prefers dark colours.</param>
+    /// <param name="isDark">True if the user prefers dark colors.</param>
     public static async Task<Tab> OpenAsync(Chromium chromium, string address, ViewPortOptions? screen = null, bool isDark = false)
     {
         IBrowser browser = await chromium.GetAsync();

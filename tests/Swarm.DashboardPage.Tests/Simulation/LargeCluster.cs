@@ -77,7 +77,7 @@ public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifet
     /// <summary>Opens the dashboard.</summary>
     /// <param name="hash">The part of the page, for example <c>/services</c>.</param>
     /// <param name="screen">The screen. Default: <see cref="Screens.Laptop"/>.</param>
-    /// <param name="isDark">True if the user prefers dark colours.</param>
+    /// <param name="isDark">True if the user prefers dark colors.</param>
     /// <param name="isReadOnly">True if the user may not change the cluster.</param>
     internal async Task<Tab> OpenAsync(string hash = "/", ViewPortOptions? screen = null, bool isDark = false, bool isReadOnly = false)
     {

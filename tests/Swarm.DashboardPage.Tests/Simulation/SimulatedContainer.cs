@@ -56,7 +56,7 @@ internal sealed class SimulatedContainer(string serviceId, int number)
     }
 
     /// <summary>Measures the container. Its use changes slowly, as in a real cluster.</summary>
-    public TaskMeasurement? Measure()
+    public TaskResourceUsage? Measure()
     {
         if (_start == 0 || End.IsCompleted)
         {
@@ -66,7 +66,7 @@ internal sealed class SimulatedContainer(string serviceId, int number)
         double seconds = Time.GetElapsedTime(_start).TotalSeconds;
         double share = 0.02 + (number % 13 * 0.01);
         double processorSeconds = share * (seconds + (0.9 * (1 - Math.Cos((seconds / 20) + number)) * 10));
-        return new TaskMeasurement
+        return new TaskResourceUsage
         {
             CpuTime = TimeSpan.FromSeconds(processorSeconds + share),
             MemoryBytes = (40 + (number % 17 * 14)) * 1024L * 1024,

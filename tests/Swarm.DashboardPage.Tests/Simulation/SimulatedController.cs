@@ -41,7 +41,7 @@ internal sealed class SimulatedController(ClusterTask task, SimulatedContainer c
         }
     }
 
-    public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) => Task.FromResult(container.Measure());
+    public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) => Task.FromResult(container.Measure());
 
     protected override Task OnPrepareAsync(CancellationToken stop) => Task.CompletedTask;
 

@@ -161,7 +161,7 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     }
 }
 
-/// <summary>Responds with decisions of scaling and with a certificate. Real ones would need hours of load, and an authority.</summary>
+/// <summary>Responds with decisions of scaling and with a certificate. Real ones would need hours of load, and a CA.</summary>
 internal sealed class EarlierDay(string serviceId) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

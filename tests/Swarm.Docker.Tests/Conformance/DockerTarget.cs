@@ -56,7 +56,7 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         string starts = Directory.CreateDirectory(Path.Combine(place, "starts", taskId)).FullName;
         var container = new ContainerSpec
         {
-            Image = work.CannotBePrepared ? "No Such:Reference" : PrivateEngine.Image,
+            Image = work.FailsToPrepare ? "No Such:Reference" : PrivateEngine.Image,
             Command = { "/bin/sh", "-c", Script(work, $"{Inside}/all") },
             OpenStdin = work.EchoesInput,
             Mounts =

@@ -182,7 +182,7 @@ internal static class Checker
             select new Finding(Violation.CheckpointLost, $"{hold} read {hold.Value}, but token {lost.Number} had saved {lost.Value}");
     }
 
-    // Finds each hold whose token was not cancelled when a hold with a higher fencing token had started.
+    // Finds each hold whose token was not canceled when a hold with a higher fencing token had started.
     private static IEnumerable<Overlap> Overlaps(History history) =>
         from holds in history.Holds.GroupBy(static hold => hold.Resource)
         from old in holds

@@ -50,7 +50,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Safety_LowerTokenStartsLater_FindsItUnlessItIsCancelled()
+    public void Safety_LowerTokenStartsLater_FindsItUnlessItIsCanceled()
     {
         LabEvent[] events = [Start(1, host: 0, token: 2), new(2, 0, EventKind.Abort, Key, 2), Start(3, host: 1, token: 1)];
 
@@ -127,7 +127,7 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void Standstill_OnlyOlderRequestsSucceed_FindsIt()
+    public void Stall_OnlyOlderRequestsSucceed_FindsIt()
     {
         History history = Of(new(2, 0, EventKind.Enqueued, "quick/1"), new(4, 0, EventKind.Succeed, "quick/1", 1));
 

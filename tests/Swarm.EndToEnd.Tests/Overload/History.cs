@@ -22,7 +22,7 @@ internal sealed class Hold(LabEvent start)
 
     public double Start => start.Time;
 
-    /// <summary>Gets or sets when the token was cancelled or the work ended, whichever was first.</summary>
+    /// <summary>Gets or sets when the token was canceled or the work ended, whichever was first.</summary>
     public double Stop { get; set; } = double.PositiveInfinity;
 
     public bool IsRunning => double.IsPositiveInfinity(Stop);
@@ -57,7 +57,7 @@ internal sealed class History
     public IEnumerable<LabEvent> CompletedRequests(double after) =>
         Of(EventKind.Enqueued).Where(e => e.Time > after && HasSucceeded(e.Name));
 
-    /// <summary>Gets the resources that have a hold with an uncancelled token.</summary>
+    /// <summary>Gets the resources that have a hold with an uncanceled token.</summary>
     public HashSet<string> Running(string kind) =>
         [.. _open.Values.Where(hold => hold.IsRunning && hold.Kind == kind).Select(static hold => hold.Resource)];
 

@@ -50,7 +50,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
 
     [Fact]
     [Level(TestLevel.Long)]
-    public async Task Leave_JoinEndsAsManagerBeforeItIsCancelled_NeedsForce()
+    public async Task Leave_JoinEndsAsManagerBeforeItIsCanceled_NeedsForce()
     {
         EngineApp first = await _kit.StartManagerAsync();
         EngineApp second = await _kit.StartAsync("node2");

@@ -79,7 +79,7 @@ public sealed class EngineErrorsTests
     }
 
     [Fact]
-    public void Find_Defect_HasNoResponse() => Assert.Null(EngineErrors.Find(new InvalidOperationException("defect")));
+    public void Find_UnexpectedError_HasNoResponse() => Assert.Null(EngineErrors.Find(new InvalidOperationException("defect")));
 
     [Fact]
     public async Task Find_ErrorsOfARealManager_HaveDockersTexts()

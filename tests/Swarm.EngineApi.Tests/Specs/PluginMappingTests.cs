@@ -32,7 +32,7 @@ public sealed class PluginMappingTests
     }
 
     [Fact]
-    public void ToDocker_DamagedPayload_IsAnEmptyPlugin() =>
+    public void ToDocker_CorruptPayload_IsAnEmptyPlugin() =>
         Assert.Equal(new DockerPluginSpec(), ServiceSpecMapping.ToDocker(CreateService([0x0a, 9])).TaskTemplate.PluginSpec);
 
     [Fact]

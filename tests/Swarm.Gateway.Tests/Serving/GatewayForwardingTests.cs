@@ -288,7 +288,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Request_BodyIsDamaged_LeavesNoWarning()
+    public async Task Request_BodyIsCorrupt_LeavesNoWarning()
     {
         await StartAsync((GatewayLabels.Path, "/api"));
 

@@ -168,7 +168,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
     [InlineData("another key", null)]
     [InlineData("first key", 0)]
     [InlineData("first key", 100)]
-    public async Task StateFile_IsForeignOrDamaged_IsReported_AndTheLeaderReplacesIt(string key, int? length)
+    public async Task StateFile_IsForeignOrCorrupt_IsReported_AndTheLeaderReplacesIt(string key, int? length)
     {
         await AdvanceUntilAsync((await StartFirstAsync()).StopAsync());
         _nodeKey = ByteString.CopyFromUtf8(key);

@@ -29,7 +29,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
     private readonly Manager _manager = new();
     private readonly List<IHost> _hosts = [];
 
-    /// <summary>Creates a gateway. After a restart, it has the ports and the authority of the previous one.</summary>
+    /// <summary>Creates a gateway. After a restart, it has the ports and the CA of the previous one.</summary>
     public HttpsGateway(
         Action<SwarmGatewayOptions>? configure = null,
         Action<IServiceCollection>? add = null,

@@ -163,7 +163,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [Fact]
-    public void StopWhileTheStartWaitsForTheCluster_TheCallIsCancelled()
+    public void StopWhileTheStartWaitsForTheCluster_TheCallIsCanceled()
     {
         _world.Start().Machines.ForEach(host => _world.Kill(host));
         Use(isFirst: true, start: static (caller, _, _) => caller.Jobs.EnqueueAsync(new Mail("seed"), null, CancellationToken.None));
@@ -192,7 +192,7 @@ public sealed class StartAndStopTests : IDisposable
     }
 
     [Fact]
-    public void HandlerThrowsDuringTheStop_BeforeItsTokenIsCancelled_ThisIsNoFailure()
+    public void HandlerThrowsDuringTheStop_BeforeItsTokenIsCanceled_ThisIsNoFailure()
     {
         _world.OnMail = static run =>
             (run with { Stop = run.Caller.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping }).WorkAsync(3_600);

@@ -71,11 +71,11 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     [InlineData(FileCorruption.Deleted)]
     [InlineData(FileCorruption.ZeroedBlock)]
     [InlineData(FileCorruption.OlderVersion)]
-    public void Load_AnyOneFileIsDamaged_GivesWhatWasSaved(FileCorruption damage) => DamageEachFile(damage);
+    public void Load_AnyOneFileIsCorrupt_GivesWhatWasSaved(FileCorruption damage) => CorruptEachFile(damage);
 
     [Fact]
     [Slow]
-    public void Load_AnyOneFileHasAFlippedBit_GivesWhatWasSaved() => DamageEachFile(FileCorruption.FlippedBit);
+    public void Load_AnyOneFileHasAFlippedBit_GivesWhatWasSaved() => CorruptEachFile(FileCorruption.FlippedBit);
 
     [Theory]
     [Slow(KeepFirstRow = true)]
@@ -134,7 +134,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     [Theory]
     [InlineData(CertificateDirectory.CertificateFile)]
     [InlineData(CertificateDirectory.RootFile)]
-    public void Load_SignatureIsDamagedInBothDirectories_IsRejected(string name)
+    public void Load_SignatureIsCorruptInBothDirectories_IsRejected(string name)
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         Save(state, ClusterCa.Create(Issuer, Now), 1);
@@ -147,7 +147,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     }
 
     [Fact]
-    public void LoadRoot_SignatureIsDamaged_GivesTheCopy()
+    public void LoadRoot_SignatureIsCorrupt_GivesTheCopy()
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         ClusterCa ca = ClusterCa.Create(Issuer, Now);
@@ -158,7 +158,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
     }
 
     [Fact]
-    public void Load_CertificatesAndTheirCopyAreDamaged_IsRejected()
+    public void Load_CertificatesAndTheirCopyAreCorrupt_IsRejected()
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         state.Save(ClusterCa.Create(Issuer, Now).IssueCredentials("node", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), Now));
@@ -208,7 +208,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         Assert.Empty(state.LoadFeatureState("b"));
     }
 
-    private void DamageEachFile(FileCorruption damage)
+    private void CorruptEachFile(FileCorruption damage)
     {
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         ClusterCa ca = ClusterCa.Create(Issuer, Now);

@@ -34,7 +34,7 @@ public sealed class BusyHostTests : IDisposable
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void PoolsAreBlockedThreeTimes_NoRunningJobIsCancelled(int hosts)
+    public void PoolsAreBlockedThreeTimes_NoRunningJobIsCanceled(int hosts)
     {
         _world.OnMail = static run => run.WorkAsync(3_600);
         Start(hosts, keys: 0);

@@ -8,7 +8,7 @@ namespace Swarm.Hosting.Tests.Load;
 public sealed class DeferredLoggerTests
 {
     [Fact]
-    public async Task SinkBlocks_TheVitalThreadGoesOn_TheOrderStays_AndDroppedLinesAreCounted()
+    public async Task SinkBlocks_TheDedicatedThreadGoesOn_TheOrderStays_AndDroppedLinesAreCounted()
     {
         var gate = new TaskCompletionSource();
         var lines = new ConcurrentQueue<string>();

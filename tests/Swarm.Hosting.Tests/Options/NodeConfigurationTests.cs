@@ -52,12 +52,12 @@ public sealed class NodeConfigurationTests
     [Fact]
     public void Copy_OfTheOptions_SharesNoGroupAndNoList()
     {
-        SwarmNodeOptions options = Read("Peers=a,b Cluster:FoundingHosts=a Placement:GenericResources=a=1");
+        SwarmNodeOptions options = Read("Peers=a,b Cluster:BootstrapHosts=a Placement:GenericResources=a=1");
 
         SwarmNodeOptions copy = options.Copy();
 
         Assert.NotSame(options.Peers, copy.Peers);
-        Assert.NotSame(options.Cluster.FoundingHosts, copy.Cluster.FoundingHosts);
+        Assert.NotSame(options.Cluster.BootstrapHosts, copy.Cluster.BootstrapHosts);
         Assert.NotSame(options.Placement.EngineLabels, copy.Placement.EngineLabels);
         Assert.All(
             typeof(SwarmNodeOptions).GetProperties().Where(static p => p.PropertyType.Name.EndsWith("Options", StringComparison.Ordinal)),

@@ -87,7 +87,7 @@ public sealed class SwarmNodeOptionsTests
         List<ExternalCA> authorities = [new()];
         var options = new SwarmNodeOptions
         {
-            NewCluster = { AddressPools = pools, ExternalAuthorities = authorities },
+            NewCluster = { AddressPools = pools, ExternalCas = authorities },
             Placement = { GenericResources = resources, EngineLabels = { ["disk"] = "ssd" } },
         };
 
@@ -101,7 +101,7 @@ public sealed class SwarmNodeOptionsTests
         Assert.Equal("disk zone", string.Join(' ', copy.Placement.EngineLabels.Keys));
         Assert.Equal("10.20.0.0/16", Assert.Single(copy.NewCluster.AddressPools));
         Assert.Equal("license=3", Assert.Single(copy.Placement.GenericResources));
-        Assert.Single(copy.NewCluster.ExternalAuthorities);
+        Assert.Single(copy.NewCluster.ExternalCas);
     }
 
     [Fact]

@@ -85,10 +85,10 @@ public sealed class HostFeatureApiTests
     }
 
     [Fact]
-    public void AddFeature_ForeignVitalMethod_IsRejected() =>
-        Assert.Throws<ArgumentException>(() => new SwarmManagerOptions().AddFeature(new ForeignVitalMethod()));
+    public void AddFeature_ForeignCriticalMethod_IsRejected() =>
+        Assert.Throws<ArgumentException>(() => new SwarmManagerOptions().AddFeature(new ForeignCriticalMethod()));
 
-    private sealed class ForeignVitalMethod : ManagerFeature
+    private sealed class ForeignCriticalMethod : ManagerFeature
     {
         public override string Name => "foreign";
 

@@ -21,14 +21,14 @@ public sealed class ClaimRecordTests
             Work = Queue,
             State = state,
             Job = new(),
-            Crashes = new() { Deaths = 1, LostLeaseIds = { "lost" } },
+            Crashes = new() { CrashCount = 1, LostLeaseIds = { "lost" } },
         };
         var stored = new Resource { Kind = ClaimRecords.ClaimKind, Payload = Any.Pack(job) };
 
         Claim saved = ClaimRecords.ReadClaim(new JobsFeature().ToBackup(stored))!;
 
         Assert.Empty(saved.Crashes.LostLeaseIds);
-        Assert.Equal(job.Crashes.Deaths, saved.Crashes.Deaths);
+        Assert.Equal(job.Crashes.CrashCount, saved.Crashes.CrashCount);
     }
 
     [Fact]

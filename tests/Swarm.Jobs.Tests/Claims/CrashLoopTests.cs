@@ -185,7 +185,7 @@ public sealed class CrashLoopTests
             Assert.Equal(all, world.Running);
             world.RunFor(610);
             Assert.All(world.Claims, static claim =>
-                Assert.True(claim.Crashes is null or { Deaths: 0, IsOnProbation: false, ProbationDoublings: 0 })
+                Assert.True(claim.Crashes is null or { CrashCount: 0, IsOnProbation: false, ProbationDoublings: 0 })
             );
         }
     }
@@ -283,7 +283,7 @@ public sealed class CrashLoopTests
             world.RunFor(10);
             world.StopFaults();
             world.Until(() => world.IsHealthy && world.Running.Contains(Key));
-            Assert.All(world.Claims, static claim => Assert.Equal(0u, claim.Crashes?.Deaths ?? 0));
+            Assert.All(world.Claims, static claim => Assert.Equal(0u, claim.Crashes?.CrashCount ?? 0));
         }
 
         world.RunFor(10);
@@ -330,7 +330,7 @@ public sealed class CrashLoopTests
             world.Start(worker);
             world.RunFor(15);
             Claim job = world.Claims("job/mail")[0];
-            Assert.Equal((0u, 1), (job.Crashes.Deaths, job.CountLostHosts()));
+            Assert.Equal((0u, 1), (job.Crashes.CrashCount, job.CountLostHosts()));
         }
 
         world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));

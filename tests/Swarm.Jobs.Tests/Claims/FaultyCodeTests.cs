@@ -69,7 +69,7 @@ public sealed class FaultyCodeTests : IDisposable
     }
 
     [Fact]
-    public void Retry_OfACancelledJobThatStillRuns_IsRejected()
+    public void Retry_OfACanceledJobThatStillRuns_IsRejected()
     {
         _world.OnMail = static run => run.HangAsync(5);
         string id = _world.Start(hosts: 1).Call(0, static c => c.Jobs.EnqueueAsync(new Mail("a"))).Id;

@@ -274,7 +274,7 @@ public sealed class HostSessionTests : IDisposable
     {
         long session = GetSession(Sender).Id;
         _world.Network.Isolate(_world.Machines[Sender].Name);
-        _world.Until(() => !ClaimRecords.GetAllLeases(_world.State).Any(lease => lease.SessionId == session && !lease.HasEnded));
+        _world.Until(() => !ClaimRecords.GetAllLeases(_world.State).Any(lease => lease.SessionId == session && !lease.IsExpired));
     }
 
     private void Reconnect()

@@ -176,7 +176,7 @@ public sealed class RestoreTests : IDisposable
     [Fact]
     public void PreferredCluster_DoesNotPassItsPriorityOn()
     {
-        Start(_old).Call(0, static c => c.Node.Client.Clusters.PreferAsync());
+        Start(_old).Call(0, static c => c.Node.Client.Clusters.MarkPreferredAsync());
 
         Start(_new).Restore(_old.SaveBackup());
 
@@ -187,7 +187,7 @@ public sealed class RestoreTests : IDisposable
     {
         world.Application = node =>
         {
-            node.Services.Configure<SwarmNodeOptions>(options => options.Recovery.WaitsForRestore = waits);
+            node.Services.Configure<SwarmNodeOptions>(options => options.Recovery.WaitForRestore = waits);
             node.AddJob<Mail, MailHandler>(static job => job.Retry.MaxRetries = 0)
                 .AddJobQueue("default", static queue => queue.Concurrency = 1)
                 .AddKeyedWork<Tenant>("tenant", work => work.Shards = shards)

@@ -81,7 +81,7 @@ public sealed class LockTests : IDisposable
     }
 
     [Fact]
-    public void CancelledWait_AtAnyMoment_LeavesNoLock()
+    public void CanceledWait_AtAnyMoment_LeavesNoLock()
     {
         _world.Start();
 

@@ -37,7 +37,7 @@ public sealed class DelayedReportTests : IDisposable
             });
 
     [Fact]
-    public void Follower_OfAJobThatAlreadyRuns_StartsAtOnce()
+    public void Continuation_OfAJobThatAlreadyRuns_StartsAtOnce()
     {
         var end = new TaskCompletionSource();
         _world.OnMail = run => run.To == "first" ? end.Task : Task.CompletedTask;

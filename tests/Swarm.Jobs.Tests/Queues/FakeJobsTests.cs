@@ -68,7 +68,7 @@ public sealed class FakeJobsTests : IDisposable
     }
 
     [Fact]
-    public async Task RunAll_RunsABatchBeforeItsJob_AndThatBeforeItsFollower()
+    public async Task RunAll_RunsABatchBeforeItsJob_AndThatBeforeItsContinuation()
     {
         JobBatch batch = await Get<IJobBatches>().StartAsync(new Mail("end"));
         await Get<IJobClient>().EnqueueAsync(new Mail("follower"), new() { After = batch.Id });
@@ -82,7 +82,7 @@ public sealed class FakeJobsTests : IDisposable
     }
 
     [Fact]
-    public async Task FailedJob_HoldsBackItsFollower_AndAnEndedBatchAcceptsNoJob()
+    public async Task FailedJob_HoldsBackItsContinuation_AndAnEndedBatchAcceptsNoJob()
     {
         IJobClient jobs = Get<IJobClient>();
         JobBatch batch = await Get<IJobBatches>().StartAsync(new Mail("end"));

@@ -68,7 +68,7 @@ public sealed class JobHistoryTests : IDisposable
     [InlineData(true, ClaimLimits.MaxHistoryDataBytes)]
     public void ArgumentsThatArePrivateOrLarge_LeaveTheClusterWithTheirJob(bool keeps, int length)
     {
-        _world.With(job => job.KeepsArgumentsInHistory = keeps).Start(hosts: 1);
+        _world.With(job => job.KeepArgumentsInHistory = keeps).Start(hosts: 1);
         _world.Enqueue(new string('x', length), new() { UniqueKey = "a" });
         _world.RunFor(PastRetention);
 
@@ -81,7 +81,7 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.OnMail = static _ => throw new PermanentJobException("no");
         _world.Application = static node =>
-            node.AddJob<Mail, MailHandler>(static job => job.KeepsArgumentsInHistory = false).AddJobFailureHandler<Mail, Nothing>();
+            node.AddJob<Mail, MailHandler>(static job => job.KeepArgumentsInHistory = false).AddJobFailureHandler<Mail, Nothing>();
         _world.Start(hosts: 1).Enqueue("xxxxx", new());
         _world.RunFor(5);
 
@@ -217,7 +217,7 @@ public sealed class JobHistoryTests : IDisposable
     [InlineData(JobList.Retrying)]
     [InlineData(JobList.Failed)]
     [InlineData(JobList.Succeeded)]
-    [InlineData(JobList.Cancelled)]
+    [InlineData(JobList.Canceled)]
     public void EachList_HasPages_AndFilters(JobList list)
     {
         _world.OnMail = run =>
@@ -228,7 +228,7 @@ public sealed class JobHistoryTests : IDisposable
                 _ => throw new IOException("no"),
             };
         Start(retries: list == JobList.Retrying ? 5 : 0, delaySeconds: 600);
-        TimeSpan delay = list is JobList.Waiting or JobList.Cancelled ? TimeSpan.FromHours(1) : TimeSpan.Zero;
+        TimeSpan delay = list is JobList.Waiting or JobList.Canceled ? TimeSpan.FromHours(1) : TimeSpan.Zero;
         Add(20);
         long between = _world.Loop.Now.ToUnixTimeMilliseconds();
         Add(10);
@@ -259,7 +259,7 @@ public sealed class JobHistoryTests : IDisposable
                         Delay = delay,
                     }))
             {
-                _world.Call(0, c => list == JobList.Cancelled ? c.Mails.CancelAsync(id) : Task.CompletedTask);
+                _world.Call(0, c => list == JobList.Canceled ? c.Mails.CancelAsync(id) : Task.CompletedTask);
             }
 
             _world.RunFor(5);

@@ -43,7 +43,7 @@ public sealed class JobLimitTests : IDisposable
 
     // Hangfire#1971, #2296
     [Fact]
-    public void RunningJobsAreCancelledOrLost_TheirPlacesBecomeFree_AndWaitingUsesNoRetry()
+    public void RunningJobsAreCanceledOrLost_TheirPlacesBecomeFree_AndWaitingUsesNoRetry()
     {
         Start(static limits => limits.MaxConcurrency = 1, seconds: 1_000);
         EnqueueMany(2, partition: null);

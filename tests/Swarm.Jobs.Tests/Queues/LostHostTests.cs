@@ -121,7 +121,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void ThreeHostsAreCutOff_ARetryCountsNoDeath_SoTheFirstOneDoesNotFailTheJob()
+    public void ThreeHostsAreCutOff_ARetryAddsNothingToTheCrashCount_SoTheFirstCrashDoesNotFailTheJob()
     {
         _world.WithQueue(static queue => queue.Concurrency = 0).Start();
         _world.With(static _ => { }).Start(hosts: 7).Enqueue("a");
@@ -138,7 +138,7 @@ public sealed class LostHostTests : IDisposable
         _world.Start(LastHost);
         _world.RunFor(20);
 
-        Assert.True(Stored is { State: Claim.Types.State.Waiting, Crashes.Deaths: 1 }, $"{Stored}");
+        Assert.True(Stored is { State: Claim.Types.State.Waiting, Crashes.CrashCount: 1 }, $"{Stored}");
         _world.Network.Heal();
         _world.Until(() => _world.Mails.Count == 5);
     }
@@ -223,7 +223,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void AfterTheCauseHasFailed_ItsNeighboursRunInParallelAgain()
+    public void AfterThePoisonJobHasFailed_ItsNeighborsRunInParallelAgain()
     {
         _world.Start(hosts: 1).Enqueue("poison");
         Enumerable.Range(0, 5).ToList().ForEach(i => _world.Enqueue($"{i}"));
@@ -239,12 +239,12 @@ public sealed class LostHostTests : IDisposable
         Assert.Equal(JobState.Failed, _world.Find("poison").State);
         Assert.Equal(
             5,
-            _world.Claims("job/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { Deaths: 0 } })
+            _world.Claims("job/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { CrashCount: 0 } })
         );
     }
 
     [Fact]
-    public void ManyJobsThatEndTheirProcess_CostAboutOneDeathEach()
+    public void ManyPoisonJobs_CostAboutOneCrashEach()
     {
         _world.Start(hosts: 1);
         Enumerable.Range(0, 10).ToList().ForEach(i => _world.Enqueue($"{i}"));
@@ -259,7 +259,7 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void AfterTwoDeaths_AJobWaitsUntilTheClusterCanLoseAManager()
+    public void AfterTwoCrashes_ASuspectedPoisonJobWaitsUntilTheClusterCanLoseAManager()
     {
         _world.Start().Enqueue("a");
         _world.Until(() => _world.Mails.Count == 1);

@@ -5,11 +5,11 @@ using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Runtime;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests jobs with planned times on complete hosts. The simulated time starts at midnight, UTC.</summary>
+/// <summary>Tests scheduled jobs on complete hosts. The simulated time starts at midnight, UTC.</summary>
 public sealed class ScheduledJobTests : IDisposable
 {
     private const string Job = "job/invoices";
@@ -64,7 +64,7 @@ public sealed class ScheduledJobTests : IDisposable
 
     // Hangfire#1025
     [Fact]
-    public void LongRun_SkipsPlannedTimes_AndDelaysATriggeredRun()
+    public void LongRun_SkipsOccurrences_AndDelaysATriggeredRun()
     {
         _world.OnMail = static run => run.WorkAsync(run.To.Length > 0 ? 90 : 1);
         Start(EachMinute).RunFor(70);

@@ -144,7 +144,7 @@ public sealed class WaitingJobTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Handler_WaitsForItsFollower_OrForTheOnlyPlaceOfItsPartition_IsReported(bool follows)
+    public void Handler_WaitsForItsContinuation_OrForTheOnlyPlaceOfItsPartition_IsReported(bool follows)
     {
         var options = new EnqueueOptions { After = follows ? "mail:a" : null };
         _world.OnMail = run => run.Caller.Jobs.EnqueueAndWaitAsync(new Mail("child"), options, run.Stop);

@@ -142,7 +142,7 @@ public sealed class VxlanEncryptionTests
     }
 
     [Fact]
-    public void WhatGoesToAStranger_IsLostRatherThanSentInClear()
+    public void WhatGoesToAnUnknownPeer_IsLostRatherThanSentInClear()
     {
         using var hosts = new TunnelHosts();
         using Socket here = hosts.Udp(0);

@@ -59,7 +59,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task KeptAddress_InAnEncryptedNetwork_ReachesTheTask()
+    public async Task PreservedAddress_InAnEncryptedNetwork_ReachesTheTask()
     {
         _hosts.Change = static n => Keep(n) with { IsEncrypted = true };
         _hosts.Keys = [new VxlanKey(1, RandomNumberGenerator.GetBytes(16))];
@@ -75,7 +75,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task KeptAddress_InANetworkWithoutIPv4_ReachesTheTask()
+    public async Task PreservedAddress_InANetworkWithoutIPv4_ReachesTheTask()
     {
         _hosts.Change = static n =>
             Keep(
@@ -104,7 +104,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
 
     // A load balancer in front of the hosts does this all the time.
     [Fact]
-    public async Task KeptAddress_WithOneClientPortForTwoHosts_HasTwoConnections()
+    public async Task PreservedAddress_WithOneClientPortForTwoHosts_HasTwoConnections()
     {
         _hosts.Apply();
         foreach (
@@ -134,7 +134,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task KeptAddress_InFragments_ReachesTheTask()
+    public async Task PreservedAddress_InFragments_ReachesTheTask()
     {
         _hosts.Apply();
         foreach (bool isIPv6 in (bool[])[false, true])
@@ -164,7 +164,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task KeptAddress_WithAnException_IsTranslated_AndOpenConnectionsContinue()
+    public async Task PreservedAddress_WithAnException_IsTranslated_AndOpenConnectionsContinue()
     {
         _hosts.Apply();
         using Socket open = Bind(isIPv6: false, isUdp: false, 0);
@@ -206,7 +206,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task KeptAddress_AfterARestartOrDamage_StillReachesTheTask()
+    public async Task PreservedAddress_AfterARestartOrCorruption_StillReachesTheTask()
     {
         _hosts.Apply();
         await WithTask.Networking.DisposeAsync();

@@ -20,7 +20,7 @@ public sealed class RepairTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _hosts.DisposeAsync();
 
     [Fact]
-    public async Task WhatWasDamagedByHand_IsMadeGood()
+    public async Task WhatWasCorruptedByHand_IsMadeGood()
     {
         HostTask[] tasks = [_hosts.Start(1), _hosts.Start(1)];
         _hosts.Apply();

@@ -12,7 +12,7 @@ using Swarm.Tests.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
-/// Tests that strangers, programs of a host and tasks cannot send packets into a network that they do not belong to. Each attack works without
+/// Tests that unknown peers, host programs and tasks cannot send packets into a network they do not belong to. Each attack works without
 /// the rules for the tunnels, so the test shows that exactly these rules prevent it.
 /// </summary>
 [Level(TestLevel.Long)]
@@ -41,7 +41,7 @@ public sealed class TunnelAttackTests : IAsyncDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Stranger_AndProgramOfANode_CannotSendToTasks(bool isV6)
+    public async Task UnknownPeer_AndProgramOfANode_CannotSendToTasks(bool isV6)
     {
         HostTask target = Start(isV6, 2);
         IPAddress to = isV6 ? Other.AddressV6 : Other.Address;

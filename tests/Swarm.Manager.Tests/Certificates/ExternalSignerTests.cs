@@ -42,7 +42,7 @@ public sealed class ExternalSignerTests
     }
 
     [Fact]
-    public async Task SignAsync_FirstAuthorityIssuesAnotherSubject_UsesTheSecond()
+    public async Task SignAsync_FirstCaIssuesAnotherSubject_UsesTheSecond()
     {
         ByteString certificate = await SignAsync(static address =>
             ("n1", address.Host == "first" ? NodeRole.Manager : NodeRole.Worker, "c1")
@@ -75,7 +75,7 @@ public sealed class ExternalSignerTests
             );
     }
 
-    // Requests the certificate of the worker n1 in the cluster c1. The authorities issue the given subject.
+    // Requests the certificate of the worker n1 in the cluster c1. The CAs issue the given subject.
     private Task<ByteString> SignAsync(Func<Uri, (string NodeId, NodeRole Role, string Cluster)> issued)
     {
         var cluster = new Cluster

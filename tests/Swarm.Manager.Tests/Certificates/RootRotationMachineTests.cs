@@ -188,7 +188,7 @@ public sealed class RootRotationMachineTests
     }
 
     [Fact]
-    public void NewRootIsDamaged_NothingChanges()
+    public void NewRootIsCorrupt_NothingChanges()
     {
         AddNodes(1);
         Cluster cluster = _state.Get<Cluster>("cluster")!;

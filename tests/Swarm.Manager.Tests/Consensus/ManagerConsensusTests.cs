@@ -40,7 +40,7 @@ public sealed class ManagerConsensusTests
     }
 
     [Fact]
-    public void Log_WithADamagedEnd_ReportsWhatIsRemoved()
+    public void Log_WithACorruptTail_ReportsWhatIsRemoved()
     {
         var manager = new ManagerOnDisk(new SimulatedDisk(1));
         using ManagerKeys keys = manager.OpenKeys();

@@ -140,7 +140,7 @@ public sealed class RootChangeTests
         config.SigningCaKey = root.KeyPem;
     }
 
-    // A cluster without a key: an external authority has the key of its root.
+    // A cluster without a key: an external CA has the key of its root.
     private static async Task<CertificateKeyPair> UseExternalAsync(ControlHarness harness)
     {
         CertificateKeyPair root = CreateRoot(harness);

@@ -101,7 +101,7 @@ public sealed class DispatcherShutdownTests
     [InlineData("leadership")]
     [InlineData("session")]
     [InlineData("node")]
-    public void Shutdown_CancelledBeforeTheWrite_Fails(string by)
+    public void Shutdown_CanceledBeforeTheWrite_Fails(string by)
     {
         (_, string session) = Lead();
         _h.AutoCommit = false;

@@ -49,7 +49,7 @@ public sealed class NodeSessionsTests
     }
 
     [Fact]
-    public void End_NodeMustRegisterAgain()
+    public void Expire_NodeMustRegisterAgain()
     {
         string id = Open(1, "", isNew: true).Id;
 

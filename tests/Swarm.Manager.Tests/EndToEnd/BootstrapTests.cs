@@ -81,7 +81,7 @@ public sealed class BootstrapTests
     }
 
     [Fact]
-    public void New_TokensOfAnotherAuthority_AreRejected()
+    public void New_TokensOfAnotherCa_AreRejected()
     {
         ClusterBootstrap one = ClusterBootstrap.Create(_issuer, _ids, TimeProvider.System);
         ClusterBootstrap two = ClusterBootstrap.Create(_issuer, _ids, TimeProvider.System);

@@ -18,7 +18,7 @@ public sealed class AcmeClientTests : IDisposable
     [Theory]
     [InlineData("7200")]
     [InlineData("Tue, 01 Jan 2030 02:00:00 GMT")]
-    public async Task Order_LimitIsReached_ReturnsTheTimeOfTheAuthority(string retryAfter)
+    public async Task Order_LimitIsReached_ReturnsTheTimeOfTheCa(string retryAfter)
     {
         Task<AcmeResult> order = StartAsync("2030-01-01T00:10:00Z");
         await RespondAsync(200, $$"""{"newNonce":"{{_url}}nonce","newAccount":"{{_url}}account"}""");

@@ -81,7 +81,7 @@ public sealed class HostCertificatePlannerTests
     [Theory]
     [InlineData(30, 30)]
     [InlineData(10_000, 8 * 24)]
-    public void Fail_AuthorityNamesATime_TheNextLeaderWaitsToo(int requested, int hours)
+    public void Fail_CaNamesATime_TheNextLeaderWaitsToo(int requested, int hours)
     {
         Fail(Start, TimeSpan.FromHours(requested));
 
@@ -107,7 +107,7 @@ public sealed class HostCertificatePlannerTests
     }
 
     [Fact]
-    public void Plan_OtherAuthority_RequestsAtOnce_AndServesTheOldCertificate()
+    public void Plan_OtherCa_RequestsAtOnce_AndServesTheOldCertificate()
     {
         Issue(Start);
         Fail(Start.AddDays(60), TimeSpan.FromDays(7));
@@ -148,7 +148,7 @@ public sealed class HostCertificatePlannerTests
     [Theory]
     [InlineData(19)] // The name of the curve.
     [InlineData(50)] // The private part.
-    public void Plan_OwnCertificateHasADamagedKey_KeepsTheFormerCertificate(int position)
+    public void Plan_OwnCertificateHasACorruptKey_KeepsTheFormerCertificate(int position)
     {
         Publish(Host, "own");
         PutOwn(1, TestCertificates.Create(Host, Start));

@@ -12,7 +12,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Gateways;
 
-/// <summary>Tests what the leader stores before and after a request to the authority. The test acts as the authority.</summary>
+/// <summary>Tests what the leader stores before and after a request to the CA. The test acts as the CA.</summary>
 public sealed class HostCertificateReactorTests
 {
     private const string Host = "shop.public";

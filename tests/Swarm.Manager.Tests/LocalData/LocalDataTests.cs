@@ -458,7 +458,7 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         AssertWaits(
             "its data was on n1, but the volume rows no longer exists there: it was deleted, and a different volume now has its name"
         );
-        Assert.Equal(PendingReason.DeletedVolume, PendingReason.SubjectOf(_world.MustRunIn(Db, 1)));
+        Assert.Equal(PendingReason.DeletedVolume, PendingReason.GetSubject(_world.MustRunIn(Db, 1)));
 
         void SetStatus(TaskState state, string message, string error)
         {

@@ -109,7 +109,7 @@ public sealed class LeaderMachineRunnerTests : IDisposable
     }
 
     [Fact]
-    public void Leading_TermEnds_IsCancelledAndReplaced()
+    public void Leading_TermEnds_IsCanceledAndReplaced()
     {
         CancellationToken first = _runner.Leading;
         Assert.False(first.IsCancellationRequested);

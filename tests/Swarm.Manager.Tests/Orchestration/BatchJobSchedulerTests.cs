@@ -57,7 +57,7 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
     [Theory]
     [InlineData(26)]
     [InlineData(46)]
-    public void Schedule_PreviousRunEndsAfterTheDeadline_TheLastPlannedRunStartsThen(int minute)
+    public void Schedule_PreviousRunEndsAfterTheDeadline_TheLastOccurrenceStartsThen(int minute)
     {
         Create(CronOverlap.Wait);
         _world.Advance((minute * Minute) + 2);
@@ -140,7 +140,7 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
     [Theory]
     [InlineData(1, "144 times from 2026-01-01 00:10 UTC to 2026-01-02 00:00 UTC: missed, because the cluster had no leader")]
     [InlineData(3650, "at least 10000 times from 2026-01-01 00:10 UTC")]
-    public async Task NewLeader_AfterALongTime_ReportsTheMissedTimes(int days, string words)
+    public async Task NewLeader_AfterALongTime_ReportsTheMisfires(int days, string words)
     {
         Create(CronOverlap.Skip);
 
@@ -171,7 +171,7 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task ClockGoesBackAndForth_TimesBeforeTheLastRun_AreMissedAndNotSkipped()
+    public async Task ClockGoesBackAndForth_OccurrencesBeforeTheLastRun_MisfireAndAreNotSkipped()
     {
         Create(CronOverlap.Skip);
         await using World ahead = World.Continue(_world.View, Midnight.AddMinutes(41));

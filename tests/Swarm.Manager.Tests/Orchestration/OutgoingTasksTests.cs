@@ -72,7 +72,7 @@ public sealed class OutgoingTasksTests : IAsyncDisposable
     }
 
     [Fact]
-    public void OldTask_ItsUpdateIsCancelled_CountsAgain()
+    public void OldTask_ItsUpdateIsCanceled_CountsAgain()
     {
         _world.AddNodes(2);
         Start(_world, 1);

@@ -22,14 +22,14 @@ public sealed class PendingReasonTests : IAsyncDisposable
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Constrain("node.labels.disk==ssd")));
         _world.Advance(1);
         Assert.Equal("node-not-ready=1,constraint-not-met=1", PendingReason.Of(_world.MustRunIn(id, 1)));
-        Assert.Equal("node-not-ready", PendingReason.MainOf(_world.MustRunIn(id, 1)));
+        Assert.Equal("node-not-ready", PendingReason.GetPrimary(_world.MustRunIn(id, 1)));
 
         _world.SetLabel("n1", "disk", "ssd");
         _world.Advance(1);
 
         ClusterTask placed = Assert.Single(_world.Running(id));
         Assert.Equal("", PendingReason.Of(placed));
-        Assert.Equal("", PendingReason.MainOf(placed));
+        Assert.Equal("", PendingReason.GetPrimary(placed));
         Assert.Null(placed.Annotations);
     }
 
@@ -39,7 +39,7 @@ public sealed class PendingReasonTests : IAsyncDisposable
         string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.Advance(1);
         Assert.Equal(PendingReason.NoNodes, PendingReason.Of(_world.MustRunIn(id, 1)));
-        Assert.Equal(PendingReason.NoNodes, PendingReason.MainOf(_world.MustRunIn(id, 1)));
+        Assert.Equal(PendingReason.NoNodes, PendingReason.GetPrimary(_world.MustRunIn(id, 1)));
     }
 
     [Fact]

@@ -10,12 +10,12 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>A cluster with a plugin that needs a licence for each task. The config "licences" has one character for each licence.</summary>
+/// <summary>A cluster with a plugin that needs a license for each task. The config "licences" has one character for each license.</summary>
 public sealed class PlacementPluginTests : IAsyncDisposable
 {
     private const string Licences = "licences";
 
-    private readonly World _world = new(new OrchestrationOptions { Placement = new PlacementOptions().WithPlugins([new LicencePlugin()]) });
+    private readonly World _world = new(new OrchestrationOptions { Placement = new PlacementOptions().WithPlugins([new LicensePlugin()]) });
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
@@ -23,7 +23,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     public void Claim_OfATask_IsWrittenTogetherWithItsNode()
     {
         _world.AddNodes(1);
-        SetLicences("A");
+        SetLicenses("A");
         _world.CreateService(TestSpecs.Replicated("web", 1));
 
         StoreChange placement = Assert.Single(_world.Changes, static c =>
@@ -36,7 +36,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     public void Claim_OfAStoppedTask_IsFreeForTheNextTask()
     {
         _world.AddNodes(1);
-        SetLicences("A");
+        SetLicenses("A");
         string first = _world.CreateService(TestSpecs.Replicated("first", 1));
         string second = _world.CreateService(TestSpecs.Replicated("second", 1));
         _world.RunAgents();
@@ -59,10 +59,10 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Pending, t.ObservedState()));
 
-        SetLicences("A");
+        SetLicenses("A");
         Assert.Single(_world.Tasks(id), static t => t.ObservedState() == TaskState.Assigned);
 
-        SetLicences("AB");
+        SetLicenses("AB");
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Assigned, t.ObservedState()));
     }
 
@@ -70,7 +70,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     public void Update_PluginRejectsTheNewTask_OldTaskRunsOn()
     {
         _world.AddNodes(1);
-        SetLicences("A");
+        SetLicenses("A");
         string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
 
@@ -86,10 +86,10 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     {
         Assert.Equal(
             OrchestrationControllers.Default().Select(static make => make().Name),
-            OrchestrationControllers.Default([new LicencePlugin()]).Select(static make => make().Name)
+            OrchestrationControllers.Default([new LicensePlugin()]).Select(static make => make().Name)
         );
         var error = Assert.Throws<ArgumentException>(static () =>
-            OrchestrationControllers.Default([new LicencePlugin(), new LicencePlugin()])
+            OrchestrationControllers.Default([new LicensePlugin(), new LicensePlugin()])
         );
         Assert.Contains("the name \"licences\" of plugin", error.Message, StringComparison.Ordinal);
     }
@@ -97,8 +97,8 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     [Fact]
     public void Managers_WithDifferentPlugins_AreReportedOnce()
     {
-        AddManager("n1", new LicencePlugin());
-        AddManager("n2", new LicencePlugin());
+        AddManager("n1", new LicensePlugin());
+        AddManager("n2", new LicensePlugin());
         Assert.Equal(0, _world.Writer.Counters.Errors);
 
         AddManager("n3");
@@ -113,7 +113,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         comparison.NodeChanged(Manager("n1"));
         comparison.NodeChanged(Manager("n1").WithRole(NodeRole.Worker));
 
-        comparison.NodeChanged(Manager("n2", new LicencePlugin()));
+        comparison.NodeChanged(Manager("n2", new LicensePlugin()));
 
         Assert.Null(comparison.TakeDifference());
     }
@@ -122,7 +122,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     public void PluginComparison_Difference_NamesTheManagersAndWhatToDo()
     {
         var comparison = new PluginComparison();
-        comparison.NodeChanged(Manager("n1", new LicencePlugin()));
+        comparison.NodeChanged(Manager("n1", new LicensePlugin()));
         var engine = new EngineDescription();
         comparison.NodeChanged(
             new Node
@@ -166,7 +166,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
             node.Description.Engine = manager.Description.Engine;
         });
 
-    private void SetLicences(string names) =>
+    private void SetLicenses(string names) =>
         _world.Do(tx =>
         {
             var spec = new ConfigSpec
@@ -184,7 +184,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
             }
         });
 
-    private sealed class LicencePlugin : IFilterPlugin, IReservePlugin
+    private sealed class LicensePlugin : IFilterPlugin, IReservePlugin
     {
         public string Name => "licences";
 

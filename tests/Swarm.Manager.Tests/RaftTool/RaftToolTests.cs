@@ -170,7 +170,7 @@ public sealed class RaftToolTests
     }
 
     [Fact]
-    public void Damage_AndOddPlaces_AreNamed()
+    public void Corruption_AndOddPlaces_AreNamed()
     {
         using var directory = new StoppedDirectory();
         string log = Directory.GetFiles(directory.Raft, "*.log")[0];

@@ -167,7 +167,7 @@ public sealed class DnsForwardingTests : IDisposable
     [InlineData(DnsResponseCode.NameError)]
     public async Task WithoutOtherServers_TheAnswerComesAtOnce(DnsResponseCode code)
     {
-        await using var host = new DnsHost(Zone, o => o.ResponseWithoutUpstreams = code);
+        await using var host = new DnsHost(Zone, o => o.NoUpstreamResponseCode = code);
         Assert.Equal(code.ToString(), DnsText.Read(await host.AskAsync(DnsText.Query("example.com"))));
     }
 

@@ -6,7 +6,7 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 
-/// <summary>Tests the zone with damaged messages and random bytes. <c>eng/checks/fuzz.sh dns</c> runs this test with many more inputs.</summary>
+/// <summary>Tests the zone with corrupt messages and random bytes. <c>eng/checks/fuzz.sh dns</c> runs it with many more inputs.</summary>
 public sealed class DnsFuzzTests
 {
     private const int InputsOfASeed = 1000;

@@ -58,7 +58,7 @@ public sealed class VxlanEncryptionTests
     }
 
     [Fact]
-    public void Policies_SendWithTheFirstKey_AndLoseWhatGoesToStrangers()
+    public void Policies_SendWithTheFirstKey_AndLoseWhatGoesToUnknownPeers()
     {
         IReadOnlyList<IpsecPolicy> policies = Of(0, Keys[1], Keys[0]).GetPolicies();
 

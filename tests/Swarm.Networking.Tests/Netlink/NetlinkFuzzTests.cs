@@ -13,7 +13,7 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Networking.Tests.Netlink;
 
 /// <summary>
-/// Tests that damaged kernel messages and random bytes never cause an exception. <c>eng/checks/fuzz.sh netlink</c> runs this test with many more
+/// Tests that corrupt kernel messages and random bytes never cause an exception. <c>eng/checks/fuzz.sh netlink</c> runs it with many more
 /// inputs.
 /// </summary>
 [Level(TestLevel.Long)]

@@ -10,7 +10,7 @@ public sealed class RepairTests : DiskTestBase
 
     [Theory]
     [MemberData(nameof(Damages))]
-    public void AnyFile_DamagedAfterAKill_TheLogIsCompleteOrDoesNotOpen(FileCorruption damage)
+    public void AnyFile_CorruptedAfterAKill_TheLogIsCompleteOrDoesNotOpen(FileCorruption damage)
     {
         SimulatedDisk earlier = WriteAndKill();
         int rejected = 0;

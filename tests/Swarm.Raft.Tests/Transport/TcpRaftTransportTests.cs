@@ -103,7 +103,7 @@ public sealed class TcpRaftTransportTests
     [InlineData("GET / HTTP/1.1\r\n\r\n")]
     [InlineData("\u0010\0\0\0RAFT0000000000000000000000000000")]
     [InlineData("\u0001\0\0\0")]
-    public async Task Connection_FromAStranger_IsClosed_AndTheMemberWorks(string sent)
+    public async Task Connection_FromAnUnknownPeer_IsClosed_AndTheMemberWorks(string sent)
     {
         TcpRaftTransportOptions options = TcpMember.Options(1);
         await using TcpMember member = TcpMember.StartGroup(options)[0];
@@ -159,7 +159,7 @@ public sealed class TcpRaftTransportTests
     }
 
     [Fact]
-    public async Task Tls_ConnectsMembersOfOneAuthorityOnly()
+    public async Task Tls_ConnectsMembersOfOneCaOnly()
     {
         using var authority = new TestCertificateAuthority("authority");
         using var stranger = new TestCertificateAuthority("authority");

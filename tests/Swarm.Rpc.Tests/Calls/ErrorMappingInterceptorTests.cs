@@ -10,7 +10,7 @@ public sealed class ErrorMappingInterceptorTests
     private readonly Notes _notes = new();
 
     [Fact]
-    public async Task CallerBreaksItsStreamOff_IsNoDefect()
+    public async Task CallerBreaksItsStreamOff_IsNotAnUnexpectedError()
     {
         var mapping = new ErrorMappingInterceptor(_notes);
         var context = new TestCallContext(CancellationToken.None);
@@ -66,7 +66,7 @@ public sealed class ErrorMappingInterceptorTests
     }
 
     [Fact]
-    public async Task ReadIsCancelled_ReadEndsDuringTheCall()
+    public async Task ReadIsCanceled_ReadEndsDuringTheCall()
     {
         var requests = new SlowStream();
         using var stop = new CancellationTokenSource();
@@ -88,7 +88,7 @@ public sealed class ErrorMappingInterceptorTests
 
     /// <summary>A task of the service can still try to read after the end of the call.</summary>
     [Fact]
-    public async Task ReadAfterTheEnd_IsCancelled()
+    public async Task ReadAfterTheEnd_IsCanceled()
     {
         IAsyncStreamReader<string>? requests = null;
 
@@ -128,7 +128,7 @@ public sealed class ErrorMappingInterceptorTests
         await call;
     }
 
-    /// <summary>The server uses an ended call again. A write that continues could damage the responses of the next call.</summary>
+    /// <summary>The server uses an ended call again. A write that continues could corrupt the responses of the next call.</summary>
     [Fact]
     public async Task ServiceEndsDuringAWrite_CallEndsAfterTheWrite()
     {
@@ -182,7 +182,7 @@ public sealed class ErrorMappingInterceptorTests
             Task.FromException<bool>(new IOException("The client reset the request stream."));
     }
 
-    /// <summary>A stream without a request. A cancelled read ends only when the test ends it.</summary>
+    /// <summary>A stream without a request. A canceled read ends only when the test ends it.</summary>
     private sealed class SlowStream : IAsyncStreamReader<string>
     {
         public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -198,7 +198,7 @@ public sealed class ErrorMappingInterceptorTests
         }
     }
 
-    /// <summary>Sends to a client that does not read. A cancelled write ends only when the test ends it.</summary>
+    /// <summary>Sends to a client that does not read. A canceled write ends only when the test ends it.</summary>
     private sealed class SlowWriter : IServerStreamWriter<string>
     {
         public TaskCompletionSource Written { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

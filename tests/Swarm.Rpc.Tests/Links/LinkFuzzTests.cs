@@ -94,7 +94,7 @@ public sealed class LinkFuzzTests
         }
 
         private static byte[] Greeting(uint maxCalls) =>
-            Frame(FrameType.Greeting, 0, new LinkGreeting { MaxCalls = maxCalls }.ToByteArray());
+            Frame(FrameType.Greeting, 0, new LinkHandshake { MaxCalls = maxCalls }.ToByteArray());
 
         private static byte[] Start(uint call, IMethod method)
         {

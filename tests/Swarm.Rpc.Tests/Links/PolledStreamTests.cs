@@ -14,7 +14,7 @@ namespace Swarm.Rpc.Tests.Links;
 public sealed class PolledStreamTests
 {
     [Fact]
-    public async Task Write_MoreThanTheKernelTakes_DoesNotBlock_AndArrivesOnAVitalThread()
+    public async Task Write_MoreThanTheKernelTakes_DoesNotBlock_AndArrivesOnADedicatedThread()
     {
         using var port = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         port.Bind(new IPEndPoint(IPAddress.Loopback, 0));

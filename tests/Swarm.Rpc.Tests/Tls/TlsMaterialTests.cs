@@ -86,7 +86,7 @@ public sealed class TlsMaterialTests
     [InlineData("data:application/pkix-cert;base64,AAAA", "the certificate is corrupt")]
     [InlineData("http://ca.example.com/root.cer", "the certificate is not signed by a trusted root")]
     [InlineData("ROOT", "the certificate is not signed by a trusted root")]
-    public void Validate_StrangerNamesAnIssuer_IsRejected(string address, string expected)
+    public void Validate_UnknownPeerNamesAnIssuer_IsRejected(string address, string expected)
     {
         using X509Certificate2 root = PemCertificates.Read(_ca.CertificatePem)[0];
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -25,7 +25,7 @@ public sealed class EngineTlsTests : IDisposable
     public async Task Describe_EngineThatWantsACertificate_GetsTheOneOfTheFiles()
     {
         string? caller = null;
-        PutAuthority(_authority);
+        PutCa(_authority);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine(name => caller = name);
 
@@ -37,7 +37,7 @@ public sealed class EngineTlsTests : IDisposable
     [Fact]
     public async Task Describe_HttpsEndpoint_SpeaksTls()
     {
-        PutAuthority(_authority);
+        PutCa(_authority);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine();
 
@@ -48,7 +48,7 @@ public sealed class EngineTlsTests : IDisposable
     public async Task Connect_EngineThatWantsACertificate_IsEncrypted()
     {
         string? caller = null;
-        PutAuthority(_authority);
+        PutCa(_authority);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine(name => caller = name);
         var connector = new DockerEngineConnector(Options(fake, null));
@@ -67,22 +67,22 @@ public sealed class EngineTlsTests : IDisposable
     public async Task EngineCurlOfTheTour_EngineThatWantsACertificate_IsAnsweredAsTheExecutorIs()
     {
         string? caller = null;
-        PutAuthority(_authority);
+        PutCa(_authority);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine(name => caller = name);
         using var other = new TestCertificateAuthority("other");
 
         Assert.Equal((0, """{"Name":"host","NCPU":2}"""), await CurlAsync(fake));
         Assert.Equal("CN=me", caller);
-        PutAuthority(other);
+        PutCa(other);
         Assert.Equal((60, ""), await CurlAsync(fake));
     }
 
     [Fact]
-    public async Task Describe_EngineOfAnotherAuthority_IsNotTrusted()
+    public async Task Describe_EngineOfAnotherCa_IsNotTrusted()
     {
         using var other = new TestCertificateAuthority("other");
-        PutAuthority(other);
+        PutCa(other);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine();
 
@@ -95,7 +95,7 @@ public sealed class EngineTlsTests : IDisposable
     [Fact]
     public async Task Describe_EngineOfAnotherName_IsNotTrusted()
     {
-        PutAuthority(_authority);
+        PutCa(_authority);
         PutCaller(_authority, "me");
         await using FakeEngine fake = Engine(name: "elsewhere");
 
@@ -105,7 +105,7 @@ public sealed class EngineTlsTests : IDisposable
     [Fact]
     public async Task Describe_EngineThatWantsACertificateAndGetsNone_SaysWhatIsMissing()
     {
-        PutAuthority(_authority);
+        PutCa(_authority);
         await using FakeEngine fake = Engine();
 
         string text = await ErrorAsync(fake);
@@ -116,7 +116,7 @@ public sealed class EngineTlsTests : IDisposable
     [Fact]
     public async Task Describe_EngineThatSpeaksNoTls_SaysSo()
     {
-        PutAuthority(_authority);
+        PutCa(_authority);
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         Task answer = AnswerAsync();
@@ -160,7 +160,7 @@ public sealed class EngineTlsTests : IDisposable
     [Fact]
     public async Task Reconnect_RebuildsTheClientOnlyAfterACertificateRenewal()
     {
-        PutAuthority(_authority);
+        PutCa(_authority);
         PutCaller(_authority, "old");
         await using FakeEngine fake = Engine();
         using var access = new EngineAccess(Options(fake, null), TimeProvider.System);
@@ -227,7 +227,7 @@ public sealed class EngineTlsTests : IDisposable
             }
         );
 
-    private void PutAuthority(TestCertificateAuthority authority) =>
+    private void PutCa(TestCertificateAuthority authority) =>
         File.WriteAllText(Path.Combine(_directory, "ca.pem"), authority.Certificate.ExportCertificatePem());
 
     private void PutCaller(TestCertificateAuthority authority, string name)

@@ -136,10 +136,10 @@ public sealed class ExecTests
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
 
-        TaskMeasurement? measured = await ((ITaskUsageSource)controller).MeasureAsync(Cancel);
+        TaskResourceUsage? measured = await ((ITaskUsageSource)controller).MeasureAsync(Cancel);
 
-        TaskMeasurement? expected = memory is { } bytes
-            ? new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(2.5), MemoryBytes = bytes }
+        TaskResourceUsage? expected = memory is { } bytes
+            ? new TaskResourceUsage { CpuTime = TimeSpan.FromSeconds(2.5), MemoryBytes = bytes }
             : null;
         Assert.Equal(expected, measured);
         Assert.Contains("one-shot", fake.Calls.Single(static c => c.Path == "/containers/c1/stats").Query, StringComparison.Ordinal);

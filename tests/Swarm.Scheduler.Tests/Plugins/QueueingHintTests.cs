@@ -15,7 +15,7 @@ public sealed class QueueingHintTests
     public void ObjectChanged_ObjectThatTheHintSelects_HelpsTheTask(string name, int seats, bool helps)
     {
         var objects = new Objects();
-        PlacementQueue queue = Queue(new LicencePlugin(), objects);
+        PlacementQueue queue = Queue(new LicensePlugin(), objects);
         Assert.Equal(["t: no suitable node (no licence on 1 node)"], Run(queue));
 
         Resource? old = objects.Licence;
@@ -29,7 +29,7 @@ public sealed class QueueingHintTests
     [Fact]
     public void ObjectChanged_TaskThatWaitsForAnotherReason_IsNotTriedAgain()
     {
-        var plugin = new LicencePlugin();
+        var plugin = new LicensePlugin();
         var objects = new Objects { Licence = CreateResource("licence", 1) };
         PlacementQueue queue = Queue(plugin, objects, Make.Reserving(9));
         Assert.Equal(["t: no suitable node (insufficient resources on 1 node)"], Run(queue));
@@ -44,7 +44,7 @@ public sealed class QueueingHintTests
     public void ObjectChanged_NodeHasFreeResourcesAgain_HelpsTheTask()
     {
         var objects = new Objects();
-        PlacementQueue queue = Queue(new LicencePlugin(), objects, Make.Reserving(8));
+        PlacementQueue queue = Queue(new LicensePlugin(), objects, Make.Reserving(8));
         queue.TaskChanged(Make.On("a", "old", "db", with: Make.Reserving(8)), Make.Now);
         Assert.Equal(["t: no suitable node (insufficient resources on 1 node)"], Run(queue));
         queue.TaskRemoved("old");
@@ -61,7 +61,7 @@ public sealed class QueueingHintTests
     {
         var objects = new Objects();
         var created = new Meta { CreatedAt = Timestamp.FromDateTimeOffset(Make.Now) };
-        PlacementQueue queue = Queue(new LicencePlugin { FailsFor = "api" }, objects, t => t.Meta = created);
+        PlacementQueue queue = Queue(new LicensePlugin { FailsFor = "api" }, objects, t => t.Meta = created);
         queue.TaskChanged(Make.Pending("older", "api"), Make.Now);
         Assert.Equal(2, Run(queue).Count);
 
@@ -120,9 +120,9 @@ public sealed class QueueingHintTests
             where T : class, IStoreObject => Licence?.Annotations.Name == name ? Licence as T : null;
     }
 
-    private sealed class LicencePlugin : IFilterPlugin
+    private sealed class LicensePlugin : IFilterPlugin
     {
-        public LicencePlugin() =>
+        public LicensePlugin() =>
             QueueingHints = [
                 QueueingHint.For<Resource>(
                     (task, _, now) =>

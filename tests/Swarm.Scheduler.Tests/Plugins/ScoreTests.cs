@@ -150,7 +150,7 @@ public sealed class ScoreTests
             .OrderBy(static n => n.HasProblem)
             .ThenBy(n => set.Failures.Weight(n, TaskDemands.VersionOf(task), Make.Now))
             .ThenByDescending(n => plugins.ScoresFor(isBinPacked).Sum(s => s.Score(context, n) * s.Weight))
-            .ThenBy(n => isBinPacked ? -n.ActiveTasks : n.ActiveTasksOf(task.ServiceId))
+            .ThenBy(n => isBinPacked ? -n.ActiveTasks : n.GetActiveTaskCount(task.ServiceId))
             .ThenBy(static n => n.ActiveTasks)
             .ThenBy(static n => n.Id, StringComparer.Ordinal)
             .FirstOrDefault();

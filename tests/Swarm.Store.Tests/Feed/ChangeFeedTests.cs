@@ -80,7 +80,7 @@ public sealed class ChangeFeedTests
     }
 
     [Fact]
-    public async Task WaitAsync_Cancelled_CanBeCalledAgain()
+    public async Task WaitAsync_Canceled_CanBeCalledAgain()
     {
         using FeedReader reader = _feed.Subscribe();
         Assert.True(reader.TryRead(out _));

@@ -184,7 +184,7 @@ public sealed class ReplyTests
     }
 
     [Fact]
-    public void Cancelled_BeforeItsTurn_IsNotCarriedOut()
+    public void Canceled_BeforeItsTurn_IsNotCarriedOut()
     {
         using var cancel = new CancellationTokenSource();
         _world.Lead();

@@ -37,7 +37,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     }
 
     [Fact]
-    public void Check_LifeOfATask_IsRight()
+    public void Check_TaskLifecycle_IsRight()
     {
         Make(Task("task", TaskState.New, slot: 2));
         Change("task", t => t.WithNodeId("node-1").WithStatus(new ClusterTaskStatus { State = TaskState.Assigned }));

@@ -29,7 +29,7 @@ internal sealed class FakeContainerTarget : IExecutorConformanceTarget, IDisposa
         _work[taskId] = work;
         return new TaskSpec
         {
-            Container = new ContainerSpec { Image = work.CannotBePrepared ? "missing" : "work", Command = { taskId } },
+            Container = new ContainerSpec { Image = work.FailsToPrepare ? "missing" : "work", Command = { taskId } },
         };
     }
 

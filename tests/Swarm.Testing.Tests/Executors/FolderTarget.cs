@@ -22,7 +22,7 @@ internal sealed class FolderTarget : IExecutorConformanceTarget, IDisposable
     {
         string source = _place.Make("source");
         File.WriteAllText(Path.Combine(source, "index.html"), "hello");
-        var folder = new StringValue { Value = work.CannotBePrepared ? "/there/is/no/such/folder" : source };
+        var folder = new StringValue { Value = work.FailsToPrepare ? "/there/is/no/such/folder" : source };
         return new TaskSpec
         {
             Generic = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(folder) },

@@ -34,7 +34,7 @@ internal sealed class InProcessTarget : IExecutorConformanceTarget
     public TaskSpec BuildSpec(string taskId, ConformanceWork work)
     {
         _works[taskId] = new Counted(work);
-        string name = work.CannotBePrepared ? "nobody registered this" : "conformance";
+        string name = work.FailsToPrepare ? "nobody registered this" : "conformance";
         var task = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = name }) };
         if (work.SecretId is { } secret)
         {

@@ -46,7 +46,7 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
     public TaskSpec BuildSpec(string taskId, ConformanceWork work)
     {
         var spec = new ProcessSpec { Command = "/bin/sh", Args = { "-c", Script(taskId, work) } };
-        if (work.CannotBePrepared)
+        if (work.FailsToPrepare)
         {
             spec.Command = "/there/is/no/such/program";
         }

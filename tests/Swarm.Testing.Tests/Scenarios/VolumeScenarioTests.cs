@@ -9,7 +9,7 @@ namespace Swarm.Testing.Tests;
 
 /// <summary>
 /// Tests a volume for one task in simulated clusters whose nodes, managers and storage plugin fail. The simulated storage system reports calls
-/// that would damage data.
+/// that would corrupt data.
 /// </summary>
 public sealed class VolumeScenarioTests
 {

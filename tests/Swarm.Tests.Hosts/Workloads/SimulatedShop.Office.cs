@@ -97,7 +97,7 @@ internal sealed partial class SimulatedShop
             ListClaims("job/step/")
                 .Concat(ListClaims("job/call.failed/"))
                 .Concat(ListClaims("job/fax/"))
-                .Any(static job => job.State == Claim.Types.State.Failed && job.Crashes?.Deaths > 0)
+                .Any(static job => job.State == Claim.Types.State.Failed && job.Crashes?.CrashCount > 0)
         )
         {
             return null;

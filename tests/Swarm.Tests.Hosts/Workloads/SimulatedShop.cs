@@ -163,7 +163,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         {
             if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxCrashes)
             {
-                _explainedCrashes.UnionWith([.. claim.Crashes.DeadLeaseIds, .. claim.Crashes.LostLeaseIds]);
+                _explainedCrashes.UnionWith([.. claim.Crashes.CrashedLeaseIds, .. claim.Crashes.LostLeaseIds]);
             }
         }
 
@@ -282,16 +282,16 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         _hostsByJob[attempt.UniqueKey].Add(host);
         CrashRecord crashes = run.Claim.Crashes ?? new();
         Require(
-            !NeverRemovesLiveNodes || crashes.Deaths <= _stops.Keys.Count(WasKilled),
+            !NeverRemovesLiveNodes || crashes.CrashCount <= _stops.Keys.Count(WasKilled),
             $"{run.Id} is blamed for more deaths than there were"
         );
-        if (crashes.DeadLeaseIds.Count > 0)
+        if (crashes.CrashedLeaseIds.Count > 0)
         {
             _suspects.RemoveAll(other =>
-                other.Host.Crashed || !other.Run.IsHeld || _explainedCrashes.Overlaps(other.Run.Claim.Crashes.DeadLeaseIds)
+                other.Host.Crashed || !other.Run.IsHeld || _explainedCrashes.Overlaps(other.Run.Claim.Crashes.CrashedLeaseIds)
             );
             bool isAlone = !_suspects.Exists(other =>
-                other.Host == host && Math.Max(other.Run.Claim.Crashes.DeadLeaseIds.Count, crashes.DeadLeaseIds.Count) > 1
+                other.Host == host && Math.Max(other.Run.Claim.Crashes.CrashedLeaseIds.Count, crashes.CrashedLeaseIds.Count) > 1
             );
             Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
             _suspects.Add((host, run));
@@ -428,7 +428,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             if (job.Crashes)
             {
                 CrashRecord crashes = ((HostedAttempt)attempt).Run!.Claim.Crashes ?? new();
-                string[] lost = [.. crashes.DeadLeaseIds, .. crashes.LostLeaseIds];
+                string[] lost = [.. crashes.CrashedLeaseIds, .. crashes.LostLeaseIds];
                 branch.Shop._explainedCrashes.UnionWith(lost.Length + 1 == ClaimLimits.MaxCrashes ? lost : []);
                 branch.Shop.Crash(branch.Host);
                 await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);

@@ -240,7 +240,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
             return Task.FromResult<ITaskExec>(_work.Execs[^1]);
         }
 
-        public Task<TaskMeasurement?> MeasureAsync(CancellationToken cancellationToken = default) => Task.FromResult(_work.Measure());
+        public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) => Task.FromResult(_work.Measure());
 
         public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
             _owner.StatusFailure is { } failure

@@ -32,7 +32,7 @@ internal sealed class FakeWork
     internal Exception? ExecFailure { get; set; }
 
     /// <summary>Supplies the task's resource usage. Returns null by default.</summary>
-    internal Func<TaskMeasurement?> Measure { get; set; } = static () => null;
+    internal Func<TaskResourceUsage?> Measure { get; set; } = static () => null;
 
     internal event EventHandler? Changed;
 

@@ -12,7 +12,7 @@ internal sealed class SilentVolumePlugin(IVolumePlugins others) : CallInvoker, I
 
     public IReadOnlyList<string> Names { get; } = [PluginName, .. others.Names];
 
-    public bool NeedDirectories => others.NeedDirectories;
+    public bool RequiresDirectories => others.RequiresDirectories;
 
     public CallInvoker? Find(string name) => name == PluginName ? this : others.Find(name);
 

@@ -125,9 +125,9 @@ internal static class SampleWork
                     Next = DateTimeOffset.UtcNow.AddHours(3).ToTimestamp(),
                     History =
                     {
-                        new PlannedRun
+                        new ScheduleOccurrence
                         {
-                            Outcome = PlannedRun.Types.Outcome.Missed,
+                            Outcome = ScheduleOccurrence.Types.Outcome.Missed,
                             Times = new() { First = new Timestamp() },
                         },
                     },

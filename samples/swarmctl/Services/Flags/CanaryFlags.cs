@@ -25,5 +25,5 @@ internal sealed class CanaryFlags
     /// <param name="result">The parsed command line.</param>
     /// <param name="spec">The service spec.</param>
     public void Apply(ParseResult result, ServiceSpec spec) =>
-        new ServiceBuilder(spec).ChangeCanary(result.GetValue(_count), result.GetValue(_promoteAfter));
+        new ServiceBuilder(spec).ConfigureCanary(result.GetValue(_count), result.GetValue(_promoteAfter));
 }

@@ -54,7 +54,7 @@ internal sealed class HealthFlags
         }
         else if (set is not null)
         {
-            builder.ChangeHealthCheck(
+            builder.ConfigureHealthCheck(
                 result.GetValue(_command),
                 result.GetValue(_interval),
                 result.GetValue(_timeout),

@@ -77,7 +77,7 @@ internal sealed class HostFlags
 
         if (text.Contains(':', StringComparison.Ordinal))
         {
-            return SpecText.ParseHost(text);
+            return SpecParser.ParseHost(text);
         }
 
         if (text.Contains('.', StringComparison.Ordinal) && !IsHostsFileEntry(text))

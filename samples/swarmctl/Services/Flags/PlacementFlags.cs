@@ -21,21 +21,21 @@ internal sealed class PlacementFlags
         "--placement-pref",
         "Spread tasks evenly over the values of a label, such as spread=node.labels.zone; repeat the flag to spread within each value",
         "preference",
-        static text => [SpecText.ParsePreference(text)]
+        static text => [SpecParser.ParsePreference(text)]
     );
 
     private readonly Option<PlacementPreference[]> _addedPreference = Flag.Many<PlacementPreference>(
         "--placement-pref-add",
         "Add a placement preference after the existing ones",
         "preference",
-        static text => [SpecText.ParsePreference(text)]
+        static text => [SpecParser.ParsePreference(text)]
     );
 
     private readonly Option<PlacementPreference[]> _removedPreference = Flag.Many<PlacementPreference>(
         "--placement-pref-rm",
         "Remove a placement preference",
         "preference",
-        static text => [SpecText.ParsePreference(text)]
+        static text => [SpecParser.ParsePreference(text)]
     );
 
     private readonly Option<ulong?> _maxPerNode = Flag.Number(

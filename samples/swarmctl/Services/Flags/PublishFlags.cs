@@ -18,7 +18,7 @@ internal sealed class PublishFlags
         "--ports",
         "Published ports, such as target=80,published=8080,mode=host; or NAME:TARGET[/PROTOCOL][:PUBLISHED], such as web:80/tcp:8080",
         "port",
-        SpecText.ParseNamedPorts
+        SpecParser.ParseNamedPorts
     );
 
     private readonly Option<PortPublication[]> _publish = Create("--publish", "Published ports: " + Format, "-p");
@@ -92,7 +92,7 @@ internal sealed class PublishFlags
     }
 
     private static Option<PortPublication[]> Create(string name, string description, string alias) =>
-        Flag.Many(name, description, "port", SpecText.ParsePublishedPorts).WithAlias(alias);
+        Flag.Many(name, description, "port", SpecParser.ParsePublishedPorts).WithAlias(alias);
 
     private static string Describe(PortConfig port) => $"{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}";
 

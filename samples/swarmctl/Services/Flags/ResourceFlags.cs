@@ -9,22 +9,22 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The flags that reserve and limit resources.</summary>
 internal sealed class ResourceFlags
 {
-    private readonly Option<long?> _cpuLimit = Flag.Value("--cpu-limit", "CPU limit in cores, such as 0.5", "cores", SpecText.ParseCpus);
+    private readonly Option<long?> _cpuLimit = Flag.Value("--cpu-limit", "CPU limit in cores, such as 0.5", "cores", SpecParser.ParseCpus);
 
     private readonly Option<long?> _cpuReservation = Flag.Value(
         "--cpu-reservation",
         "CPU reservation in cores, such as 0.5",
         "cores",
-        SpecText.ParseCpus
+        SpecParser.ParseCpus
     );
 
-    private readonly Option<long?> _memoryLimit = Flag.Value("--memory-limit", "Memory limit, such as 512m", "bytes", SpecText.ParseBytes);
+    private readonly Option<long?> _memoryLimit = Flag.Value("--memory-limit", "Memory limit, such as 512m", "bytes", SpecParser.ParseBytes);
 
     private readonly Option<long?> _memoryReservation = Flag.Value(
         "--memory-reservation",
         "Memory reservation, such as 512m",
         "bytes",
-        SpecText.ParseBytes
+        SpecParser.ParseBytes
     );
 
     private readonly Option<GenericResource[]> _generic = Generic(
@@ -119,5 +119,5 @@ internal sealed class ResourceFlags
 
     private static string KindOf(GenericResource resource) => resource.DiscreteResourceSpec?.Kind ?? resource.NamedResourceSpec?.Kind ?? "";
 
-    private static long ReadSwap(string text) => text == "-1" ? -1 : SpecText.ParseBytes(text);
+    private static long ReadSwap(string text) => text == "-1" ? -1 : SpecParser.ParseBytes(text);
 }

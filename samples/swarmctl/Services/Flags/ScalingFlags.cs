@@ -34,7 +34,7 @@ internal sealed class ScalingFlags
     );
 
     private readonly Option<string?> _metricsEndpoint = Flag.Text(
-        "--scale-metrics-page",
+        "--scale-metrics-endpoint",
         "Prometheus endpoint: :PORT/PATH on each task, or a URL that reports totals for the service",
         "address"
     );
@@ -53,7 +53,7 @@ internal sealed class ScalingFlags
             ? $"{range} replicas on {spec!.Annotations.Labels.GetValueOrDefault(LabelPrefix + "on", "cpu=80%")}"
             : "";
 
-    /// <summary>Gets a new service's initial replica count. With a range, the managers raise it to the minimum.</summary>
+    /// <summary>Gets a new service's initial replica count. For an autoscaled service, the managers raise it to the minimum.</summary>
     public ulong GetInitialReplicas(ParseResult result) => result.GetValue(_replicas) is (var number, null) ? number : 1;
 
     /// <summary>Applies the flags to a service spec. The managers validate the values.</summary>
@@ -77,7 +77,7 @@ internal sealed class ScalingFlags
 
         Set(_scaleOn, "on", string.Join(',', result.GetValue(_scaleOn) ?? []));
         Set(_window, "window", GoDuration.Format(result.GetValue(_window) ?? TimeSpan.Zero));
-        Set(_metricsEndpoint, "metrics-page", result.GetValue(_metricsEndpoint) ?? "");
+        Set(_metricsEndpoint, "metrics-endpoint", result.GetValue(_metricsEndpoint) ?? "");
 
         void Set(Option flag, string label, string value)
         {

@@ -34,7 +34,7 @@ internal sealed class ServiceFlags
         );
 
     public Option<string[]> Entrypoint { get; } =
-        Flag.Many<string>("--entrypoint", "Same as --command, but as a single string, such as \"sh -c\"", "command", SpecText.SplitWords);
+        Flag.Many<string>("--entrypoint", "Same as --command, but as a single string, such as \"sh -c\"", "command", SpecParser.SplitWords);
 
     public Option<string[]> Args { get; } = Flag.Texts("--args", "Program argument; repeat the flag for each argument", "argument");
 
@@ -153,7 +153,7 @@ internal sealed class ServiceFlags
 
     public Option<Mount[]> Mount { get; } =
         Flag.Many<Mount>("--mount", "Mounts in long syntax: type=volume,source=data,target=/data", "mount", static text =>
-            [SpecText.ParseMount(text)]
+            [SpecParser.ParseMount(text)]
         );
 
     public VersionFlags Versions { get; } = new();

@@ -90,12 +90,12 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         flags.Host.Apply(result, spec);
         if (flags.Update.IsSet(result))
         {
-            builder.ChangeUpdate(config => flags.Update.Apply(result, config));
+            builder.ConfigureUpdate(config => flags.Update.Apply(result, config));
         }
 
         if (flags.Rollback.IsSet(result))
         {
-            builder.ChangeRollback(config => flags.Rollback.Apply(result, config));
+            builder.ConfigureRollback(config => flags.Rollback.Apply(result, config));
         }
     }
 

@@ -29,7 +29,7 @@ internal sealed class UpdateFlags(string prefix)
         $"--{prefix}-max-failure-ratio",
         $"Failure rate to tolerate during {WithArticle(prefix)}, from 0 (default) to 1",
         "ratio",
-        SpecText.ParseRatio
+        SpecParser.ParseRatio
     );
 
     // SwarmKit and Docker use different names for this flag.

@@ -39,7 +39,7 @@ internal sealed class VersionFlags
         string[] followed = [.. DataVersion.GetFollowed(annotations, type)];
         string[] desired = result.IsSet(flag)
             ? result.GetValue(flag)!
-            : [.. followed.Where(name => !removed.Any(r => DataVersion.HasNameOf(r, name)))];
+            : [.. followed.Where(name => !removed.Any(r => DataVersion.MatchesBaseName(r, name)))];
         DataVersion.SetFollowed(annotations, type, desired);
     }
 }

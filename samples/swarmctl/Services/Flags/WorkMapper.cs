@@ -112,12 +112,12 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
     {
         foreach (string name in result.GetValue(flags.RemoveSecret) ?? [])
         {
-            SpecFlags.Replace(container.Secrets, [.. container.Secrets.Where(s => !DataVersion.HasNameOf(s.SecretName, name))]);
+            SpecFlags.Replace(container.Secrets, [.. container.Secrets.Where(s => !DataVersion.MatchesBaseName(s.SecretName, name))]);
         }
 
         foreach (string name in result.GetValue(flags.RemoveConfig) ?? [])
         {
-            SpecFlags.Replace(container.Configs, [.. container.Configs.Where(c => !DataVersion.HasNameOf(c.ConfigName, name))]);
+            SpecFlags.Replace(container.Configs, [.. container.Configs.Where(c => !DataVersion.MatchesBaseName(c.ConfigName, name))]);
         }
 
         container.Secrets.AddRange(Files(flags.Secret, flags.AddSecret).Select(static f => f.ToSecret()));

@@ -142,7 +142,7 @@ internal sealed partial class ImageRunner(
     {
         while (await requests.MoveNext(stopping))
         {
-            if (requests.Current.DataEnded || (await archive.WriteAsync(requests.Current.Data.Memory, stopping)).IsCompleted)
+            if (requests.Current.EndOfData || (await archive.WriteAsync(requests.Current.Data.Memory, stopping)).IsCompleted)
             {
                 return;
             }

@@ -10,7 +10,7 @@ internal static class MachineUsage
     private const double TicksPerSecond = 100;
 
     /// <summary>Returns CPU time since boot and memory in use, or null if they are unavailable.</summary>
-    public static TaskMeasurement? Measure()
+    public static TaskResourceUsage? Measure()
     {
         try
         {
@@ -24,11 +24,11 @@ internal static class MachineUsage
     }
 
     /// <summary>Parses /proc/stat and /proc/meminfo, excluding idle time, I/O wait and cache memory.</summary>
-    public static TaskMeasurement? Parse(string[] stat, string[] memory) =>
+    public static TaskResourceUsage? Parse(string[] stat, string[] memory) =>
         Numbers(stat, "cpu ") is [var user, var nice, var system, _, _, var interrupts, var softInterrupts, ..]
         && Numbers(memory, "MemTotal:") is [var total]
         && Numbers(memory, "MemAvailable:") is [var available]
-            ? new TaskMeasurement
+            ? new TaskResourceUsage
             {
                 CpuTime = TimeSpan.FromSeconds((user + nice + system + interrupts + softInterrupts) / TicksPerSecond),
                 MemoryBytes = (total - available) * 1024,

@@ -95,12 +95,12 @@ internal sealed partial class UsageReporter(
     }
 
     // Measure tasks concurrently, because an engine can take several milliseconds per task.
-    internal async Task<Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>> MeasureAsync(
+    internal async Task<Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)>> MeasureAsync(
         IEnumerable<TaskRunner> tasks,
         CancellationToken end
     )
     {
-        var measured = new Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>(StringComparer.Ordinal);
+        var measured = new Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)>(StringComparer.Ordinal);
         using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
         using CancellationTokenRegistration registration = end.Register(limit.Cancel);
         TaskRunner[] running = [.. tasks.Where(static task => task.Controller is ITaskUsageSource)];
@@ -118,7 +118,7 @@ internal sealed partial class UsageReporter(
 
     private async Task MeasureAsync(
         TaskRunner task,
-        Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> measured,
+        Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)> measured,
         CancellationToken limit
     )
     {
@@ -163,16 +163,16 @@ internal sealed class UsageRates
 {
     private const double NanoCpus = 1e9;
 
-    private Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> _last = new(StringComparer.Ordinal);
+    private Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)> _last = new(StringComparer.Ordinal);
 
     /// <summary>Processes the measurements of all running tasks.</summary>
     /// <returns>The usage of each task that has a previous sample. New tasks appear from the next call onward.</returns>
-    internal List<TaskUsage> Update(Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> measured)
+    internal List<TaskUsage> Update(Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)> measured)
     {
         var usages = new List<TaskUsage>();
-        foreach ((string taskId, (TaskMeasurement value, DateTimeOffset at)) in measured.OrderBy(static m => m.Key, StringComparer.Ordinal))
+        foreach ((string taskId, (TaskResourceUsage value, DateTimeOffset at)) in measured.OrderBy(static m => m.Key, StringComparer.Ordinal))
         {
-            if (_last.TryGetValue(taskId, out (TaskMeasurement Value, DateTimeOffset At) last) && at > last.At)
+            if (_last.TryGetValue(taskId, out (TaskResourceUsage Value, DateTimeOffset At) last) && at > last.At)
             {
                 // Total CPU time can decrease when a process exits.
                 double used = Math.Max(0, (value.CpuTime - last.Value.CpuTime) / (at - last.At));

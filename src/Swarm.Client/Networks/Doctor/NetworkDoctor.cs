@@ -120,7 +120,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
                         ? new NodeCheckResults(node, GetError(task, timeout), [.. results[task.Id]])
                         {
                             IsWaiting = task.ObservedState() < TaskState.Assigned && TaskReasons.Of(task).Length > 0,
-                            Missing = PendingReason.SubjectOf(task) is { Length: > 0 } id ? (id, task.Status.Message) : null,
+                            Missing = PendingReason.GetSubject(task) is { Length: > 0 } id ? (id, task.Status.Message) : null,
                         }
                         : new NodeCheckResults(node, "the managers created no task for it", [])
                 ),

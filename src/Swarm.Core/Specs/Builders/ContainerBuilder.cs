@@ -193,7 +193,7 @@ public sealed partial class ContainerBuilder
     /// <exception cref="SwarmException">InvalidArgument: the address is not an IP address.</exception>
     public ContainerBuilder Host(string name, string address)
     {
-        _spec.Hosts.Add(SpecText.ParseHost($"{name}:{address}"));
+        _spec.Hosts.Add(SpecParser.ParseHost($"{name}:{address}"));
         return this;
     }
 
@@ -280,7 +280,7 @@ public sealed partial class ContainerBuilder
     {
         ArgumentNullException.ThrowIfNull(command);
         _spec.Healthcheck = null;
-        return ChangeHealthCheck(command, interval, retries: retries, startPeriod: startPeriod);
+        return ConfigureHealthCheck(command, interval, retries: retries, startPeriod: startPeriod);
     }
 
     /// <summary>Updates the health check, enabling it if it was disabled. Null arguments keep the current values.</summary>
@@ -291,7 +291,7 @@ public sealed partial class ContainerBuilder
     /// <param name="startPeriod">A startup grace period during which failures are ignored.</param>
     /// <param name="startInterval">The interval between checks during the start period.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder ChangeHealthCheck(
+    public ContainerBuilder ConfigureHealthCheck(
         string? command = null,
         TimeSpan? interval = null,
         TimeSpan? timeout = null,

@@ -43,7 +43,7 @@ public sealed partial class ServiceBuilder
     /// <exception cref="SwarmException">InvalidArgument: the value does not name a node or engine label.</exception>
     public ServiceBuilder SpreadOver(string label)
     {
-        RequiredPlacement.Preferences.Add(SpecText.ParsePreference("spread=" + label));
+        RequiredPlacement.Preferences.Add(SpecParser.ParsePreference("spread=" + label));
         return this;
     }
 
@@ -90,7 +90,7 @@ public sealed partial class ServiceBuilder
             reservations.Generic.Remove(existing);
         }
 
-        reservations.Generic.Add(SpecText.ToResource(kind, count));
+        reservations.Generic.Add(SpecParser.ToResource(kind, count));
         return this;
     }
 
@@ -145,7 +145,7 @@ public sealed partial class ServiceBuilder
     /// <summary>Publishes ports specified as a string.</summary>
     /// <param name="text">
     /// Ports, for example <c>30000:80</c> or <c>target=53,published=30053,mode=host,protocol=udp</c>. See
-    /// <see cref="SpecText.ParsePublishedPorts"/>, or <see cref="SpecText.ParseNamedPorts"/> for values such as <c>web:80/tcp:30000</c>.
+    /// <see cref="SpecParser.ParsePublishedPorts"/>, or <see cref="SpecParser.ParseNamedPorts"/> for values such as <c>web:80/tcp:30000</c>.
     /// </param>
     /// <returns>This builder.</returns>
     /// <exception cref="SwarmException">The syntax is invalid.</exception>
@@ -187,6 +187,6 @@ public sealed partial class ServiceBuilder
     private static void SetResources(Resources resources, double? cpus, string? memory)
     {
         resources.NanoCpus = cpus is { } number ? (long)Math.Round(number * 1e9) : resources.NanoCpus;
-        resources.MemoryBytes = memory is not null ? SpecText.ParseBytes(memory) : resources.MemoryBytes;
+        resources.MemoryBytes = memory is not null ? SpecParser.ParseBytes(memory) : resources.MemoryBytes;
     }
 }

@@ -103,7 +103,7 @@ public sealed partial class ServiceBuilder
     /// <summary>Modifies the update configuration directly. By default, tasks are replaced one at a time.</summary>
     /// <param name="change">A callback that modifies the configuration in place.</param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder ChangeUpdate(Action<UpdateConfig> change)
+    public ServiceBuilder ConfigureUpdate(Action<UpdateConfig> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec.Update ??= NewUpdateConfig());
@@ -113,7 +113,7 @@ public sealed partial class ServiceBuilder
     /// <summary>Modifies the rollback configuration directly. By default, tasks are replaced one at a time.</summary>
     /// <param name="change">A callback that modifies the configuration in place.</param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder ChangeRollback(Action<UpdateConfig> change)
+    public ServiceBuilder ConfigureRollback(Action<UpdateConfig> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec.Rollback ??= NewUpdateConfig());
@@ -225,14 +225,14 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder Canary(int count, TimeSpan? promoteAfter = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
-        return SetOrRemoveLabel(Canaries.PromoteAfterLabel, null).ChangeCanary((ulong)count, promoteAfter);
+        return SetOrRemoveLabel(Canaries.PromoteAfterLabel, null).ConfigureCanary((ulong)count, promoteAfter);
     }
 
     /// <summary>
     /// Changes individual settings of <see cref="Canary"/>. Null keeps the current value, and a <paramref name="promoteAfter"/> of zero
     /// makes promotion manual.
     /// </summary>
-    public ServiceBuilder ChangeCanary(ulong? count = null, TimeSpan? promoteAfter = null)
+    public ServiceBuilder ConfigureCanary(ulong? count = null, TimeSpan? promoteAfter = null)
     {
         if (count is { } number)
         {

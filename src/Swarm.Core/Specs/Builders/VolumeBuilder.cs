@@ -84,7 +84,7 @@ public sealed class VolumeBuilder
     /// <exception cref="SwarmException">InvalidArgument: a size is invalid.</exception>
     public VolumeBuilder Size(string min, string? max = null)
     {
-        var range = new CapacityRange { RequiredBytes = SpecText.ParseBytes(min), LimitBytes = max is null ? 0 : SpecText.ParseBytes(max) };
+        var range = new CapacityRange { RequiredBytes = SpecParser.ParseBytes(min), LimitBytes = max is null ? 0 : SpecParser.ParseBytes(max) };
         return Change(spec => spec.CapacityRange = range);
     }
 

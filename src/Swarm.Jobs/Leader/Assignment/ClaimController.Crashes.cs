@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Store;
-using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
+using ProcessOutcome = Swarm.Api.Ext.HostLease.Types.ProcessOutcome;
 
 namespace Swarm.Jobs;
 
@@ -53,20 +53,20 @@ internal sealed partial class ClaimController : ISuspectSource
             return false;
         }
 
-        if (!host.Lease.HasEnded)
+        if (!host.Lease.IsExpired)
         {
             return true;
         }
 
         LogLeaseExpiry(context, host);
         HostLoss loss = host.Loss ??= HostLoss.Of(host);
-        if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.HasLongEnded), TakeBack))
+        if (!context.TryChangeAll(host.Claims.Where(claim => !claim.IsLong || host.Lease.IsLongExpired), TakeBack))
         {
             return false;
         }
 
-        Fate fate = FindFate(host);
-        if (fate != Fate.Unknown && !context.TryChangeAll(host.Lost, Settle))
+        ProcessOutcome outcome = GetProcessOutcome(host);
+        if (outcome != ProcessOutcome.Unknown && !context.TryChangeAll(host.Lost, Settle))
         {
             return false;
         }
@@ -86,7 +86,7 @@ internal sealed partial class ClaimController : ISuspectSource
 
         void TakeBack(ClaimTransaction claims, Claim claim)
         {
-            if (host.Fate == Fate.Survived)
+            if (host.ProcessOutcome == ProcessOutcome.Survived)
             {
                 claims.Release(claim);
             }
@@ -98,34 +98,34 @@ internal sealed partial class ClaimController : ISuspectSource
 
         void Settle(ClaimTransaction claims, Claim claim)
         {
-            if (fate == Fate.Died && claim.Crashes.DeadLeaseIds.Count + 1 == ClaimLimits.MaxCrashes)
+            if (outcome == ProcessOutcome.Crashed && claim.Crashes.CrashedLeaseIds.Count + 1 == ClaimLimits.MaxCrashes)
             {
                 // A new poison job may have caused the crash that quarantines a key, so that crash does not clear other suspects.
                 _attributedCrashes.UnionWith(
-                    ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.DeadLeaseIds, leaseId] : claim.Crashes.DeadLeaseIds
+                    ClaimRules.Of(claim.Work).IsJob ? [.. claim.Crashes.CrashedLeaseIds, leaseId] : claim.Crashes.CrashedLeaseIds
                 );
             }
 
-            claims.ResolveLostLease(claim, leaseId, hasCrashed: fate == Fate.Died);
+            claims.ResolveLostLease(claim, leaseId, hasCrashed: outcome == ProcessOutcome.Crashed);
         }
     }
 
     // If the node is still using an earlier lease, this one came from a copy of its state directory, and no later lease will reveal whether
     // it crashed.
-    private Fate FindFate(HostIndex host) =>
-        host.Fate == Fate.Unknown
+    private ProcessOutcome GetProcessOutcome(HostIndex host) =>
+        host.ProcessOutcome == ProcessOutcome.Unknown
         && _index.Hosts.Values.Any(other =>
-            other.Lease is { HasEnded: false, IsReplaced: false } && other.Lease.NodeId == host.Lease.NodeId
+            other.Lease is { IsExpired: false, IsReplaced: false } && other.Lease.NodeId == host.Lease.NodeId
         )
-            ? Fate.Survived
-            : host.Fate;
+            ? ProcessOutcome.Survived
+            : host.ProcessOutcome;
 
     private bool TryClearCrashCounts(IControllerContext context)
     {
         if (_replicas.HasNewQuarantine)
         {
             // Replicas do not track their hosts' leases. Clearing too many jobs is safe, because each can be cleared only once.
-            _attributedCrashes.UnionWith(_index.JobsWithCrashes.SelectMany(static claim => claim.DeadLeaseIds));
+            _attributedCrashes.UnionWith(_index.JobsWithCrashes.SelectMany(static claim => claim.CrashedLeaseIds));
             _replicas.HasNewQuarantine = false;
         }
 
@@ -134,7 +134,7 @@ internal sealed partial class ClaimController : ISuspectSource
             return true;
         }
 
-        IEnumerable<ClaimEntry> innocent = _index.JobsWithCrashes.Where(claim => _attributedCrashes.Overlaps(claim.DeadLeaseIds));
+        IEnumerable<ClaimEntry> innocent = _index.JobsWithCrashes.Where(claim => _attributedCrashes.Overlaps(claim.CrashedLeaseIds));
         if (!context.TryChangeAll(innocent, (claims, claim) => claims.ClearAttributedCrashes(claim, _attributedCrashes)))
         {
             return false;
@@ -151,7 +151,7 @@ internal sealed partial class ClaimController : ISuspectSource
         HostLease? next = _index
             .Hosts.Values.Select(static other => other.Lease)
             .Where(lease =>
-                lease is { HasEnded: false, IsStarting: false }
+                lease is { IsExpired: false, IsStarting: false }
                 && lease.NodeId == lost.NodeId
                 && lease.ProcessId == lost.ProcessId
                 && lease.Number > lost.Number

@@ -193,7 +193,7 @@ internal sealed partial class ClaimController : IController
         }
 
         return work.PendingCancellations.Count == 0
-            || context.TryChangeAll(work.PendingCancellations, static (claims, job) => claims.End(job, State.Cancelled));
+            || context.TryChangeAll(work.PendingCancellations, static (claims, job) => claims.End(job, State.Canceled));
 
         void ExpireSome(ClaimTransaction claims)
         {

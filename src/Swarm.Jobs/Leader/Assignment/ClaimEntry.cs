@@ -95,7 +95,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
     public string[] LostLeaseIds => _rare?.LostLeaseIds ?? [];
 
     /// <summary>Gets the crashed leases that could still be attributed to another job.</summary>
-    public string[] DeadLeaseIds => _rare?.DeadLeaseIds ?? [];
+    public string[] CrashedLeaseIds => _rare?.CrashedLeaseIds ?? [];
 
     public int ResultBytes { get; } = claim.Job?.Result.Length ?? 0;
 
@@ -122,14 +122,14 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     public bool OnlyIfFree { get; } = claim.Lock is { OnlyIfFree: true };
 
-    /// <summary>Gets when a delay, quarantine or retention period expires or, for a failed job, when it failed.</summary>
+    /// <summary>Gets the time when a delay, quarantine or retention period expires or, for a failed job, when it failed.</summary>
     public DateTimeOffset? Due => _dueTicks == NotDue ? null : new DateTimeOffset(_dueTicks, TimeSpan.Zero);
 
     public bool IsOpen => State is State.Waiting or State.Running;
 
     // Keys are cleared only by passing an isolation trial. Otherwise a second faulty key could be cleared, and crash healthy work's trial.
     private static bool CanClearCrashes(Claim claim) =>
-        claim is { Job: not null, Crashes: { DeadLeaseIds.Count: > 0, WasAcquitted: false } };
+        claim is { Job: not null, Crashes: { CrashedLeaseIds.Count: > 0, WereCrashesCleared: false } };
 
     private static bool IsCanceledButWaiting(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
 
@@ -138,7 +138,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         {
             State.Waiting when claim.Job is { RunAtMs: > 0 } job => DateTimeOffset.FromUnixTimeMilliseconds(job.RunAtMs),
             State.Waiting when claim.DelayMs > 0 => since.AddClamped(TimeSpan.FromMilliseconds(claim.DelayMs)),
-            State.Succeeded or State.Cancelled => since.AddClamped(TimeSpan.FromMilliseconds(claim.Job?.KeepMs ?? 0)),
+            State.Succeeded or State.Canceled => since.AddClamped(TimeSpan.FromMilliseconds(claim.Job?.KeepMs ?? 0)),
             State.Failed => since.AddClamped(TimeSpan.FromMilliseconds(claim.DelayMs)),
             _ => null,
         };
@@ -156,7 +156,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
         int TrialSize,
         uint SharedCrashes,
         string[]? LostLeaseIds,
-        string[]? DeadLeaseIds,
+        string[]? CrashedLeaseIds,
         string[]? UnreadableBy
     )
     {
@@ -178,7 +178,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
                 (int)(crashes?.TrialSize ?? 0),
                 crashes?.SharedCrashes ?? 0,
                 crashes is { LostLeaseIds.Count: > 0 } ? [.. crashes.LostLeaseIds] : null,
-                CanClearCrashes(claim) ? [.. claim.Crashes.DeadLeaseIds] : null,
+                CanClearCrashes(claim) ? [.. claim.Crashes.CrashedLeaseIds] : null,
                 job is { UnreadableBy.Count: > 0 } ? [.. job.UnreadableBy] : null
             );
             return facts == None ? null : facts;

@@ -151,7 +151,7 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
     }
 
     // Other manager implementations let users delete a lease, so treat a missing lease as released.
-    private static HostLease Forget(HostLease lease) => lease.WithHasEnded(true).WithHasLongEnded(true).WithIsReleased(true);
+    private static HostLease Forget(HostLease lease) => lease.WithIsExpired(true).WithIsLongExpired(true).WithIsReleased(true);
 
     private bool Contains(string id) => Claims.ContainsKey(id) || Records.ContainsKey(id) || History.Contains(id);
 
@@ -318,7 +318,7 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
 
     private void CheckPredecessor(ClaimEntry? job)
     {
-        if (job is { State: State.Succeeded or State.Cancelled } && _continuations.ContainsKey(job.Id))
+        if (job is { State: State.Succeeded or State.Canceled } && _continuations.ContainsKey(job.Id))
         {
             FinishedPredecessors.Add(job.Id);
         }
@@ -337,7 +337,7 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
                 GetChangedHost(leaseId).Lost.Remove(old);
             }
 
-            if (old.DeadLeaseIds.Length > 0)
+            if (old.CrashedLeaseIds.Length > 0)
             {
                 JobsWithCrashes.Remove(old);
             }
@@ -367,7 +367,7 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
                 GetChangedHost(leaseId).Lost.Add(entry);
             }
 
-            if (entry.DeadLeaseIds.Length > 0)
+            if (entry.CrashedLeaseIds.Length > 0)
             {
                 JobsWithCrashes.Add(entry);
             }

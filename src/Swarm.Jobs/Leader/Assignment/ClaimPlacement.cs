@@ -21,7 +21,7 @@ internal static class ClaimPlacement
         }
 
         // A killed host keeps its lease for a few seconds, and claims assigned to it would stall.
-        List<HostIndex> connected = active.FindAll(static host => !host.Node.SeemsLost);
+        List<HostIndex> connected = active.FindAll(static host => !host.Node.AppearsLost);
         List<HostIndex> reachable = connected.Count > 0 ? connected : active;
         List<HostIndex> well = reachable.FindAll(static host => host.Lease.Overload == Overload.None);
         return well.Count > 0 ? well : reachable;
@@ -175,7 +175,7 @@ internal static class ClaimPlacement
         QueueLimits? strictest = null;
         foreach (HostIndex host in hosts)
         {
-            if (!host.Lease.HasEnded && host.Queues[queue].FirstOrDefault()?.Limits is { } limits)
+            if (!host.Lease.IsExpired && host.Queues[queue].FirstOrDefault()?.Limits is { } limits)
             {
                 strictest = strictest is null || strictest.Equals(limits) ? limits : Combine(strictest, limits);
             }

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
+using ProcessOutcome = Swarm.Api.Ext.HostLease.Types.ProcessOutcome;
 
 namespace Swarm.Jobs;
 
@@ -64,23 +64,23 @@ internal sealed class HostIndex(HostLease lease)
     public bool IsEndKnown { get; set; }
 
     /// <summary>Gets whether the host is accepting new claims.</summary>
-    public bool IsAccepting => Lease is { HasEnded: false, IsStarting: false, IsStopping: false, IsReplaced: false };
+    public bool IsAccepting => Lease is { IsExpired: false, IsStarting: false, IsStopping: false, IsReplaced: false };
 
     /// <summary>
     /// Gets whether the process crashed or survived. A removed node can no longer report, so it is presumed to have crashed.
     /// </summary>
-    public Fate Fate =>
+    public ProcessOutcome ProcessOutcome =>
         Lease switch
         {
-            { IsStopping: true } or { IsReleased: true } => Fate.Survived,
-            { Fate: Fate.Unknown } when Node.IsRemoved => Fate.Died,
-            _ => Lease.Fate,
+            { IsStopping: true } or { IsReleased: true } => ProcessOutcome.Survived,
+            { ProcessOutcome: ProcessOutcome.Unknown } when Node.IsRemoved => ProcessOutcome.Crashed,
+            _ => Lease.ProcessOutcome,
         };
 
     /// <summary>Gets whether the lease is no longer in use and may need cleanup.</summary>
-    public bool IsAbandoned => Lease.HasEnded || Lease.Fate == Fate.Survived;
+    public bool IsAbandoned => Lease.IsExpired || Lease.ProcessOutcome == ProcessOutcome.Survived;
 
-    public bool Offers(WorkIndex work) => !Lease.HasEnded && HasOffer(work);
+    public bool Offers(WorkIndex work) => !Lease.IsExpired && HasOffer(work);
 
     public bool HasOffer(WorkIndex work) => _offers.ContainsKey(work.Id);
 
@@ -157,9 +157,9 @@ internal sealed record HostLoss(bool HadTrial, uint NextTrialSize, string Hostna
 
 /// <summary>The node properties that affect claim placement.</summary>
 /// <param name="Availability">Whether an operator has paused or drained the node.</param>
-/// <param name="SeemsLost">Whether the managers have lost their connection to it.</param>
+/// <param name="AppearsLost">Whether the managers have lost their connection to it.</param>
 /// <param name="AllowsMoves">Whether its work may be rebalanced automatically.</param>
-internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool SeemsLost, bool AllowsMoves)
+internal readonly record struct HostNode(NodeSpec.Types.Availability Availability, bool AppearsLost, bool AllowsMoves)
 {
     public string? Hostname { get; init; }
 
@@ -173,10 +173,10 @@ internal readonly record struct HostNode(NodeSpec.Types.Availability Availabilit
     {
         if (node is null)
         {
-            return new HostNode(default, SeemsLost: true, AllowsMoves: true) { IsRemoved = true };
+            return new HostNode(default, AppearsLost: true, AllowsMoves: true) { IsRemoved = true };
         }
 
-        return new HostNode(node.Spec?.Availability ?? default, node.SeemsLost(), node.AllowsAutomaticMoves())
+        return new HostNode(node.Spec?.Availability ?? default, node.AppearsLost(), node.AllowsAutomaticMoves())
         {
             Hostname = node.Description?.Hostname is { Length: <= ClaimLimits.MaxNameLength } name ? name : null,
         };

@@ -18,7 +18,7 @@ internal static class JobLinks
             State.Succeeded => context.TryChangeAll(index.GetContinuations(id), static (claims, claim) =>
                 claims.Enqueue(claim.WithJob(claim.Job.WithAfter("")))
             ),
-            State.Cancelled => TryCancelContinuations(context, index, id),
+            State.Canceled => TryCancelContinuations(context, index, id),
             _ => true,
         };
 
@@ -44,7 +44,7 @@ internal static class JobLinks
 
         claim.Job.WaitsForBatch = false;
         claim.Job.BatchCounts = batch.Ended;
-        if (claim.State == State.Cancelled)
+        if (claim.State == State.Canceled)
         {
             claims.Write(claim);
             return;

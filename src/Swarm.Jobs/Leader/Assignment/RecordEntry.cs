@@ -13,7 +13,7 @@ internal abstract record RecordEntry(string Id, WorkIndex Work, int Bytes)
         static (a, b) => a.Due != b.Due ? Nullable.Compare(a.Due, b.Due) : string.CompareOrdinal(a.Id, b.Id)
     );
 
-    /// <summary>Gets when the controller removes the resource, or null if it does not expire.</summary>
+    /// <summary>Gets the time when the controller removes the resource, or null if it does not expire.</summary>
     public DateTimeOffset? Due { get; init; }
 
     public sealed record Schedule(string Id, WorkIndex Work, int Bytes, string ScheduleId) : RecordEntry(Id, Work, Bytes);

@@ -69,7 +69,7 @@ internal sealed class SuspectPlacement
         // An expired lease reveals a lost host sooner than the node's status does.
         foreach (IGrouping<string, HostIndex> node in hosts.GroupBy(static host => host.Lease.NodeId, StringComparer.Ordinal))
         {
-            if (node.MaxBy(static host => host.Lease.Position) is { Lease.HasEnded: true })
+            if (node.MaxBy(static host => host.Lease.Position) is { Lease.IsExpired: true })
             {
                 nodes.MarkLost(node.Key);
             }
@@ -125,7 +125,7 @@ internal sealed class SuspectPlacement
         }
     }
 
-    private static bool HasProbation(HostIndex host) => host is { OnProbation: > 0, Lease.HasEnded: false };
+    private static bool HasProbation(HostIndex host) => host is { OnProbation: > 0, Lease.IsExpired: false };
 
     // Without volumes, a single host may have to run all suspects, and one long job would hold up the others for hours.
     private bool MayShare(ClaimEntry suspect, HostIndex host) =>

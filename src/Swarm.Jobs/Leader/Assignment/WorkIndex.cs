@@ -27,7 +27,7 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets or sets the stored status, or null if a restore has written only the claims so far.</summary>
     public WorkStatus? Status { get; set; }
 
-    /// <summary>Gets or sets when the last host stopped offering this work.</summary>
+    /// <summary>Gets or sets the time when the last host stopped offering this work.</summary>
     public DateTimeOffset? UnusedSince { get; set; }
 
     /// <summary>Gets the claims that are ready to start, subject to limits.</summary>
@@ -49,7 +49,7 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets or sets the lowest concurrency limit that a live lease declares for this name, if any.</summary>
     public uint? MaxConcurrency { get; set; }
 
-    /// <summary>Gets or sets when the kind was first found to have jobs or schedules but no host.</summary>
+    /// <summary>Gets or sets the time when the kind was first found to have jobs or schedules but no host.</summary>
     public DateTimeOffset? UnhandledSince { get; set; }
 
     public ScheduleIndex Schedules { get; } = new();
@@ -80,7 +80,7 @@ internal sealed class WorkIndex(string id)
     /// <summary>Gets the quarantined keys, in the order in which their quarantines expire.</summary>
     public SortedSet<ClaimEntry> Quarantined { get; } = new(ClaimEntry.ByDue);
 
-    /// <summary>Gets or sets when jobs became blocked for a reason that may not resolve itself.</summary>
+    /// <summary>Gets or sets the time when jobs became blocked for a reason that may not resolve itself.</summary>
     public DateTimeOffset? BlockedSince { get; set; }
 
     public int Total { get; private set; }
@@ -215,7 +215,7 @@ internal sealed class WorkIndex(string id)
         {
             State.Waiting when entry.IsCancellationPending => PendingCancellations,
             State.Waiting when entry.OnlyIfFree => OnlyIfFree,
-            State.Succeeded or State.Cancelled => Ended,
+            State.Succeeded or State.Canceled => Ended,
             State.Failed when Rules.IsJob => Failed,
             State.Failed when Rules.RunsIndefinitely => Quarantined,
             _ => null,

@@ -22,7 +22,7 @@ internal sealed class BacklogIndex
     /// <summary>Gets the number of waiting jobs in each named partition.</summary>
     public IReadOnlyDictionary<string, int> Partitions => _partitions;
 
-    /// <summary>Gets when the oldest job became due, rounded down to the second, or 0 if none is due.</summary>
+    /// <summary>Gets the time when the oldest job became due, rounded down to the second, or 0 if none is due.</summary>
     public long FindOldestMs(long nowMs)
     {
         long first = _dueInSecond.Keys.FirstOrDefault() * 1000;

@@ -117,7 +117,7 @@ internal sealed class JobHistoryService(
                 static (index, _) =>
                     new ListHostsResponse
                     {
-                        Hosts = { index.Hosts.Values.Where(static host => !host.Lease.HasEnded).Select(host => Describe(index, host)) },
+                        Hosts = { index.Hosts.Values.Where(static host => !host.Lease.IsExpired).Select(host => Describe(index, host)) },
                     }
             )
         );

@@ -44,7 +44,7 @@ internal static class JobPeriods
     {
         period.Succeeded += run.Outcome == Outcome.Succeeded ? 1 : 0;
         period.Failed += run.Outcome == Outcome.Failed ? 1 : 0;
-        period.Cancelled += run.Outcome == Outcome.Cancelled ? 1 : 0;
+        period.Canceled += run.Outcome == Outcome.Canceled ? 1 : 0;
         period.Retried += run.Outcome == Outcome.Retried ? 1 : 0;
         if (run is { StartedMs: > 0, Outcome: not (Outcome.Lost or Outcome.Released) })
         {
@@ -61,7 +61,7 @@ internal static class JobPeriods
     {
         sum.Succeeded += part.Succeeded;
         sum.Failed += part.Failed;
-        sum.Cancelled += part.Cancelled;
+        sum.Canceled += part.Canceled;
         sum.Retried += part.Retried;
         sum.Attempts += part.Attempts;
         sum.WaitedMs += part.WaitedMs;

@@ -38,7 +38,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             {
                 Outcome.Succeeded => State.Succeeded,
                 Outcome.Failed => State.Failed,
-                _ => State.Cancelled,
+                _ => State.Canceled,
             },
             SinceMs = run.EndedMs,
             Failures = run.Failures,
@@ -79,7 +79,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             }
 
             response.Jobs.Add(ClaimExplanation.RemoveData(job));
-            response.IsArchived.Add(request.List is JobList.Succeeded or JobList.Cancelled && IsArchived(job));
+            response.IsArchived.Add(request.List is JobList.Succeeded or JobList.Canceled && IsArchived(job));
         }
 
         return response;
@@ -294,7 +294,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
             string id = resource.Id[prefix.Length..];
             for (int i = (int)Math.Clamp(id == first ? last : runs.Count, -1, runs.Count - 1); i >= 0; i--)
             {
-                if (wantsSuccesses || runs[i].Outcome == Outcome.Cancelled)
+                if (wantsSuccesses || runs[i].Outcome == Outcome.Canceled)
                 {
                     yield return (ToClaim(request.Work, runs[i]), CreateToken(i, id));
                 }

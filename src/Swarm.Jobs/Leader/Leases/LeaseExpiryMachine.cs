@@ -69,7 +69,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
                 continue;
             }
 
-            if (change.Action == ChangeAction.Remove || lease.HasEnded)
+            if (change.Action == ChangeAction.Remove || lease.IsExpired)
             {
                 if (IsSuspended(lease.Id))
                 {
@@ -78,7 +78,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
 
                 _valid.Remove(lease.Id);
                 SetExpiry(lease.Id, isLong: false, null);
-                if (change.Action == ChangeAction.Remove || lease.HasLongEnded)
+                if (change.Action == ChangeAction.Remove || lease.IsLongExpired)
                 {
                     SetExpiry(lease.Id, isLong: true, null);
                 }
@@ -115,7 +115,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
             Extend(_valid[OwnLeaseId], now);
         }
 
-        OwnLeaseId = isOwn && lease.Fate != HostLease.Types.Fate.Survived ? leaseId : OwnLeaseId;
+        OwnLeaseId = isOwn && lease.ProcessOutcome != HostLease.Types.ProcessOutcome.Survived ? leaseId : OwnLeaseId;
         Extend(lease, now);
         return lease;
     }
@@ -166,13 +166,13 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
 
     private void Extend(HostLease lease, DateTimeOffset now)
     {
-        if (!lease.HasEnded)
+        if (!lease.IsExpired)
         {
             _valid[lease.Id] = lease;
             SetExpiry(lease.Id, isLong: false, now + TimeSpan.FromMilliseconds(lease.DurationMs));
         }
 
-        if (!lease.HasLongEnded)
+        if (!lease.IsLongExpired)
         {
             uint longest = Math.Max(lease.DurationMs, lease.LongDurationMs);
             SetExpiry(lease.Id, isLong: true, now + TimeSpan.FromMilliseconds(longest));

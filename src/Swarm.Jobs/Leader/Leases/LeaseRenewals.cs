@@ -69,7 +69,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         return leaseId == _ownLeaseId
             && state.Count<Node>() == 1
             && _context.GetClusterStoppedError() is null
-            && ClaimRecords.FindLease(state, leaseId) is { HasEnded: false };
+            && ClaimRecords.FindLease(state, leaseId) is { IsExpired: false };
     }
 
     /// <summary>Waits for a quorum to confirm that this manager is still the leader for a term, without waiting for disk I/O.</summary>
@@ -87,12 +87,12 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         lease.Overload = request.Overload;
         lease.IsStarting &= request.IsStarting;
         lease.IsReplaced = false;
-        lease.Fate = lease.Fate == HostLease.Types.Fate.Died ? HostLease.Types.Fate.Unknown : lease.Fate;
+        lease.ProcessOutcome = lease.ProcessOutcome == HostLease.Types.ProcessOutcome.Crashed ? HostLease.Types.ProcessOutcome.Unknown : lease.ProcessOutcome;
 
         // Copy the endpoint to drop unknown fields, so that a host cannot store unvalidated data.
         lease.Web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease.Web;
-        lease.HasEnded = request.Release;
-        lease.HasLongEnded = request.Release;
+        lease.IsExpired = request.Release;
+        lease.IsLongExpired = request.Release;
         lease.IsReleased = request.Release;
     }
 

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Store;
-using Fate = Swarm.Api.Ext.HostLease.Types.Fate;
+using ProcessOutcome = Swarm.Api.Ext.HostLease.Types.ProcessOutcome;
 
 namespace Swarm.Jobs;
 
@@ -78,16 +78,16 @@ internal static class LeaseWrites
         // This process holds the lock on the only log, so the previous process has exited. With more nodes, a copy of it could still reach
         // a leader.
         bool endsEarlier = request.IsFirst && caller.IsLocal && !tx.All<Node>().Skip(1).Any();
-        if (!endsEarlier && earlier.Count(static lease => !lease.HasEnded) >= ClaimLimits.MaxLeasesPerNode)
+        if (!endsEarlier && earlier.Count(static lease => !lease.IsExpired) >= ClaimLimits.MaxLeasesPerNode)
         {
             throw new SwarmException(SwarmErrorCode.ResourceExhausted, "this node has too many leases. Wait for some of them to expire");
         }
 
         foreach (HostLease lease in earlier)
         {
-            HostLease replaced = lease.WithIsReplaced(true).WithFate(FindFate(lease, request));
-            replaced.HasEnded |= endsEarlier;
-            replaced.HasLongEnded |= endsEarlier;
+            HostLease replaced = lease.WithIsReplaced(true).WithProcessOutcome(GetProcessOutcome(lease, request));
+            replaced.IsExpired |= endsEarlier;
+            replaced.IsLongExpired |= endsEarlier;
             if (!replaced.Equals(lease))
             {
                 ClaimRecords.Write(tx, replaced);
@@ -130,7 +130,7 @@ internal static class LeaseWrites
     /// <summary>Updates a lease unless it has expired or been released.</summary>
     public static void Change(IStoreTransaction tx, string leaseId, Action<HostLease> change)
     {
-        if (ClaimRecords.FindLease(tx, leaseId) is { HasEnded: false } lease)
+        if (ClaimRecords.FindLease(tx, leaseId) is { IsExpired: false } lease)
         {
             change(lease);
             ClaimRecords.Write(tx, lease);
@@ -140,9 +140,9 @@ internal static class LeaseWrites
     /// <summary>Expires a lease, optionally including its long claims.</summary>
     public static void End(IStoreTransaction tx, string leaseId, bool isLong)
     {
-        if (ClaimRecords.FindLease(tx, leaseId) is { HasLongEnded: false } lease && (isLong || !lease.HasEnded))
+        if (ClaimRecords.FindLease(tx, leaseId) is { IsLongExpired: false } lease && (isLong || !lease.IsExpired))
         {
-            ClaimRecords.Write(tx, lease.WithHasEnded(true).WithHasLongEnded(isLong));
+            ClaimRecords.Write(tx, lease.WithIsExpired(true).WithIsLongExpired(isLong));
         }
     }
 
@@ -185,15 +185,15 @@ internal static class LeaseWrites
     private static QueueLimits.Types.Rate? Copy(QueueLimits.Types.Rate? rate) =>
         rate is null ? null : new() { Count = rate.Count, PeriodMs = rate.PeriodMs };
 
-    private static Fate FindFate(HostLease earlier, RenewLeaseRequest request)
+    private static ProcessOutcome GetProcessOutcome(HostLease earlier, RenewLeaseRequest request)
     {
         if (earlier.ProcessId == request.Create.ProcessId)
         {
             // A request for a lease that the process has since abandoned can arrive late.
-            return earlier.Number < request.Create.Number ? Fate.Survived : earlier.Fate;
+            return earlier.Number < request.Create.Number ? ProcessOutcome.Survived : earlier.ProcessOutcome;
         }
 
-        return earlier.Fate == Fate.Survived || request.StoppedProcessIds.Contains(earlier.ProcessId) ? Fate.Survived : Fate.Died;
+        return earlier.ProcessOutcome == ProcessOutcome.Survived || request.StoppedProcessIds.Contains(earlier.ProcessId) ? ProcessOutcome.Survived : ProcessOutcome.Crashed;
     }
 
     private static void AddOffer(IStoreTransaction tx, HostLease lease, WorkOffer offer, Dictionary<string, WorkStatus> known)

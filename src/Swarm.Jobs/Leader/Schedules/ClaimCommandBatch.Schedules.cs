@@ -38,7 +38,7 @@ internal sealed partial class ClaimCommandBatch
 
     private bool IsStillDeclared(string id)
     {
-        _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.HasEnded)];
+        _leases ??= [.. ClaimRecords.GetAllLeases(claims.Store).Where(static lease => !lease.IsExpired)];
         return _leases.SelectMany(static lease => lease.Offers).Any(offer => offer.Schedules.Any(schedule => schedule.Id == id));
     }
 

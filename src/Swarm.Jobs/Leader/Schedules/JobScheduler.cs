@@ -84,7 +84,7 @@ internal static class JobScheduler
 
         // Search all kinds: while a deployment moves a schedule to another kind, the two must agree on a winner.
         HostIndex? newest = hosts
-            .Where(host => !host.Lease.HasEnded && host.Schedules.ContainsKey(id))
+            .Where(host => !host.Lease.IsExpired && host.Schedules.ContainsKey(id))
             .MaxBy(static host => host.Lease.Position);
         if (newest is null)
         {

@@ -5,8 +5,8 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Store;
-using Missed = Swarm.Api.Ext.ScheduleRule.Types.Missed;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Misfire = Swarm.Api.Ext.ScheduleRule.Types.Misfire;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 using Overlap = Swarm.Api.Ext.ScheduleRule.Types.Overlap;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
@@ -37,7 +37,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     protected override ulong NextRunNumber => schedule.Runs + 1;
 
-    protected override int MaxCatchUp => schedule.Rule.Missed == Missed.RunAll ? (int)schedule.Rule.MaxMissed : 1;
+    protected override int MaxCatchUp => schedule.Rule.Misfire == Misfire.RunAll ? (int)schedule.Rule.MaxMisfires : 1;
 
     // An application can set a schedule per customer, so those must stay small, and cheap after a long outage.
     protected override bool HasShortHistory => !schedule.IsDeclared;
@@ -76,7 +76,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         {
             JobRun.Types.Outcome.Succeeded => State.Succeeded,
             JobRun.Types.Outcome.Failed => State.Failed,
-            JobRun.Types.Outcome.Cancelled => State.Cancelled,
+            JobRun.Types.Outcome.Canceled => State.Canceled,
             _ => State.Waiting,
         };
         return copy;
@@ -95,7 +95,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     /// <summary>Cancels the occurrences that no host has ever received. The overlap limit bounds their number.</summary>
     public static void CancelUnstarted(ClaimTransaction claims, JobSchedule stored)
     {
-        foreach (PlannedRun run in stored.Status.History.Where(static run => run.Outcome == Outcome.Running))
+        foreach (ScheduleOccurrence run in stored.Status.History.Where(static run => run.Outcome == Outcome.Running))
         {
             if (claims.Find(ClaimIds.Of(stored.Work, FormatKey(stored, run))) is { State: State.Waiting, FencingToken: 0 } job)
             {
@@ -109,11 +109,11 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public static ScheduleRule Validate(ScheduleRule? rule)
     {
         ClaimErrors.Require(
-            rule is { MaxMissed: <= ClaimLimits.MaxMisfires }
+            rule is { MaxMisfires: <= ClaimLimits.MaxMisfires }
                 && ClaimIds.IsValidKey(rule.Expression)
                 && ClaimIds.IsValidKey(rule.TimeZone)
                 && Enum.IsDefined(rule.Dialect)
-                && Enum.IsDefined(rule.Missed)
+                && Enum.IsDefined(rule.Misfire)
                 && Enum.IsDefined(rule.Overlap),
             "the schedule is not valid"
         );
@@ -122,8 +122,8 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             Expression = rule.Expression,
             Dialect = rule.Dialect,
             TimeZone = rule.TimeZone,
-            Missed = rule.Missed,
-            MaxMissed = rule.MaxMissed,
+            Misfire = rule.Misfire,
+            MaxMisfires = rule.MaxMisfires,
             Overlap = rule.Overlap,
         };
     }
@@ -182,23 +182,23 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
         CronOverlap overlap = schedule.Rule.Overlap switch
         {
-            _ when schedule.Rule.Missed == Missed.RunAll => CronOverlap.Wait,
+            _ when schedule.Rule.Misfire == Misfire.RunAll => CronOverlap.Wait,
             Overlap.Wait => CronOverlap.Wait,
             Overlap.Replace => CronOverlap.Replace,
             _ => CronOverlap.Skip,
         };
-        rule = rule.With(overlap, schedule.Rule.Missed == Missed.Skip ? rule.Deadline : NoDeadline);
+        rule = rule.With(overlap, schedule.Rule.Misfire == Misfire.Skip ? rule.Deadline : NoDeadline);
         _rule = rule;
         return true;
     }
 
-    protected override bool HasFinished(PlannedRun run, out string? failure)
+    protected override bool HasFinished(ScheduleOccurrence run, out string? failure)
     {
         Claim? job = FindJob(run);
         failure = job?.State switch
         {
             null => "the job was deleted",
-            State.Cancelled => "the job was canceled",
+            State.Canceled => "the job was canceled",
             State.Failed => schedule.IsDeclared ? job.Error : job.Error[..Math.Min(job.Error.Length, MaxShortReason)],
             _ => null,
         };
@@ -212,7 +212,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         bool hasChanged = false;
 
         // Clear the alert for a failed run that an operator has successfully retried.
-        foreach (PlannedRun run in schedule.Status.History)
+        foreach (ScheduleOccurrence run in schedule.Status.History)
         {
             if (run.Outcome == Outcome.Failed && FindJob(run) is { State: State.Succeeded })
             {
@@ -230,8 +230,8 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public void Store(ClaimTransaction claims)
     {
         // Delete failed jobs as they leave the schedule's history, or a handler that always fails would fill its queue.
-        IEnumerable<PlannedRun> forgotten = schedule.Status.History.ExceptBy(Status.History.Select(GetKey), GetKey);
-        foreach (PlannedRun run in forgotten.Where(static run => run.Outcome == Outcome.Failed))
+        IEnumerable<ScheduleOccurrence> forgotten = schedule.Status.History.ExceptBy(Status.History.Select(GetKey), GetKey);
+        foreach (ScheduleOccurrence run in forgotten.Where(static run => run.Outcome == Outcome.Failed))
         {
             if (FindJob(run, claims.Store) is { State: State.Failed } failed)
             {
@@ -253,7 +253,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
     private void CancelReplaced(ClaimTransaction claims)
     {
-        foreach (PlannedRun run in schedule.Status.History.Where(run => run.Outcome == Outcome.Running && !IsParallel))
+        foreach (ScheduleOccurrence run in schedule.Status.History.Where(run => run.Outcome == Outcome.Running && !IsParallel))
         {
             if (FindJob(run, claims.Store) is { } job)
             {
@@ -262,7 +262,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         }
     }
 
-    private void AddJob(ClaimTransaction claims, JobSchedule changed, PlannedRun run)
+    private void AddJob(ClaimTransaction claims, JobSchedule changed, ScheduleOccurrence run)
     {
         if (FindJob(run, claims.Store) is not null)
         {
@@ -283,15 +283,15 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         claims.Enqueue(claim);
     }
 
-    private string GetKey(PlannedRun run) => FormatKey(schedule, run);
+    private string GetKey(ScheduleOccurrence run) => FormatKey(schedule, run);
 
-    private static string FormatKey(JobSchedule stored, PlannedRun run)
+    private static string FormatKey(JobSchedule stored, ScheduleOccurrence run)
     {
         DateTime time = run.Times.First.ToDateTime();
         string text = time.ToString(time.Second == 0 ? "yyyy-MM-dd'T'HH:mm'Z'" : "yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         return HasDedicatedKind(stored) ? text : $"{stored.Id}@{text}";
     }
 
-    private Claim? FindJob(PlannedRun run, IStoreReader? state = null) =>
+    private Claim? FindJob(ScheduleOccurrence run, IStoreReader? state = null) =>
         ClaimRecords.FindClaim(state ?? head, ClaimIds.Of(work.Id, GetKey(run)));
 }

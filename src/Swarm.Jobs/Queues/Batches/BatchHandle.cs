@@ -27,7 +27,7 @@ internal sealed class BatchHandle(string kind, string key, IServiceProvider serv
             Pending = batch.Open,
             Succeeded = batch.Ended.Succeeded,
             Failed = batch.Ended.Failed,
-            Canceled = batch.Ended.Cancelled,
+            Canceled = batch.Ended.Canceled,
             IsClosed = batch.IsClosed,
         };
     }

@@ -41,7 +41,7 @@ internal sealed class HostedAttempt : JobAttempt
 
             return run.Stop switch
             {
-                StopReason.Cancelled => JobCancellationReason.Canceled,
+                StopReason.Canceled => JobCancellationReason.Canceled,
                 StopReason.TimedOut => JobCancellationReason.Timeout,
                 StopReason.Shutdown => JobCancellationReason.Shutdown,
                 _ => JobCancellationReason.LeaseLost,
@@ -110,7 +110,7 @@ internal sealed class HostedAttempt : JobAttempt
         {
             Succeeded = counts.Succeeded,
             Failed = counts.Failed,
-            Canceled = counts.Cancelled,
+            Canceled = counts.Canceled,
         };
 }
 

@@ -253,7 +253,7 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
             {
                 DurationMs = (long)runner.ApplicationTime.GetElapsedTime(started).TotalMilliseconds,
                 TraceId = operation.TraceId ?? traceOfCaller,
-                HasData = options.KeepsArgumentsInHistory,
+                HasData = options.KeepArgumentsInHistory,
             };
         }
     }

@@ -49,8 +49,8 @@ internal sealed record ScheduleParser(CronDialect? Dialect, string TimeZone = "U
             Expression = cron,
             Dialect = (ScheduleRule.Types.Dialect)dialect,
             TimeZone = timeZone,
-            Missed = (ScheduleRule.Types.Missed)options.Misfire,
-            MaxMissed = options.Misfire == MisfirePolicy.RunAll ? (uint)options.MaxMisfires : 0,
+            Misfire = (ScheduleRule.Types.Misfire)options.Misfire,
+            MaxMisfires = options.Misfire == MisfirePolicy.RunAll ? (uint)options.MaxMisfires : 0,
             Overlap = (ScheduleRule.Types.Overlap)options.Overlap,
         };
     }

@@ -32,10 +32,10 @@ internal sealed class LeaseMachine(string hostId, LeaseTimes times)
 
     public bool IsHeld => _validUntil is not null;
 
-    /// <summary>Gets when the work must stop, or null if the host has no lease.</summary>
+    /// <summary>Gets the time when the work must stop, or null if the host has no lease.</summary>
     public DateTimeOffset? ValidUntil => _validUntil;
 
-    /// <summary>Gets when the last renewal took effect.</summary>
+    /// <summary>Gets the time when the last renewal took effect.</summary>
     public DateTimeOffset RenewedAt { get; private set; }
 
     public int LostLeases => _number;

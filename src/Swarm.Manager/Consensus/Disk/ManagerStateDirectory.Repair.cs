@@ -60,7 +60,7 @@ public sealed partial class ManagerStateDirectory
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ulong FindRaftIdAmongOthers(string nodeId) =>
+    public ulong FindRaftIdInMultiManagerCluster(string nodeId) =>
         TranslateErrors(() =>
         {
             var members = new RaftMemberTable();
@@ -82,7 +82,7 @@ public sealed partial class ManagerStateDirectory
     public ManagerDisk? OpenOrRepairLog(ManagerKeys keys, string clusterId, string nodeId)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        ulong raftId = FindRaftIdAmongOthers(nodeId);
+        ulong raftId = FindRaftIdInMultiManagerCluster(nodeId);
         var identity = new LogIdentity(clusterId, raftId);
         return TranslateErrors(() =>
         {

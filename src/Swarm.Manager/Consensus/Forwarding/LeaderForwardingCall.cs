@@ -222,10 +222,10 @@ internal sealed class LeaderForwardingCall
         where TRequest : class
         where TResponse : class
     {
-        bool acceptsEarlierState = !_forwarded && IsRead(method) && StaleReads.IsAccepted(_context.RequestHeaders);
+        bool allowsStaleReads = !_forwarded && IsRead(method) && StaleReads.IsAccepted(_context.RequestHeaders);
         while (true)
         {
-            if (acceptsEarlierState && await GetLeaderLostTimeAsync() is { } since)
+            if (allowsStaleReads && await GetLeaderLostTimeAsync() is { } since)
             {
                 StaleReads.MarkStale(_context, since);
                 return await handler(request, _context);

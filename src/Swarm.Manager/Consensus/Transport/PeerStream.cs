@@ -6,12 +6,12 @@ namespace Swarm.Manager;
 /// <summary>Sends queued messages to a native peer over a long-lived stream. Runs in the transport's mailbox.</summary>
 internal sealed class PeerStream
 {
-    private readonly AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> _call;
+    private readonly AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchAck> _call;
     private readonly PeerQueue _queue;
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Exception? _error;
 
-    private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call, PeerQueue queue)
+    private PeerStream(AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchAck> call, PeerQueue queue)
     {
         _call = call;
         _queue = queue;
@@ -22,7 +22,7 @@ internal sealed class PeerStream
     public static async Task SendAsync(GrpcPeerConnection peer, PeerQueue queue)
     {
         int generation = peer.Connection.Generation;
-        using AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call = peer.Invoker.AsyncDuplexStreamingCall(
+        using AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchAck> call = peer.Invoker.AsyncDuplexStreamingCall(
             RaftMethods.Link,
             null,
             new CallOptions(cancellationToken: peer.Stop)

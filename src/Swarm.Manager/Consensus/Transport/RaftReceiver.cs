@@ -63,7 +63,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
 
     private async Task LinkAsync(
         IAsyncStreamReader<RaftEnvelope> batches,
-        IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+        IServerStreamWriter<Api.Ext.RaftBatchAck> answers,
         ServerCallContext context
     )
     {

@@ -39,7 +39,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     private readonly AssignmentRate _rate = new(options.AssignmentMessagesPerSecond);
     private DateTimeOffset _nextMessage;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_timers.Next, _queue.Count > 0 ? _nextMessage + QueueInterval : null);
 
     /// <summary>Opens a stream for a node, closing any previous one. The first message contains all assignments.</summary>

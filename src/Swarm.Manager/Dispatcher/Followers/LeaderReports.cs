@@ -22,7 +22,7 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
     // The leader's index from an earlier response, which this manager must catch up to.
     private ulong _awaitedIndex;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_nextReport, _deadline);
 
     /// <summary>Starts the timeout for hearing from a leader, unless it is already running.</summary>

@@ -32,7 +32,7 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
     private int _watched;
     private DateTimeOffset _leadingSince;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(heartbeats.Postpone(_absent.Next), _orphans.Next);
 
     /// <summary>

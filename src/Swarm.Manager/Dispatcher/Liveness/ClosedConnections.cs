@@ -23,7 +23,7 @@ internal sealed class ClosedConnections
     private readonly SortedDictionary<string, bool> _missing = new(StringComparer.Ordinal);
     private int _stepsLeft;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Records that a node's connection closed unexpectedly.</summary>

@@ -57,7 +57,7 @@ internal sealed class NodeLiveness
         }
     }
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
         TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
 

@@ -27,7 +27,7 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     private long _write;
     private bool _isBehind;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
 
     /// <summary>Adds a status. Call <see cref="PostNext"/> to write it.</summary>

@@ -25,7 +25,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     private readonly TimerQueue<string> _retries = new();
     private long _lastRequest;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _retries.Next;
 
     /// <summary>Gets the task-specific ID of a secret.</summary>

@@ -24,7 +24,7 @@ internal sealed class GossipPortWaits(TimeSpan delay)
     private readonly TimerQueue<string> _timers = new();
     private readonly HashSet<string> _notStored = new(StringComparer.Ordinal);
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
 
     /// <summary>Processes a new session.</summary>

@@ -32,7 +32,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     /// <summary>Gets the maximum interval between a follower's reports to the leader.</summary>
     public TimeSpan ReportPeriod => Period / 5;
 
-    /// <summary>Gets when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
+    /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => Postpone(_timers.Next);
 
     /// <summary>Sets the heartbeat period from the cluster's settings and size.</summary>

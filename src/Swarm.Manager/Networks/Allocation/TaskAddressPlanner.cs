@@ -96,7 +96,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
         bool isReported =
             task.Status?.Err == error
             && PendingReason.Of(task) == PendingReason.Networks
-            && PendingReason.SubjectOf(task) == shortage.NetworkId;
+            && PendingReason.GetSubject(task) == shortage.NetworkId;
         return new AllocationStep(task, isReported ? null : Write, shortage);
 
         // Docker clients display only the Err field.

@@ -180,7 +180,7 @@ internal sealed partial class NodeRequestsService
         {
             if (!await requests.MoveNext(client))
             {
-                await SendAsync(calls, new NodeImagesRequest { DataEnded = true });
+                await SendAsync(calls, new NodeImagesRequest { EndOfData = true });
                 return;
             }
 

@@ -39,6 +39,6 @@ internal sealed class ScheduledService(Service batchJob, IStoreReader head) : Cr
             .DefaultIfEmpty()
             .Max();
 
-    protected override bool HasFinished(PlannedRun run, out string? failure) =>
+    protected override bool HasFinished(ScheduleOccurrence run, out string? failure) =>
         BatchJobProgress.HasRunFinished(batchJob, run.Run, head, out failure);
 }

@@ -75,7 +75,7 @@ internal static class RebalancePlans
 
             if (FindSkipReason(service) is { } reason)
             {
-                plan.FixedServices.Add(new FixedService { ServiceId = service.Id, Reason = reason });
+                plan.ExcludedServices.Add(new ExcludedService { ServiceId = service.Id, Reason = reason });
                 continue;
             }
 

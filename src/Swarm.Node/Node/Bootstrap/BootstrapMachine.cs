@@ -30,8 +30,8 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
     /// <summary>Gets the name of this host.</summary>
     public string Hostname { get; init; } = "";
 
-    /// <inheritdoc cref="NodeClusterOptions.FoundingHosts"/>
-    public IReadOnlyList<string> FoundingHosts { get; init; } = [];
+    /// <inheritdoc cref="NodeClusterOptions.BootstrapHosts"/>
+    public IReadOnlyList<string> BootstrapHosts { get; init; } = [];
 
     /// <summary>
     /// Gets the state to report to other peers. After <see cref="BootstrapStep.Agree"/>, persist the peer list before reading this
@@ -109,10 +109,10 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
         }
 
         IEnumerable<string> present = others.Select(static r => r.State!.Hostname).Append(Hostname);
-        if (FoundingHosts.Except(present, StringComparer.OrdinalIgnoreCase).ToArray() is { Length: > 0 } absent)
+        if (BootstrapHosts.Except(present, StringComparer.OrdinalIgnoreCase).ToArray() is { Length: > 0 } absent)
         {
             return new BootstrapStep.Wait(
-                $"no manager is responding, and a new cluster needs the hosts {FormatAddresses(absent)} (SwarmNodeOptions.Cluster.FoundingHosts). "
+                $"no manager is responding, and a new cluster needs the hosts {FormatAddresses(absent)} (SwarmNodeOptions.Cluster.BootstrapHosts). "
                     + "Start them, because they may hold an existing cluster. Responding hosts: "
                     + $"{FormatAddresses(present.Order(StringComparer.Ordinal))}"
             );

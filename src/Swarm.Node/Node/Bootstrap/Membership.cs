@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Hosting.Life;
+using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
 using Swarm.Rpc;
 

@@ -8,7 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
-using Swarm.Hosting.Life;
+using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
@@ -23,7 +23,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 {
     /// <summary>Recovery advice for when only workers remain. Workers don't accept connections, so they look like missing peers.</summary>
     public const string AllManagersLostAdvice =
-        "Check whether a manager is still running on any host. The stored objects are lost only if none is. "
+        "Check whether a manager is still running on any host. If none is, the cluster state is lost. "
         + "In that case, restart all hosts with empty state directories";
 
     /// <summary>
@@ -371,7 +371,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         {
             DnsName = list.DnsName,
             Hostname = context.Options.NodeName,
-            FoundingHosts = context.Options.Cluster.FoundingHosts,
+            BootstrapHosts = context.Options.Cluster.BootstrapHosts,
             MinPeers = list.DnsName is null ? 2 : context.Options.Cluster.MinPeers,
         };
 

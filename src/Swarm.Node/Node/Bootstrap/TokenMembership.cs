@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Hosting.Internal;
-using Swarm.Hosting.Life;
+using Swarm.Hosting.Lifecycle;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 

@@ -234,7 +234,7 @@ internal sealed class ManagerRunner(
         }
 
         bool isRemoved = false;
-        if (Dependencies.ManagerState.FindRaftIdAmongOthers(context.Current.NodeId) is > 0 and var raftId)
+        if (Dependencies.ManagerState.FindRaftIdInMultiManagerCluster(context.Current.NodeId) is > 0 and var raftId)
         {
             var probe = new ManagerProbe(context.CreateConnector(), context.Time);
             Task<bool>[] calls = [.. managers.Others.Select(at => probe.IsRemovedByQuorumAsync(raftId, at))];

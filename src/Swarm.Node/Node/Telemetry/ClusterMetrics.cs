@@ -160,7 +160,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             : [];
 
     private static IEnumerable<KeyValuePair<string, int>> CountPending(StoreView state) =>
-        state.All<ClusterTask>().Select(PendingReason.MainOf).Where(static r => r.Length > 0).CountBy(static r => r);
+        state.All<ClusterTask>().Select(PendingReason.GetPrimary).Where(static r => r.Length > 0).CountBy(static r => r);
 
     private static IEnumerable<KeyValuePair<string, int>> CountUpdates(StoreView state) =>
         state

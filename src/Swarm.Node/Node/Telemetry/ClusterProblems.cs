@@ -101,7 +101,7 @@ internal static class ClusterProblems
     private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
     {
         string service = task.ServiceAnnotations?.Name ?? "";
-        if (PendingReason.MainOf(task).Length > 0)
+        if (PendingReason.GetPrimary(task).Length > 0)
         {
             yield return new ClusterProblem("tasks-pending", "", service);
         }

@@ -16,7 +16,7 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, Exception? Err
 
         if (ended.IsCanceled)
         {
-            return new CallOutcome(CallOutcomeKind.Cancelled);
+            return new CallOutcome(CallOutcomeKind.Canceled);
         }
 
         Exception error = ended.Exception!.InnerExceptions[0];
@@ -28,7 +28,7 @@ internal readonly record struct CallOutcome(CallOutcomeKind Kind, Exception? Err
     private static CallOutcomeKind KindOf(Exception error) =>
         error switch
         {
-            OperationCanceledException => CallOutcomeKind.Cancelled,
+            OperationCanceledException => CallOutcomeKind.Canceled,
             TaskExitException => CallOutcomeKind.Exited,
             TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared } => CallOutcomeKind.AlreadyPrepared,
             TaskControllerException { Kind: TaskControllerErrorKind.AlreadyStarted } => CallOutcomeKind.AlreadyStarted,
@@ -45,7 +45,7 @@ internal enum CallOutcomeKind
 {
     None = 0,
     Succeeded = 1,
-    Cancelled = 2,
+    Canceled = 2,
 
     /// <summary>The workload exited with a nonzero exit code.</summary>
     Exited = 4,

@@ -199,6 +199,6 @@ internal sealed class PendingWait
     {
         ExpectPending();
         _cancel.Cancel();
-        CaseContext.Require(await WaitForOutcomeAsync(), CallOutcomeKind.Cancelled, "the canceled wait");
+        CaseContext.Require(await WaitForOutcomeAsync(), CallOutcomeKind.Canceled, "the canceled wait");
     }
 }

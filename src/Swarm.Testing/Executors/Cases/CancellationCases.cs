@@ -8,7 +8,7 @@ namespace Swarm.Testing;
 internal static class CancellationCases
 {
     private const int Moments = 6;
-    private const CallOutcomeKind SucceededOrCanceled = CallOutcomeKind.Succeeded | CallOutcomeKind.Cancelled;
+    private const CallOutcomeKind SucceededOrCanceled = CallOutcomeKind.Succeeded | CallOutcomeKind.Canceled;
     private static readonly TimeSpan LongGrace = TimeSpan.FromHours(1);
 
     public static void AddTo(CaseList cases)
@@ -74,7 +74,7 @@ internal static class CancellationCases
         cancelled.Cancel();
         CaseContext.Require(
             await subject.CallAsync("wait", cancelled.Token),
-            CallOutcomeKind.Cancelled,
+            CallOutcomeKind.Canceled,
             "the wait that was canceled before it started"
         );
         for (int times = 0; times < 3; times++)
@@ -103,7 +103,7 @@ internal static class CancellationCases
         );
         cancel.Cancel();
         await bench.WaitForCompletionAsync("the canceled shutdown", shutdown);
-        CaseContext.Require(CallOutcome.Of(shutdown), CallOutcomeKind.Cancelled, "the canceled shutdown");
+        CaseContext.Require(CallOutcome.Of(shutdown), CallOutcomeKind.Canceled, "the canceled shutdown");
         await subject.TerminateAsync();
         await subject.ExpectStoppedAsync("terminate");
     }

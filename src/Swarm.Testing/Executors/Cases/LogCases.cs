@@ -157,7 +157,7 @@ internal static class LogCases
         await bench.WaitForCompletionAsync("following the logs after cancellation", follow);
         CaseContext.Require(
             CallOutcome.Of(follow),
-            CallOutcomeKind.Cancelled | CallOutcomeKind.Succeeded,
+            CallOutcomeKind.Canceled | CallOutcomeKind.Succeeded,
             "following the logs after cancellation"
         );
         ExpectLines(Lines, seen);

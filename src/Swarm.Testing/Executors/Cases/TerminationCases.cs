@@ -109,7 +109,7 @@ internal static class TerminationCases
 
     private static async Task PrepareFailureAsync(CaseContext bench)
     {
-        TaskUnderTest subject = bench.NewTask(ConformanceWork.UntilStopped with { CannotBePrepared = true });
+        TaskUnderTest subject = bench.NewTask(ConformanceWork.UntilStopped with { FailsToPrepare = true });
         for (int times = 0; times < 2; times++)
         {
             CallOutcome end = await subject.CallAsync("prepare");

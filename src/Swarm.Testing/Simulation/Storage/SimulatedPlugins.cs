@@ -14,7 +14,7 @@ internal sealed class SimulatedPlugins(SimulatedStorage storage, string node, st
 
     public IReadOnlyList<string> Names { get; } = [SimulatedStorage.PluginName];
 
-    public bool NeedDirectories => false;
+    public bool RequiresDirectories => false;
 
     public CallInvoker? Find(string name) => name == SimulatedStorage.PluginName ? this : null;
 

@@ -51,7 +51,7 @@ public sealed class GossipCipherTests
     }
 
     [Fact]
-    public void Decrypt_DamagedPackets_ReturnsNull()
+    public void Decrypt_CorruptPackets_ReturnsNull()
     {
         using GossipCipher cipher = Create(1);
         byte[] packet = cipher.EncryptPacket("hello"u8, Nonce);

@@ -196,7 +196,7 @@ public sealed class GossipGroupTests
             }
         }
 
-        // One probe and one response in each second, help for failed probes, and news about suspicions.
+        // One probe and one response in each second, help for failed probes, and broadcasts about suspicions.
         Assert.InRange(packets / (300.0 * members), 1, 10);
     }
 

@@ -13,11 +13,11 @@ public sealed class GossipSafetyTests
     private static readonly IPEndPoint Docker = IPEndPoint.Parse("10.0.0.9:7946");
 
     /// <summary>
-    /// 500 histories with loss, restarts, partitions, damaged messages and messages that arrive again. Encryption prevents most of this in
+    /// 500 histories with loss, restarts, partitions, corrupt messages and messages that arrive again. Encryption prevents most of this in
     /// reality. Afterwards, the group must repair itself.
     /// </summary>
     [Fact]
-    public void RandomHistories_WithDamagedAndReplayedMessages_EndWithAgreement()
+    public void RandomHistories_WithCorruptAndReplayedMessages_EndWithAgreement()
     {
         TestSeeds
             .Of(fast: 40, all: 500)

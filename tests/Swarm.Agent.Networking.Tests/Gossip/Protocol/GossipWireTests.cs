@@ -234,7 +234,7 @@ public sealed class GossipWireTests
     }
 
     [Fact]
-    public void DamagedMessages_HaveNoEffect()
+    public void CorruptMessages_HaveNoEffect()
     {
         GossipMachine machine = Create();
         var random = new Random(1);
@@ -260,7 +260,7 @@ public sealed class GossipWireTests
 
             if (machine.TakeOutputs().Any(static o => o is GossipOutput.NameInUse))
             {
-                // A damaged message can contain this member with another address.
+                // A corrupt message can contain this member with another address.
                 ignored += machine.Statistics.IgnoredMessages;
                 machine = Create();
             }

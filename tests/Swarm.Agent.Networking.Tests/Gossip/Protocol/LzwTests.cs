@@ -6,7 +6,7 @@ public sealed class LzwTests
     [Theory]
     [InlineData("00830404", "A")]
     [InlineData("00a93c1152e48914274fa80824687061c183090302", "TOBEORNOTTOBEORTOBEORNOT")]
-    public void Expand_KnownData_ReturnsTheOriginal(string compressed, string text) =>
+    public void Decompress_KnownData_ReturnsTheOriginal(string compressed, string text) =>
         Assert.Equal(text, System.Text.Encoding.ASCII.GetString(Lzw.Decompress(Convert.FromHexString(compressed), 100).Span));
 
     [Theory]
@@ -15,7 +15,7 @@ public sealed class LzwTests
     [InlineData(100_000, 1)]
     [InlineData(100_000, 3)]
     [InlineData(50_000, 256)]
-    public void Expand_AnyData_ReturnsTheOriginal(int length, int values)
+    public void Decompress_AnyData_ReturnsTheOriginal(int length, int values)
     {
         var random = new Random(length + values);
         byte[] data = [.. Enumerable.Range(0, length).Select(_ => (byte)random.Next(values))];
@@ -24,7 +24,7 @@ public sealed class LzwTests
     }
 
     [Fact]
-    public void Expand_MoreThanTheLimit_IsRejected()
+    public void Decompress_MoreThanTheLimit_IsRejected()
     {
         byte[] bomb = Compress(new byte[10_000_000]);
         Assert.InRange(bomb.Length, 1, 30_000);
@@ -33,7 +33,7 @@ public sealed class LzwTests
     }
 
     [Fact]
-    public void Expand_DamagedData_NeverFailsInAnotherWay()
+    public void Decompress_CorruptData_NeverFailsInAnotherWay()
     {
         var random = new Random(1);
         byte[] valid = Compress([.. Enumerable.Range(0, 5000).Select(_ => (byte)random.Next(4))]);

@@ -28,8 +28,8 @@ public sealed class AgentUsageTests
     public void MeasureUsage_TwoTasks_ReportsProcessorsAndMemoryOfBoth()
     {
         DateTimeOffset start = _world.Loop.Now;
-        _world.Executor.World["t1"].Measure = () => new TaskMeasurement { CpuTime = (_world.Loop.Now - start) * 1.5, MemoryBytes = 4096 };
-        _world.Executor.World["t2"].Measure = () => new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(7), MemoryBytes = 0 };
+        _world.Executor.World["t1"].Measure = () => new TaskResourceUsage { CpuTime = (_world.Loop.Now - start) * 1.5, MemoryBytes = 4096 };
+        _world.Executor.World["t2"].Measure = () => new TaskResourceUsage { CpuTime = TimeSpan.FromSeconds(7), MemoryBytes = 0 };
         Request(Interval);
 
         _world.Until(() => _manager.UsageReports.Count == 2, "two reports");
@@ -50,7 +50,7 @@ public sealed class AgentUsageTests
     public void MeasureUsage_Stopped_MeasuresNothing()
     {
         int measured = 0;
-        _world.Executor.World["t1"].Measure = () => new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(measured++), MemoryBytes = 0 };
+        _world.Executor.World["t1"].Measure = () => new TaskResourceUsage { CpuTime = TimeSpan.FromSeconds(measured++), MemoryBytes = 0 };
         _world.For(TimeSpan.FromMinutes(1));
         Assert.Equal(0, measured);
 
@@ -68,7 +68,7 @@ public sealed class AgentUsageTests
     public void MeasureUsage_OneTaskFails_ReportsTheOther()
     {
         _world.Executor.World["t1"].Measure = static () => throw new InvalidOperationException("no cgroup");
-        _world.Executor.World["t2"].Measure = static () => new TaskMeasurement { CpuTime = TimeSpan.Zero, MemoryBytes = 1 };
+        _world.Executor.World["t2"].Measure = static () => new TaskResourceUsage { CpuTime = TimeSpan.Zero, MemoryBytes = 1 };
         Request(Interval);
 
         _world.Until(() => _manager.UsageReports.Count == 1, "a report");
@@ -80,7 +80,7 @@ public sealed class AgentUsageTests
     public void ScaledService_MeasuresUsage_ReportsCpusAndMemoryOfEachTask()
     {
         DateTimeOffset start = _world.Loop.Now;
-        _world.Executor.World["t1"].Measure = () => new TaskMeasurement { CpuTime = (_world.Loop.Now - start) * 1.5, MemoryBytes = 4096 };
+        _world.Executor.World["t1"].Measure = () => new TaskResourceUsage { CpuTime = (_world.Loop.Now - start) * 1.5, MemoryBytes = 4096 };
         _world.Executor.World["t2"].Measure = static () => null;
         var service = new ScaledService { ServiceId = Samples.Task("t1").ServiceId, MeasuresUsage = true };
 
@@ -97,7 +97,7 @@ public sealed class AgentUsageTests
     [Fact]
     public void MeasureUsage_StreamEnds_StopsAndConnectsAgain()
     {
-        _world.Executor.World["t1"].Measure = static () => new TaskMeasurement { CpuTime = TimeSpan.Zero, MemoryBytes = 1 };
+        _world.Executor.World["t1"].Measure = static () => new TaskResourceUsage { CpuTime = TimeSpan.Zero, MemoryBytes = 1 };
         Request(Interval);
         _world.Until(() => _manager.UsageReports.Count == 1, "a report");
         FakeStream<NodeRequest> first = _manager.Requests!;

@@ -46,7 +46,7 @@ public sealed class UsageRatesTests
                 static t => t.Task,
                 t =>
                     (
-                        new TaskMeasurement { CpuTime = TimeSpan.FromSeconds(t.ProcessorSeconds), MemoryBytes = 1 },
+                        new TaskResourceUsage { CpuTime = TimeSpan.FromSeconds(t.ProcessorSeconds), MemoryBytes = 1 },
                         Samples.Start.AddSeconds(second)
                     ),
                 StringComparer.Ordinal

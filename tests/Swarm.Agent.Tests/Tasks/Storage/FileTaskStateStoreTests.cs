@@ -162,7 +162,7 @@ public sealed class FileTaskStateStoreTests : IDisposable
     [InlineData(4)]
     [InlineData(8)]
     [InlineData(20)]
-    public async Task Load_DamageBeforeTheLastWrite_ContinuesWithANewFile(int position)
+    public async Task Load_CorruptionBeforeTheLastWrite_ContinuesWithANewFile(int position)
     {
         await WriteAsync([Put("a", TaskState.Ready)]);
         long start = new FileInfo(FilePath).Length;

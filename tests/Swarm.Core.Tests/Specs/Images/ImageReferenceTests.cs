@@ -40,7 +40,7 @@ public class ImageReferenceTests
     [InlineData("a@sha256:12", "not a valid digest")]
     [InlineData("a@md5:" + Hex, "not a valid digest")]
     [InlineData(Hex, "it is an image ID")]
-    public void FindProblem_BadReference_SaysWhatIsWrong(string text, string why) =>
+    public void FindError_BadReference_SaysWhatIsWrong(string text, string why) =>
         Assert.Contains(why, ImageReference.FindError(text), StringComparison.Ordinal);
 
     // Managers accept what the grammar allows, because other engines can know other algorithms.

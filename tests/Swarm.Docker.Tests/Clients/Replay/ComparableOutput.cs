@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.DockerClients.Tests.Replay;
 
 /// <summary>
-/// Converts the output of a client to lines that are equal for equal behaviour. Ids, times, keys and what describes the machine become
+/// Converts the output of a client to lines that are equal for equal behavior. Ids, times, keys and what describes the machine become
 /// placeholders. JSON becomes one line for each value, with the names and the order of the properties.
 /// </summary>
 internal static partial class ComparableOutput

@@ -62,7 +62,7 @@ public sealed class ComparableOutputTests
     [InlineData("""{"Args":["a","b"]}""", """{"Args":["b","a"]}""")]
     [InlineData("HTTP/1.1 404 Not Found\n\n{}", "HTTP/1.1 400 Bad Request\n\n{}")]
     [InlineData("a\na", "a")]
-    public void Compare_OtherBehaviour_IsDifferent(string recorded, string repeated) => Assert.NotEmpty(Compare(recorded, repeated));
+    public void Compare_OtherBehavior_IsDifferent(string recorded, string repeated) => Assert.NotEmpty(Compare(recorded, repeated));
 
     [Fact]
     public void Compare_PartialRun_AcceptsMoreLines()

@@ -20,7 +20,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class JoinFuzzTests
 {
     [Fact]
-    public Task CallsWithoutACertificate_NeverFailInternally_AndNeverAdmitAStranger() => Fuzzer.RunAsync(Target.StartAsync);
+    public Task CallsWithoutACertificate_NeverFailInternally_AndNeverAdmitAnUnknownPeer() => Fuzzer.RunAsync(Target.StartAsync);
 
     private sealed class FormationFeature(ServerServiceDefinition service) : BuiltInFeature
     {

@@ -39,7 +39,7 @@ public sealed class PeerListTests
     [InlineData("far nowhere", "x", "", "192.0.2.201:4242", "far:4242 0.0.0.0:4242 192.0.2.201:4242")]
     [InlineData("all:5000", "x", "", "", "127.0.0.1:5000 127.0.0.1:5000 ")]
     [InlineData("far nowhere", "x", "", "", null)]
-    public async Task FindOwn_ByNameOrAddress_SelectsTheAddresses(
+    public async Task FindLocalPeer_ByNameOrAddress_SelectsTheAddresses(
         string peers,
         string host,
         string listen,
@@ -55,14 +55,14 @@ public sealed class PeerListTests
     }
 
     [Fact]
-    public async Task FindOwn_PeersHaveOnlyIPv6_ListensOnIPv6() =>
+    public async Task FindLocalPeer_PeersHaveOnlyIPv6_ListensOnIPv6() =>
         Assert.Equal(
             "[::]:4242",
             (await Create("self six").FindLocalPeerAsync(Defaults, "this-host", TestContext.Current.CancellationToken))?.Listen
         );
 
     [Fact]
-    public async Task FindOwn_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
+    public async Task FindLocalPeer_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
     {
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>
             Create("127.0.0.1:5000 127.0.0.1:5001").FindLocalPeerAsync(Defaults, "this-host", TestContext.Current.CancellationToken)

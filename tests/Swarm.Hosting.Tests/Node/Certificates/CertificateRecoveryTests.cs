@@ -156,9 +156,9 @@ public sealed class CertificateRecoveryTests : IDisposable
             Assert.Equal(root, joined.Credentials.Current!.RootPem);
         });
 
-    // After a restart, each node would reject such a root as damaged.
+    // After a restart, each node would reject such a root as corrupt.
     [Fact]
-    public void Root_WithADamagedSignature_IsRejected() =>
+    public void Root_WithACorruptSignature_IsRejected() =>
         _world.Run(async () =>
         {
             SwarmNode manager = await _world.StartAsync(_world.AddMachine("a"));

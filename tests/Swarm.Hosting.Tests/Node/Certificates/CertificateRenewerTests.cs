@@ -36,7 +36,7 @@ public sealed class CertificateRenewerTests
     }
 
     [Fact]
-    public void Time_RenewsBetweenHalfAndFourFifthsOfTheLife_AgainAndAgain()
+    public void Time_RenewsBetweenHalfAndFourFifthsOfTheLifetime_AgainAndAgain()
     {
         SimulatedCluster cluster = Start();
         SwarmNode worker = cluster.Nodes[1].Node!;

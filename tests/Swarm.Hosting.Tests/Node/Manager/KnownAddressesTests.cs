@@ -8,7 +8,7 @@ namespace Swarm.Hosting.Tests;
 public sealed class KnownAddressesTests
 {
     [Fact]
-    public void AddressOfANewManager_IsKnownAfterASecond_AndAStrangerNever()
+    public void AddressOfANewManager_IsKnownAfterASecond_AndAnUnknownPeerNever()
     {
         using var world = new NodeWorld();
         world.Run(async () =>

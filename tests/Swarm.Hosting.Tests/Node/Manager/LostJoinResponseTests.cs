@@ -64,7 +64,7 @@ public sealed class LostJoinResponseTests : IDisposable
         });
 
     [Fact]
-    public void FirstStart_TheTransportThrows_EndsWithItsError() =>
+    public void Bootstrap_TheTransportThrows_EndsWithItsError() =>
         _world.Run(async () =>
         {
             SimulatedMachine machine = _world.AddMachine("a");

@@ -16,7 +16,7 @@ public sealed class HostCostTests
 {
     private const int Repeats = 100;
 
-    // Without optimisations, each call of an async method allocates.
+    // Without optimizations, each call of an async method allocates.
 #if DEBUG
     private const int BytesFactor = 2;
 #else

@@ -33,7 +33,7 @@ internal enum HostFaultKind
     /// <summary>All faults end.</summary>
     Heal,
 
-    /// <summary>The application blocks all threads of its pool for some time. The vital threads run.</summary>
+    /// <summary>The application blocks all threads of its pool for some time. The dedicated threads keep running.</summary>
     BlockPool,
 
     /// <summary>Each piece of work waits for the thread pool, until the next <see cref="Heal"/>.</summary>
@@ -75,9 +75,10 @@ internal enum HostFaultKind
     FillQueue,
 
     /// <summary>
-    /// One file of a manager is damaged. Often, a second manager is behind, and the third one is off for a while. Nothing that was acknowledged is lost.
+    /// One file of a manager is corrupt. Often, a second manager is behind, and the third one is off for a while.
+    /// Nothing that was acknowledged is lost.
     /// </summary>
-    DamageFile,
+    CorruptFile,
 
     /// <summary>The network has a <see cref="GrayFault"/>. Healthy hosts keep their leases, their jobs finish, and they hear each other.</summary>
     GrayNetwork,
@@ -154,7 +155,7 @@ internal sealed record HostFault(
         {
             HostFaultGroup.Load => LoadKinds,
             HostFaultGroup.Jobs => JobKinds,
-            HostFaultGroup.Disks => [HostFaultKind.DamageFile],
+            HostFaultGroup.Disks => [HostFaultKind.CorruptFile],
             HostFaultGroup.Network => [HostFaultKind.GrayNetwork],
             _ => Kinds,
         };

@@ -53,7 +53,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     }
 
     /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
-    /// <param name="faultsEnded">If set, a planned time after it must have run.</param>
+    /// <param name="faultsEnded">If set, an occurrence after it must have run.</param>
     public string? FindProblem(DateTimeOffset? faultsEnded)
     {
         if (
@@ -184,7 +184,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         [
             .. ClaimRecords
                 .GetAllLeases(leader.Writer.Committed)
-                .Where(static lease => !lease.HasEnded)
+                .Where(static lease => !lease.IsExpired)
                 .Select(static lease => lease.NodeId),
         ];
         if (hosts.Machines.FirstOrDefault(m => !leased.Contains(m.Node.NodeId)) is { } disguised)

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Outcome = Swarm.Api.Ext.PlannedRun.Types.Outcome;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>Checks a schedule for each minute: no planned time runs twice, and each one has run or was reported.</summary>
+/// <summary>Checks a schedule for each minute: no occurrence runs twice, and each one has run or was reported.</summary>
 /// <param name="hasCompleted">Gets whether the code of a run has really completed.</param>
-internal sealed class ScheduleRules(Func<PlannedRun, bool> hasCompleted)
+internal sealed class ScheduleRules(Func<ScheduleOccurrence, bool> hasCompleted)
 {
-    // The planned times that have started a run, and all reports about planned times.
-    private readonly Dictionary<DateTimeOffset, PlannedRun> _runs = [];
+    // The occurrences that have started a run, and all reports about occurrences.
+    private readonly Dictionary<DateTimeOffset, ScheduleOccurrence> _runs = [];
     private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
     private DateTimeOffset? _firstPlanned;
     private ScheduleStatus? _schedule;
@@ -17,7 +17,7 @@ internal sealed class ScheduleRules(Func<PlannedRun, bool> hasCompleted)
     public string? Observe(ScheduleStatus stored)
     {
         _schedule = stored;
-        foreach (PlannedRun entry in stored.History)
+        foreach (ScheduleOccurrence entry in stored.History)
         {
             DateTimeOffset first = entry.Times.First.ToDateTimeOffset();
             DateTimeOffset last = entry.Times.Last.ToDateTimeOffset();
@@ -25,7 +25,7 @@ internal sealed class ScheduleRules(Func<PlannedRun, bool> hasCompleted)
             _firstPlanned ??= first;
             if (entry.Outcome is Outcome.Running or Outcome.Ran or Outcome.Failed)
             {
-                if (_runs.TryGetValue(first, out PlannedRun? known) && known.Run != entry.Run)
+                if (_runs.TryGetValue(first, out ScheduleOccurrence? known) && known.Run != entry.Run)
                 {
                     return $"the planned time {first:u} has started the runs {known.Run} and {entry.Run}";
                 }

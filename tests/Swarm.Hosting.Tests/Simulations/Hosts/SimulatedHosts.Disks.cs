@@ -3,12 +3,12 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-// Damaged files of managers.
+// Corrupt manager files.
 internal sealed partial class SimulatedHosts
 {
-    private void DamageFile(HostFault fault)
+    private void CorruptFile(HostFault fault)
     {
-        // Only a minority may be damaged, so no earlier fault may still replace a manager.
+        // Only a minority may be corrupted, so no earlier fault may still replace a manager.
         SettleCompletely();
         string cluster = FindLeader()!.Node.ClusterId;
         HostMachine[] managers =

@@ -42,7 +42,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
         // With a short delay, managers are replaced during other faults.
         _replacementDelay = TimeSpan.FromSeconds(Pick(20, 20, 30, 30, 45, 60, 60, 300));
-        Authority = new SimulatedAuthority(Loop);
+        Authority = new SimulatedCa(Loop);
         Shop = new SimulatedShop(Loop);
         Sharing = new SimulatedSharing(this);
         Broadcast = new SimulatedBroadcast(Loop, () => Shop.IsOpen);
@@ -74,7 +74,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
     public SimulatedStorage Storage { get; } = new();
 
-    public SimulatedAuthority Authority { get; }
+    public SimulatedCa Authority { get; }
 
     /// <summary>Starts all machines, and waits for a leader.</summary>
     public void StartMachines()
@@ -123,8 +123,8 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             case HostFaultKind.GrayNetwork:
                 BreakNetwork(machine, Machines[fault.Other]);
                 break;
-            case HostFaultKind.DamageFile:
-                DamageFile(fault);
+            case HostFaultKind.CorruptFile:
+                CorruptFile(fault);
                 break;
             case >= HostFaultKind.PoisonJob:
                 BurdenWithJobs(machine, fault);
@@ -179,7 +179,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
     }
 
     /// <summary>Ends all faults, and waits until all rules hold.</summary>
-    /// <param name="withSchedule">True to also wait until a planned time that comes after the faults has run.</param>
+    /// <param name="withSchedule">True to also wait until an occurrence that comes after the faults has run.</param>
     /// <exception cref="InvariantViolationException">A rule does not hold in time.</exception>
     public void Settle(bool withSchedule)
     {
@@ -371,7 +371,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             foreach (string key in work.QuarantinedKeys)
             {
                 if (
-                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.DeadLeaseIds.Count(Shop.WasKilled)
+                    ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.CrashedLeaseIds.Count(Shop.WasKilled)
                     >= ClaimLimits.MaxCrashes
                 )
                 {

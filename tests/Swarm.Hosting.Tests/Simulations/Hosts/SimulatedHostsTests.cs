@@ -146,7 +146,7 @@ public sealed class SimulatedHostsTests
     }
 
     [Fact]
-    public void HostWithABlockedPoolIsCutOff_ItsTokensAreCancelledInTime() =>
+    public void HostWithABlockedPoolIsCutOff_ItsTokensAreCanceledInTime() =>
         Run(
             ThreeHosts,
             "of being canceled, so another host may now run it concurrently. The host is overloaded: work has been waiting",

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
 /// Runs a random sequence of commands and faults in <see cref="SimulatedManagers"/>. At the end, each node must do what was commanded last.

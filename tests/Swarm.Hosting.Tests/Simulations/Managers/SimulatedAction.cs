@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Core.Internal;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>A command of the operator or a fault, for <see cref="SimulatedManagers"/>.</summary>
 /// <param name="Kind">The kind of the action.</param>

@@ -7,7 +7,7 @@ using Swarm.Raft;
 using Swarm.Runtime;
 using Swarm.Testing;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
 /// The commands of an operator, together with faults. Each node can become a manager, crash, stay off, move to another address, lose its

@@ -5,7 +5,7 @@ using Swarm.Manager;
 using Swarm.Raft;
 using Swarm.Store;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
 /// Compares the nodes of <see cref="SimulatedManagers"/> with the last commands. It checks the stored nodes, the members of the Raft group,

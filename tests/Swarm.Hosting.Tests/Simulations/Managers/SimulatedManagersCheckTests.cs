@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>Tests that the simulation of managers finds nodes that do not do what was commanded last.</summary>
 public sealed class SimulatedManagersCheckTests

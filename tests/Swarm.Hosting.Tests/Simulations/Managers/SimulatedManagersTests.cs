@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
 /// Runs complete nodes through random commands and faults. <c>eng/checks/simulate.sh managers</c> runs any number of seeds, and can repeat one.

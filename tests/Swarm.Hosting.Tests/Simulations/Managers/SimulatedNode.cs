@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>A machine of <see cref="SimulatedManagers"/>, with what the operator has commanded.</summary>
 internal sealed class SimulatedNode(int number) : SimulatedMachine($"node-{number}", number)

@@ -8,7 +8,7 @@ using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
 /// The operator of <see cref="SimulatedManagers"/>. It repeats each command until a manager accepts or rejects it, also if the node

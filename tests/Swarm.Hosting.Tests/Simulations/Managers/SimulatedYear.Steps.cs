@@ -8,7 +8,7 @@ using Swarm.Core.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Testing;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>The faults and the requests of the operator. Each step returns true if it had an effect.</summary>
 internal sealed partial class SimulatedYear

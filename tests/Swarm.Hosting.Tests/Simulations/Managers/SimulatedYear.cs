@@ -10,7 +10,7 @@ using Swarm.Raft;
 using Swarm.Store;
 using Swarm.Testing;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
 /// Runs a cluster with three managers for many days. It executes steps, and skips the quiet time between them. After each step and each

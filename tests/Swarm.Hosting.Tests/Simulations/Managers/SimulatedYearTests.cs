@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>Runs each event of a simulated year once. <c>eng/checks/soak.sh year</c> runs a complete year instead.</summary>
 [Slow]

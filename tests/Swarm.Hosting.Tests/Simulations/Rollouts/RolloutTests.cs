@@ -319,7 +319,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
-    public void FirstStart_PodsBecomeReady_OnlyWhenThreeManagersVote_AndReplicasAreSpread()
+    public void Bootstrap_PodsBecomeReady_OnlyWhenThreeManagersVote_AndReplicasAreSpread()
     {
         _world.Until(() => Platform.Pods.Exists(static pod => pod.IsReady), "a pod is ready");
 
@@ -328,7 +328,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
-    public void FirstStart_APodIsReplacedBeforeTheClusterExists_TheOthersDoNotWaitForever()
+    public void Bootstrap_APodIsReplacedBeforeTheClusterExists_TheOthersDoNotWaitForever()
     {
         _world.Until(() => Platform.History.Contains("all peers have responded", StringComparison.Ordinal), "the pods agree");
 
@@ -339,7 +339,7 @@ public sealed class RolloutTests : IDisposable
     }
 
     [Fact]
-    public void FirstStart_DnsIsOld_TheLogGivesNoAdviceToChangeThePeers()
+    public void Bootstrap_DnsIsOld_TheLogGivesNoAdviceToChangeThePeers()
     {
         Platform.DnsCacheTime = TimeSpan.FromSeconds(30);
         Platform.Replicas = 2;

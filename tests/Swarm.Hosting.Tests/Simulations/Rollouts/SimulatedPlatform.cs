@@ -33,7 +33,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
     /// <summary>Gets the pods of a StatefulSet that find no machine. DNS does not list them.</summary>
     public HashSet<string> Pending { get; } = [];
 
-    public string[] FoundingHosts { get; set; } = [];
+    public string[] BootstrapHosts { get; set; } = [];
 
     public int Replicas { get; set; } = 3;
 
@@ -138,7 +138,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
             options.Secret = pod.Template.Secret;
             options.Cluster.PreviousSecret = pod.Template.PreviousSecret;
             options.Cluster.MinPeers = MinPeers;
-            options.Cluster.FoundingHosts = FoundingHosts;
+            options.Cluster.BootstrapHosts = BootstrapHosts;
             options.Storage.IsEphemeral = !HasVolumes;
         });
         node.Services.Configure<HostOptions>(host => host.ShutdownTimeout = ShutdownTimeout);

@@ -102,7 +102,7 @@ public sealed class TwoClustersTests
     public void FoundingHosts_ArePending_TheOtherPodsCreateNoCluster()
     {
         using var world = new World(seed: 5);
-        world.Platform.FoundingHosts = ["pod-0", "pod-1", "pod-2"];
+        world.Platform.BootstrapHosts = ["pod-0", "pod-1", "pod-2"];
         world.Create(Older);
 
         world.RunOnly(Younger);
@@ -283,7 +283,7 @@ public sealed class TwoClustersTests
                 FindLeader(numbers) is not null && PodsOf(numbers).All(static pod => pod.Works && pod.Node.Status.SessionManager.Length > 0)
             );
             SimulatedPod pod = FindLeader(numbers)!;
-            Call(pod, () => pod.Node.Client.Clusters.PreferAsync());
+            Call(pod, () => pod.Node.Client.Clusters.MarkPreferredAsync());
         }
 
         public void AssertKeptJobs() =>

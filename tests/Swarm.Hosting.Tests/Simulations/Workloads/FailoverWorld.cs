@@ -12,7 +12,7 @@ using Swarm.Runtime;
 using Swarm.Store;
 using Swarm.Testing;
 
-namespace Swarm.Hosting.Tests.Life;
+namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>A workload for three managers and some workers. Each node runs two copies of a service, and can run leader-only work.</summary>
 internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>

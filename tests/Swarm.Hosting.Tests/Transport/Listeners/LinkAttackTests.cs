@@ -10,7 +10,7 @@ using Swarm.Rpc.Links;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Attacks the links of a real server as a stranger, a worker and a former manager.</summary>
+/// <summary>Attacks the links of a real server as an unknown peer, a worker and a former manager.</summary>
 public sealed class LinkAttackTests : IAsyncLifetime
 {
     private const string Heartbeat = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
@@ -56,7 +56,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     [InlineData("other authority", null)]
     [InlineData("same name", null)]
     [InlineData("expired", null)]
-    public async Task Stranger_GetsNoLink_AndItsCallsReachNoService(string kind, uint? greeting)
+    public async Task UnknownPeer_GetsNoLink_AndItsCallsReachNoService(string kind, uint? greeting)
     {
         NodeCredentials? credentials = kind switch
         {
@@ -78,7 +78,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Stranger_BeginsManyHandshakes_TheOldestEnd_AndANodeGetsItsLink()
+    public async Task UnknownPeer_BeginsManyHandshakes_TheOldestEnd_AndANodeGetsItsLink()
     {
         List<Socket> silent = [];
         byte[] hello = [22, 3, 1, 1, 0, .. LinkFrames.Protocol.Protocol.Span];
@@ -97,7 +97,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Stranger_KeepsTheThreadOfItsHandshakeBusy_ANodeGetsItsLink()
+    public async Task UnknownPeer_KeepsTheThreadOfItsHandshakeBusy_ANodeGetsItsLink()
     {
         var busy = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var ended = new ManualResetEventSlim();
@@ -123,7 +123,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
     [Theory]
     [InlineData("w1", NodeRole.Worker)]
     [InlineData("demoted", NodeRole.Manager)]
-    public async Task Worker_ClaimsToForwardForAManager_ReachesOnlyVitalMethods_AndNeverAsAManager(string id, NodeRole role)
+    public async Task Worker_ClaimsToForwardForAManager_ReachesOnlyCriticalMethods_AndNeverAsAManager(string id, NodeRole role)
     {
         Metadata forged = ForwardedIdentity.Write(new CallerIdentity(CallerRole.Manager, "manager1", TlsCluster.Id), "192.0.2.1:1");
         using RawLink link = await ConnectAsync(id, role);

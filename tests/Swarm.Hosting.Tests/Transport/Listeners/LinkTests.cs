@@ -21,7 +21,7 @@ public sealed class LinkTests
     private readonly TlsCluster _cluster = new();
 
     [Fact]
-    public async Task OnlyVitalMethods_UseALink()
+    public async Task OnlyCriticalMethods_UseALink()
     {
         await using RpcServer server = await ServeAsync();
         await using IRpcConnection connection = Connect(server, new(_cluster.Issue("w1", NodeRole.Worker)));

@@ -97,11 +97,11 @@ public class MethodRoleTests : IAsyncLifetime
     }
 
     [Fact]
-    public Task CertificateOfAnotherAuthority_IsRejectedByTheConnection() =>
+    public Task CertificateOfAnotherCa_IsRejectedByTheConnection() =>
         CheckRejectedAsync(_cluster.Foreign(new TlsCluster().Ca, "manager2", NodeRole.Manager));
 
     [Fact]
-    public Task CertificateOfRogueAuthorityOfTheSameName_IsRejectedByTheConnection() =>
+    public Task CertificateOfRogueCaOfTheSameName_IsRejectedByTheConnection() =>
         CheckRejectedAsync(_cluster.Foreign(_cluster.Rogue(), "manager1", NodeRole.Manager));
 
     [Fact]

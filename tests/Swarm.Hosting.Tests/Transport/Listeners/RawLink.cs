@@ -35,7 +35,7 @@ internal sealed class RawLink(SslStream tls) : IDisposable
             }
         );
         var link = new RawLink(tls);
-        link.MaxCalls = await link.ReadAsync() is { } greeting ? LinkGreeting.Parser.ParseFrom(greeting.Payload).MaxCalls : null;
+        link.MaxCalls = await link.ReadAsync() is { } greeting ? LinkHandshake.Parser.ParseFrom(greeting.Payload).MaxCalls : null;
         return link;
     }
 

@@ -51,7 +51,7 @@ public sealed class ServerLogTests
         Assert.Empty(log.Categories);
     }
 
-    // Kestrel can fail the read of a cancelled call before it cancels the token of the call.
+    // Kestrel can fail the read of a canceled call before it cancels the token of the call.
     [Theory]
     [InlineData("The client reset the request stream.", 0)]
     [InlineData("No space left on device", 1)]

@@ -39,7 +39,7 @@ internal sealed class TlsCluster
         Ca.IssueClientCredentials(id, isReadOnly, organization, TimeSpan.FromDays(1), now ?? DateTimeOffset.UtcNow);
 
     /// <summary>
-    /// Creates the credentials of an attacker: another authority issued the certificate, but the credentials trust this cluster.
+    /// Creates the credentials of an attacker: another CA issued the certificate, but the credentials trust this cluster.
     /// </summary>
     public NodeCredentials Foreign(ClusterCa other, string id, NodeRole role)
     {
@@ -47,7 +47,7 @@ internal sealed class TlsCluster
         return theirs.WithRoot(OperatingSystemCertificateIssuer.Instance, Ca.CertificatePem);
     }
 
-    /// <summary>Creates an authority whose root has the same subject and dates, but another key.</summary>
+    /// <summary>Creates a CA whose root has the same subject and dates, but another key.</summary>
     public ClusterCa Rogue()
     {
         using X509Certificate2 real = PemCertificates.Read(Ca.CertificatePem)[0];
@@ -139,7 +139,7 @@ internal sealed class TlsCluster
             .CreateConnector(trust)
             .Connect(server.RemoteEndPoint!.ToString(), serverName);
 
-    /// <summary>Connects as a node does: vital methods use a link if the server permits it.</summary>
+    /// <summary>Connects as a node does: critical methods use a link if the server permits it.</summary>
     public static IRpcConnection ConnectWithLinks(RpcServer server, RpcTrust trust) =>
         new LinkConnector(trust, new RpcClientOptions { ConnectTimeout = TestLimits.Hang }, new ThreadPoolMailboxFactory())
         {

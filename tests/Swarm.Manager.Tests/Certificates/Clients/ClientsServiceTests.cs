@@ -36,7 +36,7 @@ public sealed class ClientsServiceTests
     }
 
     [Fact]
-    public void Create_SeveralClients_OpensTheAuthorityOnce()
+    public void Create_SeveralClients_OpensTheCaOnce()
     {
         _world.Create("alice");
         CertificateKeyPair first = _world.Manager.Issuer.Roots[^1];

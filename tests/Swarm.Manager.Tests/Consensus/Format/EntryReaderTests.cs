@@ -85,7 +85,7 @@ public sealed class EntryReaderTests
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before - entry.Length) / Tasks, 0, 400);
     }
 
-    // Damaged entries must have the same effect on all managers, also on managers that use only the protobuf parser.
+    // Corrupt entries must have the same effect on all managers, also on managers that use only the protobuf parser.
     [Fact]
     public void Read_AnyBytes_HasTheResultOfTheParser()
     {

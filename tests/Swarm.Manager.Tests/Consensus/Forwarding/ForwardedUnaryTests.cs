@@ -60,7 +60,7 @@ public sealed class ForwardedUnaryTests
     }
 
     [Fact]
-    public void Deadline_IsCarried_AndTheLeaderIsCancelled()
+    public void Deadline_IsCarried_AndTheLeaderIsCanceled()
     {
         var world = new ForwardingWorld();
         world.Lead(1);
@@ -100,7 +100,7 @@ public sealed class ForwardedUnaryTests
     }
 
     [Fact]
-    public void NoLeader_AReadThatAcceptsAnEarlierState_RunsHere_AndSaysSinceWhen()
+    public void NoLeader_AStaleRead_RunsHere_AndSaysSinceWhen()
     {
         var world = new ForwardingWorld();
         world.Lead(1);

@@ -6,7 +6,7 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Manager.Tests.Roles;
 
-/// <summary>Tests how the leader keeps the number of managers. <see cref="KeeperWorld"/> also checks the safety of each change.</summary>
+/// <summary>Tests how the leader maintains the manager count. <see cref="ManagerCountWorld"/> checks that each change is safe.</summary>
 public sealed class ManagerCountMachineTests
 {
     private const int Minute = 60;
@@ -21,7 +21,7 @@ public sealed class ManagerCountMachineTests
     [InlineData(1, "bc", "a")]
     public void Workers_ArePromotedUpToAnOddNumber_ThenTheLeaderIsIdle(int wanted, string workers, string voters)
     {
-        var world = KeeperWorld.Create(wanted, "a", workers);
+        var world = ManagerCountWorld.Create(wanted, "a", workers);
 
         world.Run(20);
 
@@ -34,7 +34,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Manager_IsAwayWhileAllOthersStop_KeepsItsVote()
     {
-        var world = KeeperWorld.Create(3, "abc");
+        var world = ManagerCountWorld.Create(3, "abc");
         foreach (string id in (string[])["a", "b", "c"])
         {
             world.Change(id, n =>
@@ -54,7 +54,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Workers_JoinInTheFirstSeconds_AreNotReportedAsTooFew()
     {
-        var world = KeeperWorld.Create(3, "a");
+        var world = ManagerCountWorld.Create(3, "a");
         world.Run(10);
         world.Add("b");
         world.Add("c");
@@ -68,7 +68,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Manager_ThatWasDemotedForANewLog_IsNotReportedAsMissing()
     {
-        var world = KeeperWorld.Create(3, "abc");
+        var world = ManagerCountWorld.Create(3, "abc");
         world.Run(Minute);
 
         world.SetRole("c", NodeRole.Worker);
@@ -87,7 +87,7 @@ public sealed class ManagerCountMachineTests
     [InlineData("localhost:4242")]
     public void Worker_ThatCannotBeAManager_IsNotPromoted(string reason)
     {
-        var world = KeeperWorld.Create(3, "a", "bc");
+        var world = ManagerCountWorld.Create(3, "a", "bc");
         world.Change(
             "b",
             reason switch
@@ -110,7 +110,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Promotion_PrefersOtherMachines_ThenOtherZones()
     {
-        var world = KeeperWorld.Create(3, "a");
+        var world = ManagerCountWorld.Create(3, "a");
         world.Add("b", address: "host-a:4243", zone: "x");
         world.Add("c", hostname: "A", zone: "y");
         world.Add("d");
@@ -126,7 +126,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Managers_OnOneMachine_MoveToMachinesThatJoinLater()
     {
-        var world = new KeeperWorld(3);
+        var world = new ManagerCountWorld(3);
         world.Add("a", "127.0.0.1:4242", isManager: true);
         world.Add("b", "127.0.0.1:0");
         world.Add("c", "127.0.0.1:0");
@@ -145,7 +145,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Manager_ThatStaysAway_IsDemotedBeforeAnotherNodeIsPromoted_AndReturnsAsAWorker()
     {
-        var world = KeeperWorld.Create(3, "abc", "d");
+        var world = ManagerCountWorld.Create(3, "abc", "d");
         world.TurnOff("b");
 
         world.Run((5 * Minute) - 1);
@@ -165,7 +165,7 @@ public sealed class ManagerCountMachineTests
     [InlineData("pause")]
     public void Delay_OfAManagerThatIsAway_StartsAgain(string cause)
     {
-        var world = KeeperWorld.Create(3, "abc", "d");
+        var world = ManagerCountWorld.Create(3, "abc", "d");
         world.TurnOff("b");
         world.Run(4 * Minute);
 
@@ -198,7 +198,7 @@ public sealed class ManagerCountMachineTests
     [InlineData("abcde", "cde", "a b c d e")]
     public void LostManagers_WithoutOtherNodes_AreDemotedOnlyIfMoreCanFailAfterwards(string managers, string lost, string voters)
     {
-        var world = KeeperWorld.Create(managers.Length, managers);
+        var world = ManagerCountWorld.Create(managers.Length, managers);
         foreach (char id in lost)
         {
             world.TurnOff($"{id}");
@@ -210,9 +210,9 @@ public sealed class ManagerCountMachineTests
     }
 
     [Fact]
-    public void Manager_IsLostDuringTheDemotionOfAnother_TheDemotionIsCancelled()
+    public void Manager_IsLostDuringTheDemotionOfAnother_TheDemotionIsCanceled()
     {
-        var world = KeeperWorld.Create(3, "abc", "d");
+        var world = ManagerCountWorld.Create(3, "abc", "d");
         world.SetRole("b", NodeRole.Worker);
         world.TurnOff("c");
 
@@ -224,9 +224,9 @@ public sealed class ManagerCountMachineTests
 
     // A recovery can leave only a member whose demotion had begun.
     [Fact]
-    public void OnlyMember_IsBeingDemoted_TheDemotionIsCancelled()
+    public void OnlyMember_IsBeingDemoted_TheDemotionIsCanceled()
     {
-        var world = KeeperWorld.Create(3, "a", "bc");
+        var world = ManagerCountWorld.Create(3, "a", "bc");
         world.SetRole("a", NodeRole.Worker);
 
         world.Run(Minute);
@@ -235,9 +235,9 @@ public sealed class ManagerCountMachineTests
     }
 
     [Fact]
-    public void Promotion_ThatDoesNotComplete_IsCancelled_AndAnotherNodeIsPromoted()
+    public void Promotion_ThatDoesNotComplete_IsCanceled_AndAnotherNodeIsPromoted()
     {
-        var world = KeeperWorld.Create(3, "a", "bcd");
+        var world = ManagerCountWorld.Create(3, "a", "bcd");
         world.CannotJoin.Add("b");
 
         world.Run(20 * Minute);
@@ -248,7 +248,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void ThirdNode_ThatCannotJoin_IsTriedLessOften_AndAtOnceAfterItsRestart()
     {
-        var world = KeeperWorld.Create(3, "a", "bc");
+        var world = ManagerCountWorld.Create(3, "a", "bc");
         world.CannotJoin.Add("c");
 
         world.Run(60 * Minute);
@@ -266,7 +266,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Machine_ThatJoinsAgain_ReplacesItsFormerNodeAtOnce()
     {
-        var world = KeeperWorld.Create(3, "abc");
+        var world = ManagerCountWorld.Create(3, "abc");
         world.Run(10);
         world.TurnOff("b");
         world.Add("n", "host-b:4242", hostname: "b");
@@ -282,7 +282,7 @@ public sealed class ManagerCountMachineTests
     [InlineData(false)]
     public void NewerNodeOfAMachine_IsDown_IsRemovedOnlyIfTheOlderOneStaysReady(bool hasReturned)
     {
-        var world = KeeperWorld.Create(1, "a", "b");
+        var world = ManagerCountWorld.Create(1, "a", "b");
         world.Run(10 * Minute);
         world.Add("n", "host-b:4242", hostname: "b");
         world.Run(10);
@@ -302,7 +302,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void OlderNodeOfAMachine_IsOffDuringAPromotion_ItsWaitStartsAgain()
     {
-        var world = KeeperWorld.Create(1, "a", "bx");
+        var world = ManagerCountWorld.Create(1, "a", "bx");
         world.Run(10 * Minute);
         world.Add("n", "host-b:4242", hostname: "b");
         world.Run(10);
@@ -327,7 +327,7 @@ public sealed class ManagerCountMachineTests
     [InlineData("host-b:4242", "host-b:4242", "b", 6 * Minute)]
     public void Node_ThatCanBeAnotherProgram_ReplacesNoNode(string former, string address, string hostname, int secondsTogether)
     {
-        var world = KeeperWorld.Create(1, "a");
+        var world = ManagerCountWorld.Create(1, "a");
         world.Add("b", former);
         world.Run(10);
         world.Add("n", address, hostname);
@@ -342,7 +342,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void PromotionByAnOperator_Stays_AndAnotherFollowerIsDemotedLater()
     {
-        var world = KeeperWorld.Create(3, "acd", "b");
+        var world = ManagerCountWorld.Create(3, "acd", "b");
         world.SetRole("b", NodeRole.Manager);
 
         world.Run(4 * Minute);
@@ -357,7 +357,7 @@ public sealed class ManagerCountMachineTests
     [InlineData("", true, "a c", "a")]
     public void DemotionByAnOperator_IsFollowedByAnOddNumber(string workers, bool isDrained, string soon, string later)
     {
-        var world = KeeperWorld.Create(3, "abc", workers);
+        var world = ManagerCountWorld.Create(3, "abc", workers);
         world.Change("b", n => n.Spec.Availability = isDrained ? NodeSpec.Types.Availability.Drain : default);
         world.SetRole("b", NodeRole.Worker);
 
@@ -370,7 +370,7 @@ public sealed class ManagerCountMachineTests
     [Fact]
     public void Change_AfterAnOperatorChangedTheManagers_IsNotWritten()
     {
-        var world = KeeperWorld.Create(3, "ab", "cd");
+        var world = ManagerCountWorld.Create(3, "ab", "cd");
         world.BeforeWrite = () => world.SetRole("d", NodeRole.Manager);
 
         world.Run(20);
@@ -387,7 +387,7 @@ public sealed class ManagerCountMachineTests
         {
             var random = new SeededRandom(seed);
             int wanted = 1 + (2 * random.Next(4));
-            var world = KeeperWorld.Create(wanted, "a", "bcdefgh"[..random.Next(8)]);
+            var world = ManagerCountWorld.Create(wanted, "a", "bcdefgh"[..random.Next(8)]);
             for (int step = 0; step < 30; step++)
             {
                 Disturb(world, random, $"n{step}");
@@ -402,7 +402,7 @@ public sealed class ManagerCountMachineTests
                 world.TurnOn(node.Id);
             }
 
-            // After a cancelled promotion, the leader keeps a timer until it may try this node again.
+            // After a canceled promotion, the leader keeps a timer until it may try this node again.
             world.Run(30 * Minute);
             int nodes = world.Nodes.Count();
             Assert.Equal(Math.Min(wanted, nodes - 1 + (nodes % 2)), world.Voters.Split(' ').Length);
@@ -415,7 +415,7 @@ public sealed class ManagerCountMachineTests
         Assert.Empty(Enum.GetNames<ManagerChangeKind>().Except([.. kinds, .. elsewhere]));
     }
 
-    private static void Disturb(KeeperWorld world, SeededRandom random, string newId)
+    private static void Disturb(ManagerCountWorld world, SeededRandom random, string newId)
     {
         Node[] nodes = [.. world.Nodes];
         Node node = nodes[random.Next(nodes.Length)];

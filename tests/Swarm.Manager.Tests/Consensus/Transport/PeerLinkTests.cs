@@ -246,7 +246,7 @@ public sealed class PeerLinkTests
 
         Task Reject(
             IAsyncStreamReader<RaftEnvelope> batches,
-            IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+            IServerStreamWriter<Api.Ext.RaftBatchAck> answers,
             ServerCallContext context
         )
         {
@@ -299,7 +299,7 @@ public sealed class PeerLinkTests
 
         Task Reject(
             IAsyncStreamReader<RaftEnvelope> batches,
-            IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+            IServerStreamWriter<Api.Ext.RaftBatchAck> answers,
             ServerCallContext context
         )
         {
@@ -377,7 +377,7 @@ public sealed class PeerLinkTests
 
         public async Task LinkAsync(
             IAsyncStreamReader<RaftEnvelope> batches,
-            IServerStreamWriter<Api.Ext.RaftBatchTaken> answers,
+            IServerStreamWriter<Api.Ext.RaftBatchAck> answers,
             ServerCallContext context
         ) => await TakeAsync(batches, context);
 

@@ -23,7 +23,7 @@ internal sealed class ControlHarness : IDisposable
         _proposer = new LocalProposer(mailbox);
         _writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _proposer, [], mailbox, seed: 1);
         Issuer = new SimulatedCertificateIssuer(new SeededRandom(7));
-        External = new FakeAuthority(Issuer);
+        External = new FakeCa(Issuer);
         Control = new ControlService(_writer, Issuer, options, Roster, external: External, time: Time);
         Context = new TestCallContext(TestContext.Current.CancellationToken);
     }
@@ -32,7 +32,7 @@ internal sealed class ControlHarness : IDisposable
 
     public SimulatedCertificateIssuer Issuer { get; }
 
-    public FakeAuthority External { get; }
+    public FakeCa External { get; }
 
     public ControlService Control { get; }
 

@@ -186,7 +186,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         {
             Assert.StartsWith("waiting for networks: network small has no free addresses", t.Status.Err, StringComparison.Ordinal);
             Assert.Equal($"waiting for networks: {t.Status.Message}", t.Status.Err);
-            Assert.Equal("net-small", PendingReason.SubjectOf(t));
+            Assert.Equal("net-small", PendingReason.GetSubject(t));
             Assert.Equal(PendingReason.Networks, PendingReason.Of(t));
         });
         SubnetUsage usage = Assert.Single(NetworkUsage.Get(_world.View, small));

@@ -242,8 +242,8 @@ public sealed class RebalanceTests : IAsyncDisposable
 
         RebalancePlan plan = Plan();
 
-        Assert.Equal(new[] { data, packed, single }.Order(), plan.FixedServices.Select(static s => s.ServiceId));
-        Assert.All(plan.FixedServices, static s => Assert.NotEmpty(s.Reason));
+        Assert.Equal(new[] { data, packed, single }.Order(), plan.ExcludedServices.Select(static s => s.ServiceId));
+        Assert.All(plan.ExcludedServices, static s => Assert.NotEmpty(s.Reason));
         Assert.Equal([allowed], plan.Moves.Select(static m => m.ServiceId).Distinct());
     }
 

@@ -24,7 +24,7 @@ internal sealed class RaftInvariants
     /// <summary>The members after the last change that any member applied.</summary>
     internal ConfState Members { get; private set; } = ConfState.Empty;
 
-    /// <summary>Gets the log of a member; null if its disk is damaged.</summary>
+    /// <summary>Gets the log of a member; null if its disk is corrupt.</summary>
     internal Func<ulong, ShadowLog?> LogOf { get; set; } = static _ => null;
 
     internal HashSet<ulong> Removed { get; } = [];

@@ -77,7 +77,7 @@ public sealed partial class RaftSimulation
             DiskOptionsOf(member),
             IdentityOf(member),
             hasOthers: true,
-            (damage, _) => OnDamageFound(member, damage)
+            (damage, _) => OnCorruptionFound(member, damage)
         );
         if (member.Damage is not null && record is null)
         {
@@ -280,7 +280,7 @@ public sealed partial class RaftSimulation
         });
     }
 
-    /// <summary>Ends a member whose disk is damaged. Its operator deletes the directory and starts it again.</summary>
+    /// <summary>Ends a member whose disk is corrupt. Its operator deletes the directory and starts it again.</summary>
     private void Lose(SimulatedMember member)
     {
         member.IsLost = true;

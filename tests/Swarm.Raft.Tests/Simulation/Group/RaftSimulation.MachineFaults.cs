@@ -128,16 +128,16 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private void DamageFile()
+    private void CorruptFile()
     {
         if (AnyUp() is { } member)
         {
-            DamageLater(member, static () => { });
+            CorruptLater(member, static () => { });
         }
     }
 
     /// <summary>One member misses some entries. A second one loses them, and the leader, which has the only other copy, is off for a while.</summary>
-    private void DamageBesideAMemberThatIsBehind()
+    private void CorruptBesideAMemberThatIsBehind()
     {
         SimulatedMember[] followers = [.. _members.Values.Where(m => m.IsUp && m != Leader())];
         if (Leader() is not { } leader || followers.Length < 2)
@@ -148,7 +148,7 @@ public sealed partial class RaftSimulation
         SimulatedMember behind = followers[0];
         Crash(behind, power: false);
         _loop.After(6 * Second, () => Start(behind));
-        DamageLater(followers[^1], () =>
+        CorruptLater(followers[^1], () =>
         {
             Fault("damage beside a member that is behind");
             Crash(leader, power: false);
@@ -157,12 +157,12 @@ public sealed partial class RaftSimulation
         });
     }
 
-    private void DamageLater(SimulatedMember member, Action then)
+    private void CorruptLater(SimulatedMember member, Action then)
     {
         SimulatedDisk earlier = member.Files.Copy(seed: 1);
         _loop.After(Below(5 * Second), () =>
         {
-            if (_recovering || !member.IsUp || !CanDamage(member))
+            if (_recovering || !member.IsUp || !CanCorrupt(member))
             {
                 return;
             }
@@ -177,9 +177,9 @@ public sealed partial class RaftSimulation
         });
     }
 
-    // Only a minority may be damaged, also in a configuration that some member still uses. A later change can make a
+    // Only a minority may be corrupted, also in a configuration that some member still uses. A later change can make a
     // learner a voter, so learners count, too.
-    private bool CanDamage(SimulatedMember member)
+    private bool CanCorrupt(SimulatedMember member)
     {
         ConfState members = _invariants.Members;
         bool areKnown = members

@@ -190,7 +190,7 @@ public sealed partial class RaftSimulation
         }
         catch (LogCorruptedException e) when (e.CanRepair)
         {
-            OnDamageFound(member, e);
+            OnCorruptionFound(member, e);
             member.PowerLossIn = !_recovering && Chance(20) ? Between(1, 30) : 0;
             RaftDisk.BeginRepair(DiskOptionsOf(member), IdentityOf(member), e.Message);
             member.PowerLossIn = 0;
@@ -198,7 +198,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private void OnDamageFound(SimulatedMember member, LogCorruptedException damage)
+    private void OnCorruptionFound(SimulatedMember member, LogCorruptedException damage)
     {
         if (member.Damage is null)
         {

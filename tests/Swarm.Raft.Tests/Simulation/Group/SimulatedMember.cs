@@ -56,15 +56,15 @@ internal sealed class SimulatedMember
     /// <summary>The factor by which the disk is slower than usual.</summary>
     internal int DiskSlowness { get; set; } = 1;
 
-    /// <summary>True if the disk is damaged. No process uses it again.</summary>
+    /// <summary>True if the disk is corrupt. No process uses it again.</summary>
     internal bool IsLost { get; set; }
 
     internal bool IsRetired { get; set; }
 
-    /// <summary>The damage to a file that no start has checked yet; null if there is none.</summary>
+    /// <summary>File corruption that no start has checked yet; null if there is none.</summary>
     internal DiskCorruption? Damage { get; set; }
 
-    /// <summary>True if this member cannot vote, because of damage to its disk.</summary>
+    /// <summary>True if this member cannot vote, because of disk corruption.</summary>
     internal bool IsDamaged => Damage is not null || Shadow.IsRepairing;
 
     /// <summary>The number of disk calls until the power fails; 0 for no power failure.</summary>

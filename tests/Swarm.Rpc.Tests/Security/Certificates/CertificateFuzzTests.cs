@@ -14,7 +14,7 @@ public sealed class CertificateFuzzTests
     // The input is a chain of certificates in DER. The keys are fixed, so that the examples are valid in each process.
     private sealed class Target : IFuzzTarget
     {
-        private const string DamagedSubject = """
+        private const string CorruptSubject = """
             MIIBgzCCASmgAwIBAgIBBDAKBggqhkjOPQQDAjARMQ8wDQYDVQQDEwZtaWRkbGUwHhcNMzAwNTE2MTIwMDAwWhcNMzAwNf///38wMDAwWjA1MRAwDgYDVQQK
             EwdjCnVzdGVyMRUwEwYDVQQLEwxzd2FybS13b3JrZXIxCjAIBgNVBAMTAWIwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAA0zMDA1MTgxMjAwMDBaMBExDzAN
             BgNVBAMTBm1pZGRsZNgsjJnp08lfkkW6myeYLJrqjsHblLGcRHlZQsDrIqoyo04wTDAMBgNVHRMBAf8EAjAAMA4GA1UdDwEB/wQEAwIHgDATBgNVHSUEDDAK
@@ -26,7 +26,7 @@ public sealed class CertificateFuzzTests
             uen7OhBfll5Q0AIhANgJxmTShVChTm5qVsi2PPfAQ5IZNiIM33CJyJGsCNxp
             """;
 
-        private const string DamagedNames = """
+        private const string CorruptNames = """
             MIIBgzCCASmgAwIBAgIBBDAKBggqhkjOPQQDAjARMQ8wDQYDVQQDEwZtaWRkbGUwHhcNMzAwNTE2MTIwMDAwWhcNMzAwNTE4MTIwMDAwWjA1MRAwDgYDZAQK
             EwdjbHVzdGVyMRUwEwYDVQQLEwxzd2FybS13b3JrZXIxCjAIBgNVBAMTAWIwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAARzED4CADzPV9quCOk1NK7xRKNZ
             QM9ru6EqDPfL1dZaZNgsjJnp08RfkkW6myeYLJrqjsHblLGcRHlZQsDrIqoyo04wTDAMBgNVHRMBAf8EAjAAMA4GA1UdDwEB/wQEAwIHgDATBgNVHSUEDDAK
@@ -48,8 +48,8 @@ public sealed class CertificateFuzzTests
                 _direct.RawData,
                 [.. _indirect.RawData, .. _middle.RawData],
                 [.. _direct.RawData, .. _root.RawData],
-                Convert.FromBase64String(DamagedSubject),
-                Convert.FromBase64String(DamagedNames),
+                Convert.FromBase64String(CorruptSubject),
+                Convert.FromBase64String(CorruptNames),
             ];
 
         public Task CheckAsync(byte[] input)

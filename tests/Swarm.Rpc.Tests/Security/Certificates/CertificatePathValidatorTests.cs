@@ -56,7 +56,7 @@ public class CertificatePathValidatorTests
     }
 
     [Fact]
-    public void Validate_IntermediateWithoutAuthority_IsRejected()
+    public void Validate_IntermediateIsNotACa_IsRejected()
     {
         Authority root = Root("CN=root");
         ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
@@ -107,7 +107,7 @@ public class CertificatePathValidatorTests
     }
 
     [Fact]
-    public void Validate_RsaAuthority_IsAccepted()
+    public void Validate_RsaCa_IsAccepted()
     {
         using var key = RSA.Create(2048);
         var request = new CertificateRequest("CN=rsa", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
@@ -140,7 +140,7 @@ public class CertificatePathValidatorTests
     }
 
     [Fact]
-    public void HasName_ManagerCertificate_NamesManagerNodeAndAuthority()
+    public void HasName_ManagerCertificate_NamesManagerNodeAndCa()
     {
         NodeCredentials manager = ClusterCa
             .Create(OperatingSystemCertificateIssuer.Instance, Now)

@@ -78,7 +78,7 @@ public sealed class CertificateDirectoryTests : IDisposable
     [InlineData(CertificateDirectory.KeyFile)]
     [InlineData(CertificateDirectory.CertificateFile)]
     [InlineData(CertificateDirectory.RootFile)]
-    public void Load_FileMissingOrDamaged_SaysSo(string file)
+    public void Load_FileMissingOrCorrupt_SaysSo(string file)
     {
         _directory.Save(Credentials("n1"));
         string path = Path.Combine(_directory.Path, file);

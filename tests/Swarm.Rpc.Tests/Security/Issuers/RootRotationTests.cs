@@ -24,7 +24,7 @@ public class RootRotationTests
 
         Issuer.Verify(credentials.Pair.CertificatePem, _old.CertificatePem, TestTime.Now);
         Assert.Equal(PublicKeyOf(_new), credentials.TlsInfo.CertIssuerPublicKey);
-        Assert.Equal(SubjectOf(_new), credentials.TlsInfo.CertIssuerSubject);
+        Assert.Equal(GetSubject(_new), credentials.TlsInfo.CertIssuerSubject);
         Assert.Equal(_old.CertificatePem, credentials.TlsInfo.TrustRoot);
     }
 
@@ -80,7 +80,7 @@ public class RootRotationTests
         return ByteString.CopyFrom(root.PublicKey.ExportSubjectPublicKeyInfo());
     }
 
-    private static ByteString SubjectOf(ClusterCa ca)
+    private static ByteString GetSubject(ClusterCa ca)
     {
         using X509Certificate2 root = PemCertificates.Read(ca.CertificatePem)[0];
         return ByteString.CopyFrom(root.SubjectName.RawData);

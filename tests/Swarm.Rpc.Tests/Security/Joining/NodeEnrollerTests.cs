@@ -130,7 +130,7 @@ public class NodeEnrollerTests
     }
 
     [Fact]
-    public void Join_GivenUp_IsCancelled()
+    public void Join_GivenUp_IsCanceled()
     {
         using var cancel = new CancellationTokenSource();
         Task<NodeCredentials> join = _net.Run(() =>

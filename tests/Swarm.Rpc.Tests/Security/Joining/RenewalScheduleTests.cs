@@ -8,7 +8,7 @@ namespace Swarm.Rpc.Tests;
 public class RenewalScheduleTests
 {
     [Fact]
-    public void Next_AnyLife_IsWithinFiftyAndEightyPercent() =>
+    public void Next_AnyLifetime_IsWithinFiftyAndEightyPercent() =>
         Gen.Select(Gen.ULong, Gen.Long[3600, 864_000_00])
             .Seeded()
             .Sample(

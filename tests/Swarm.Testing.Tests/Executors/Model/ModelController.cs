@@ -31,7 +31,7 @@ internal sealed class ModelController(ModelExecutor executor, ModelItem item, IT
             throw Error(TaskControllerErrorKind.AlreadyPrepared);
         }
 
-        if (item.Work.CannotBePrepared)
+        if (item.Work.FailsToPrepare)
         {
             throw Error(
                 executor.Has(Fault.ReportsFatalErrorAsTemporary) ? TaskControllerErrorKind.Temporary : TaskControllerErrorKind.Fatal
@@ -56,7 +56,7 @@ internal sealed class ModelController(ModelExecutor executor, ModelItem item, IT
         await EnterAsync();
         if (cancellationToken.IsCancellationRequested)
         {
-            item.Running += executor.Has(Fault.CancelledStartRunsWorkTwice) ? 1 : 0;
+            item.Running += executor.Has(Fault.CanceledStartRunsWorkTwice) ? 1 : 0;
             throw new OperationCanceledException(cancellationToken);
         }
 
@@ -86,7 +86,7 @@ internal sealed class ModelController(ModelExecutor executor, ModelItem item, IT
             {
                 await item.Ended.Task.WaitAsync(executor.Has(Fault.WaitHangsOnCancel) ? CancellationToken.None : cancellationToken);
             }
-            catch (OperationCanceledException) when (executor.Has(Fault.CancelledWaitKillsTheWork))
+            catch (OperationCanceledException) when (executor.Has(Fault.CanceledWaitKillsTheWork))
             {
                 item.End(137);
                 throw;

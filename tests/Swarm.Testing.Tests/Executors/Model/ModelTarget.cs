@@ -18,7 +18,7 @@ internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = Mo
     // This fault is only visible if the work ends with the agent.
     public ConformanceFeatures Features => fault == Fault.ReportsLostWorkAsSuccess ? features & ~ConformanceFeatures.Adoption : features;
 
-    // With fewer features, the fault can be correct behaviour.
+    // With fewer features, the fault can be correct behavior.
     public TimeSpan Timeout => TimeSpan.FromSeconds(fault == Fault.None || features != Modeled ? TestLimits.HangSeconds : 1);
 
     public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new ModelExecutor(_world, fault, ++_epoch));

@@ -12,7 +12,7 @@ const outcomes = {
   succeeded: ['good', 'succeeded'],
   failed: ['bad', 'failed'],
   retried: ['busy', 'failed, retried'],
-  cancelled: ['idle', 'canceled'],
+  canceled: ['idle', 'canceled'],
   lost: ['busy', 'host lost'],
   released: ['idle', 'interrupted or deferred'],
 };

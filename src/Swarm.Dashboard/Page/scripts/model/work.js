@@ -28,7 +28,7 @@ export function findWorkNotices({ data = [], error }) {
 export function claimActions({ kind }, { state, notBefore, isStopping }) {
   const isOpen = state === 'waiting' || state === 'running';
   return [
-    (state === 'failed' || state === 'cancelled' || notBefore) && ['retry', 'Retry'],
+    (state === 'failed' || state === 'canceled' || notBefore) && ['retry', 'Retry'],
     kind === 'job' && isOpen && !isStopping && ['cancel', 'Cancel'],
     kind === 'keyed' && ['cancel', 'Remove'],
     kind === 'job' && !isOpen && ['delete', 'Delete'],

@@ -37,7 +37,7 @@ export function jobView([work, key], query) {
 
 function words({ job, isStored, runs }) {
   // A deleted job's last history entry may be an attempt rather than a final outcome.
-  const isDeleted = !isStored && job.state !== 'succeeded' && runs[0]?.outcome !== 'cancelled';
+  const isDeleted = !isStored && job.state !== 'succeeded' && runs[0]?.outcome !== 'canceled';
   return h('span', { class: 'work' },
     stateOf(isDeleted ? { kind: 'idle', text: 'deleted' } : outcomeOf(job.state)),
     job.state === 'waiting' && ` for ${job.waitsFor ?? 'its turn'}`,
@@ -69,7 +69,7 @@ function about(work, { job, queue, group, priority, schedule, after, batch, batc
 }
 
 function describeBatch(counts) {
-  const parts = [['open', 'waiting or running'], ['succeeded', 'succeeded'], ['failed', 'failed'], ['cancelled', 'canceled']]
+  const parts = [['open', 'waiting or running'], ['succeeded', 'succeeded'], ['failed', 'failed'], ['canceled', 'canceled']]
     .filter(([name]) => counts[name]).map(([name, text]) => `${number(counts[name])} ${text}`);
   return `${parts.length > 0 ? list(parts) : 'no jobs'}${counts.isClosed ? '' : '. The batch is still open'}`;
 }

@@ -28,7 +28,7 @@ const lists = {
   retrying: { title: 'Retrying', since: 'Last failure', canSelect: true },
   failed: { title: 'Failed', since: 'Failed', canSelect: true },
   succeeded: { title: 'Succeeded', since: 'Finished', isHistory: true },
-  cancelled: { title: 'Canceled', since: 'Canceled', isHistory: true },
+  canceled: { title: 'Canceled', since: 'Canceled', isHistory: true },
 };
 
 let selection = { address: '', keys: new Set() };

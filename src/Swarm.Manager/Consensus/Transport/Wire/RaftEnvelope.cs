@@ -93,12 +93,12 @@ internal static class RaftMethods
         Of(Api.ResolveAddressResponse.Parser)
     );
 
-    internal static readonly Method<RaftEnvelope, Api.Ext.RaftBatchTaken> Link = new(
+    internal static readonly Method<RaftEnvelope, Api.Ext.RaftBatchAck> Link = new(
         MethodType.DuplexStreaming,
         "swarm.ext.v1.RaftLink",
         "Messages",
         Envelope,
-        Of(Api.Ext.RaftBatchTaken.Parser)
+        Of(Api.Ext.RaftBatchAck.Parser)
     );
 
     internal static readonly Method<Api.Ext.ProbeRequest, Api.Ext.ProbeResponse> Probe = new(

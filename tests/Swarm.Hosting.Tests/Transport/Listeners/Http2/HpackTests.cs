@@ -98,7 +98,7 @@ public class HpackTests
     [InlineData("0081ff00", "padding of eight ones")]
     [InlineData("008100", "padding of zeros")]
     [InlineData("0084ffffffff", "end of string inside")]
-    public void Decode_Damaged_IsRejected(string block, string why) =>
+    public void Decode_Corrupt_IsRejected(string block, string why) =>
         Assert.True(Record.Exception(() => new HpackDecoder(4096, 4096).Decode(Convert.FromHexString(block))) is HpackException, why);
 
     [Fact]
