@@ -62,7 +62,7 @@ public interface IJobClient
     /// </remarks>
     /// <exception cref="NotSupportedException">This client cannot wait, for example because it writes to an outbox.</exception>
     Task<JobResult> EnqueueAndWaitAsync<TJob>(TJob job, EnqueueOptions? options = null, CancellationToken cancellationToken = default) =>
-        EnqueueAndWaitAsync(job, options, JobWaitUntil.End, cancellationToken);
+        EnqueueAndWaitAsync(job, options, JobWaitUntil.Completed, cancellationToken);
 
     /// <summary>Enqueues a job, and waits for as long as <paramref name="until"/> specifies.</summary>
     /// <inheritdoc cref="EnqueueAndWaitAsync{TJob}(TJob, EnqueueOptions, CancellationToken)"/>

@@ -5,7 +5,7 @@ namespace Swarm.Jobs;
 public enum JobWaitUntil
 {
     /// <summary>Until the job completes, including any retries. By default, retries can take about a day.</summary>
-    End,
+    Completed,
 
     /// <summary>
     /// Until the job completes or an attempt fails. On failure, the caller gets a <c>JobFailedException</c> and the job is retried as

@@ -154,7 +154,7 @@ internal sealed partial class JobManager
     }
 
     public Task<JobResult> WaitAsync(string id, CancellationToken cancellationToken = default) =>
-        WaitAsync(id, JobWaitUntil.End, cancellationToken);
+        WaitAsync(id, JobWaitUntil.Completed, cancellationToken);
 
     public async Task<JobResult> WaitAsync(string id, JobWaitUntil until, CancellationToken cancellationToken = default)
     {

@@ -66,7 +66,7 @@ public partial class RaftGroup
             _initial,
             new RaftNodeDependencies
             {
-                Storage = new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Writing),
+                Storage = new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Storage),
                 StateMachine = Machine,
                 Transport = _transport,
                 Observer = new Observer(this),

@@ -47,7 +47,7 @@ public sealed class BatchJobsAndStartOrderTests(BehaviorCluster cluster) : IAsyn
             ServiceBuilder
                 .Replicated("database")
                 .Image(PrivateEngine.Image)
-                .Change(spec =>
+                .Configure(spec =>
                 {
                     spec.Task.Container.Mounts.Add(
                         new Mount

@@ -46,7 +46,7 @@ internal sealed class RaftMembers : IAsyncDisposable
                     ElectionTicks = 100,
                 },
             };
-            var storage = new RaftDiskStorage(disk, queues.Snapshots, queues.Writing);
+            var storage = new RaftDiskStorage(disk, queues.Snapshots, queues.Storage);
             _members.Add(
                 id,
                 (

@@ -168,7 +168,7 @@ public sealed class ScalingTests
         await using TestCluster cluster = await StartAsync();
         long memory = cluster.State.All<Node>().Max(static n => n.Description.Resources.MemoryBytes);
         await cluster.Client.Services.CreateAsync(
-            Web().Change(s => s.Task.Resources = new() { Reservations = new() { MemoryBytes = memory + (1 << 30) } })
+            Web().Configure(s => s.Task.Resources = new() { Reservations = new() { MemoryBytes = memory + (1 << 30) } })
         );
         await cluster.WaitUntilAsync("there is a problem", static s => Status(s, "web").Problem.Length > 0);
         ScalingStatus first = Status(cluster.State, "web");

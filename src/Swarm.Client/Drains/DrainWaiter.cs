@@ -124,7 +124,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
         // A new attempt has no error yet, so keep showing the most recent one.
         string? problem = slot.Where(t => TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
             .OrderBy(TaskReasons.CreatedAt)
-            .Select(TaskReasons.Of)
+            .Select(TaskReasons.Describe)
             .LastOrDefault(static reason => reason.Length > 0);
         return problem is null
             ? "is running while another node prepares its replacement"

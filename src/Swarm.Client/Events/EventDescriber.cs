@@ -41,7 +41,7 @@ internal static class EventDescriber
         {
             (ObjectChangeKind.Created, Node) => [("create", "joined the cluster")],
             (ObjectChangeKind.Created, ClusterTask { Status.State: TaskState.Pending } task)
-                when TaskReasons.Of(task) is { Length: > 0 } reason => [("create", "was created"), ("wait", $"is waiting: {reason}")],
+                when TaskReasons.Describe(task) is { Length: > 0 } reason => [("create", "was created"), ("wait", $"is waiting: {reason}")],
             (ObjectChangeKind.Created, _) => [("create", "was created")],
             (ObjectChangeKind.Removed, ClusterTask { DesiredState: < TaskState.Remove, Status.State: >= TaskState.Complete }) =>
             [
@@ -97,7 +97,7 @@ internal static class EventDescriber
                 yield return (action, text);
             }
         }
-        else if (state < TaskState.Assigned && TaskReasons.Of(task) is { Length: > 0 } reason && reason != TaskReasons.Of(old))
+        else if (state < TaskState.Assigned && TaskReasons.Describe(task) is { Length: > 0 } reason && reason != TaskReasons.Describe(old))
         {
             yield return ("wait", $"is waiting: {reason}");
         }

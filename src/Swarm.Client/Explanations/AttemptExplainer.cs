@@ -62,7 +62,7 @@ internal static class AttemptExplainer
     /// <returns>The error or container exit code, or an empty string if there was no error.</returns>
     public static string ReasonOf(ClusterTask task)
     {
-        string error = TaskReasons.Of(task);
+        string error = TaskReasons.Describe(task);
         bool hasFailed = task.ObservedState() == TaskState.Failed;
         return error.Length == 0 && hasFailed && task.Status?.Container is { ExitCode: not 0 and var code }
             ? string.Create(CultureInfo.InvariantCulture, $"exit code {code}")

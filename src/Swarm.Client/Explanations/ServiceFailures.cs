@@ -20,7 +20,7 @@ internal static class ServiceFailures
     /// <returns>The reason in parentheses with a leading space, or an empty string if unknown.</returns>
     public static string OfUpdate(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
-        string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Of(failed) : "";
+        string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Describe(failed) : "";
         if (reason.Length == 0)
         {
             reason = SwarmKitTexts.GetCause(service.UpdateStatus);
@@ -46,8 +46,8 @@ internal static class ServiceFailures
                 continue;
             }
 
-            string reason = TaskReasons.Of(newest);
-            reason = reason.Length > 0 ? reason : TaskReasons.OfPrevious(newest, slot);
+            string reason = TaskReasons.Describe(newest);
+            reason = reason.Length > 0 ? reason : TaskReasons.DescribePrevious(newest, slot);
             reason = reason.Length > 0 ? reason : OfCompletion(slot);
             if (reason.Length > 0)
             {
@@ -85,7 +85,7 @@ internal static class ServiceFailures
                 int ends = CountExits(slot);
                 string what = newest.ObservedState() == TaskState.Complete ? "exited" : "failed";
                 string times = ends > 1 ? string.Create(CultureInfo.InvariantCulture, $" {ends} times") : "";
-                string reason = TaskReasons.Of(newest);
+                string reason = TaskReasons.Describe(newest);
                 return $"{NameOf(service, newest)} {what}{times} and will not be restarted ({limit})"
                     + (reason.Length > 0 ? ": " + reason : "");
             }

@@ -125,7 +125,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         && slot.Exists(t => t.Id != task.Id && t.ObservedState() == TaskState.Running && t.DesiredState <= TaskState.Running)
         && (
             obstacles.Count == 0
-                ? TaskReasons.Of(task).Length > 0
+                ? TaskReasons.Describe(task).Length > 0
                 : obstacles.Any(static o =>
                     o.Reason is PlacementReason.MaxReplicasReached or PlacementReason.HostPortInUse or PlacementReason.InsufficientResources
                 )
@@ -157,7 +157,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             TaskState.Pending => (SlotCondition.Waiting, DescribePending(task, obstacles)),
             < TaskState.Assigned => (
                 SlotCondition.Waiting,
-                TaskReasons.Of(task) is { Length: > 0 } reason
+                TaskReasons.Describe(task) is { Length: > 0 } reason
                     ? $"has not been assigned to a node yet: {reason}"
                     : "is new and has not been assigned to a node yet"
             ),
@@ -201,7 +201,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     {
         if (PendingReason.Has(task, PlacementReason.DataNotAvailable))
         {
-            return $"is waiting because {TaskReasons.Of(task)}";
+            return $"is waiting because {TaskReasons.Describe(task)}";
         }
 
         int candidates = task.NodeId.Length > 0 ? 1 : nodes.Nodes.Count;
@@ -220,7 +220,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             return string.Create(CultureInfo.InvariantCulture, $"is waiting because none of the {candidates} nodes can run it");
         }
 
-        if (TaskReasons.Of(task) is { Length: > 0 } reason)
+        if (TaskReasons.Describe(task) is { Length: > 0 } reason)
         {
             return $"is waiting for a node: {reason}";
         }

@@ -14,7 +14,7 @@ public static class TaskReasons
     /// The first of these that applies: the task's error, the services it is waiting for, an unassigned task's non-routine status message,
     /// or an empty string.
     /// </returns>
-    public static string Of(ClusterTask task)
+    public static string Describe(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         if (task.Status is not { } status)
@@ -45,7 +45,7 @@ public static class TaskReasons
     /// </summary>
     /// <param name="slot">The slot's tasks, in any order. May include <paramref name="task"/>.</param>
     /// <returns>The error, or an empty string if the previous task had none or ran a different spec.</returns>
-    public static string OfPrevious(ClusterTask task, IEnumerable<ClusterTask> slot)
+    public static string DescribePrevious(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(slot);

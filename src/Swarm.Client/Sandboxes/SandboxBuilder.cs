@@ -70,7 +70,7 @@ public sealed class SandboxBuilder
     /// <param name="path">An absolute path.</param>
     /// <returns>A new builder.</returns>
     [Pure]
-    public SandboxBuilder Directory(string path) => Change(c => c.Change(spec => spec.Dir = path), p => p.Directory(path));
+    public SandboxBuilder Directory(string path) => Change(c => c.Configure(spec => spec.Dir = path), p => p.Directory(path));
 
     /// <summary>Sets the user. Default: the image's, or the process executor's.</summary>
     /// <param name="user">A name or uid, with an optional <c>:group</c>.</param>
@@ -161,7 +161,7 @@ public sealed class SandboxBuilder
             throw new ArgumentOutOfRangeException(nameof(memory), memory, "Containers always have a memory limit. Pass a size such as 2g.");
         }
 
-        return pids is { } limit ? next.Container(c => c.Change(spec => spec.PidsLimit = limit)) : next;
+        return pids is { } limit ? next.Container(c => c.Configure(spec => spec.PidsLimit = limit)) : next;
     }
 
     /// <summary>Lets a container reach the public internet, but not nodes, other sandboxes or private networks.</summary>
@@ -309,7 +309,7 @@ public sealed class SandboxBuilder
             throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);
         }
 
-        ServiceBuilder builder = ServiceBuilder.From(_template).Change(template => ApplyDefaults(template, isRun));
+        ServiceBuilder builder = ServiceBuilder.From(_template).Configure(template => ApplyDefaults(template, isRun));
         if (isRun && (_timeout is not null || !_template.Annotations.Labels.ContainsKey(TaskSettings.TimeoutLabel)))
         {
             builder.Timeout(_timeout ?? DefaultTimeout);

@@ -66,7 +66,7 @@ internal static class ProcessConverter
         {
             builder
                 .Command(words[0], words[1..])
-                .Change(process =>
+                .Configure(process =>
                 {
                     // A name without a value unsets an image's variable, which does not apply to a process.
                     process.Env.AddRange(

@@ -93,7 +93,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         string? failedId = service.UpdateStatus.GetFailedTaskId();
         if (Array.Find(tasks, t => t.Id == failedId) is { } failed)
         {
-            return TaskReasons.Of(failed);
+            return TaskReasons.Describe(failed);
         }
 
         if (service.UpdateStatus.State == UpdateState.Updating && !service.HasWaitingCanaries())

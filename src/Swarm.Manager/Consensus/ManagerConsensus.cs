@@ -68,7 +68,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         var random = new SeededRandom(seed);
         RaftNodeOptions node = CreateNodeOptions(random.NextUInt64(), MemoryBudget.Of(mailboxes));
         RaftWorkQueues workQueues = CreateWorkQueues(mailboxes, node.Core.Id);
-        _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
+        _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Storage);
         Transport = CreateTransport(mailboxes, loggers);
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
         Node = new RaftNode(
@@ -278,7 +278,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         var threads = RaftWorkQueues.CreateDedicated(member);
         var deciding = new MailboxWorkQueue(mailboxes.CreateDedicated("raft"));
         var applying = new MailboxWorkQueue(mailboxes.CreateDedicated("raft-apply"));
-        return new RaftWorkQueues(deciding, threads.Writing, applying, threads.Snapshots)
+        return new RaftWorkQueues(deciding, threads.Storage, applying, threads.Snapshots)
         {
             DispatchListeners = DedicatedThread.PostMeasurement,
         };

@@ -51,7 +51,7 @@ internal sealed class ApplyQueue(
             _applyPosted = true;
         }
 
-        node.WorkQueues.Applying.Post(ApplyAll);
+        node.WorkQueues.StateMachine.Post(ApplyAll);
     }
 
     private void ApplyAll()

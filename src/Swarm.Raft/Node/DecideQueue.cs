@@ -68,7 +68,7 @@ internal sealed class DecideQueue
     {
         _tickFrom = _time.GetTimestamp();
         _timer =
-            _time == TimeProvider.System && _node.WorkQueues.Deciding is RaftWorkQueue
+            _time == TimeProvider.System && _node.WorkQueues.Consensus is RaftWorkQueue
                 ? new DedicatedTimer($"raft-{_node.Id:x}-tick", _node.Inbox.Wake, TickInterval, TickInterval)
                 : _time.CreateTimer(static inbox => ((RaftInbox)inbox!).Wake(), _node.Inbox, TickInterval, TickInterval);
     }

@@ -152,9 +152,9 @@ internal sealed class RaftInbox(RaftNode node)
             _isPosted = true;
         }
 
-        if (!inline || node.WorkQueues.Deciding is not RaftWorkQueue queue || !queue.TryRunInline(node.Deciding.Turn))
+        if (!inline || node.WorkQueues.Consensus is not RaftWorkQueue queue || !queue.TryRunInline(node.Deciding.Turn))
         {
-            node.WorkQueues.Deciding.Post(node.Deciding.Turn);
+            node.WorkQueues.Consensus.Post(node.Deciding.Turn);
         }
     }
 

@@ -437,7 +437,7 @@ public sealed class RaftNode : IAsyncDisposable
         {
             // The failing thread may not have posted these yet, and a closed queue would drop them.
             Inbox.Wake();
-            WorkQueues.Applying.Post(Applying.Stop);
+            WorkQueues.StateMachine.Post(Applying.Stop);
         }
 
         await WorkQueues.DisposeAsync();
@@ -454,7 +454,7 @@ public sealed class RaftNode : IAsyncDisposable
             Deciding.StopTimer();
             _stopping.Cancel();
             Inbox.Wake();
-            WorkQueues.Applying.Post(Applying.Stop);
+            WorkQueues.StateMachine.Post(Applying.Stop);
         }
     }
 

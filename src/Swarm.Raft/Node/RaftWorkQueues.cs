@@ -19,20 +19,20 @@ public sealed class RaftWorkQueues : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(writing);
         ArgumentNullException.ThrowIfNull(applying);
         ArgumentNullException.ThrowIfNull(snapshots);
-        Deciding = deciding;
-        Writing = writing;
-        Applying = applying;
+        Consensus = deciding;
+        Storage = writing;
+        StateMachine = applying;
         Snapshots = snapshots;
     }
 
     /// <summary>Gets the queue that runs the Raft algorithm.</summary>
-    public IRaftWorkQueue Deciding { get; }
+    public IRaftWorkQueue Consensus { get; }
 
     /// <summary>Gets the queue that writes the log.</summary>
-    public IRaftWorkQueue Writing { get; }
+    public IRaftWorkQueue Storage { get; }
 
     /// <summary>Gets the queue that runs the application's state machine.</summary>
-    public IRaftWorkQueue Applying { get; }
+    public IRaftWorkQueue StateMachine { get; }
 
     /// <summary>Gets the queue that writes snapshots.</summary>
     public IRaftWorkQueue Snapshots { get; }
@@ -44,7 +44,7 @@ public sealed class RaftWorkQueues : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action<Action> DispatchListeners { get; init; } = static record => record();
 
-    private IRaftWorkQueue[] All => [Snapshots, Writing, Applying, Deciding];
+    private IRaftWorkQueue[] All => [Snapshots, Storage, StateMachine, Consensus];
 
     /// <summary>
     /// Creates queues with dedicated threads, so the member keeps running during thread pool starvation. An unhandled exception on a queue

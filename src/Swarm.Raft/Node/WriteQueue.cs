@@ -54,7 +54,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
             _writePosted = true;
         }
 
-        node.WorkQueues.Writing.Post(Write);
+        node.WorkQueues.Storage.Post(Write);
     }
 
     /// <summary>Schedules compaction up to the given index, after the next write.</summary>
@@ -156,7 +156,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
             _writePosted = true;
         }
 
-        node.WorkQueues.Writing.Post(Write);
+        node.WorkQueues.Storage.Post(Write);
     }
 
     /// <summary>Holds back the leader's snapshots until <see cref="OnRestored"/>, so that none deletes the one read at startup.</summary>

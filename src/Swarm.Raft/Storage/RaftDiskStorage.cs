@@ -22,7 +22,7 @@ public sealed class RaftDiskStorage : IRaftStorage
     /// queue.
     /// </param>
     /// <param name="writing">
-    /// The member's write queue (<see cref="RaftWorkQueues.Writing"/>). Required only for key rotation (<see cref="BeginRotation"/>).
+    /// The member's write queue (<see cref="RaftWorkQueues.Storage"/>). Required only for key rotation (<see cref="BeginRotation"/>).
     /// </param>
     public RaftDiskStorage(RaftDisk disk, IRaftWorkQueue? maintenance = null, IRaftWorkQueue? writing = null)
     {

@@ -99,7 +99,7 @@ public sealed class ClusterHistoryChecker : IDisposable
     /// <summary>Checks a crashed manager's remaining entries, then switches to the restarted manager's writer.</summary>
     /// <param name="writer">The new writer.</param>
     /// <exception cref="InvalidOperationException">An invariant was violated, or the new writer is missing a committed entry.</exception>
-    public void Follow(StoreWriter writer)
+    public void Attach(StoreWriter writer)
     {
         ArgumentNullException.ThrowIfNull(writer);
         Check();

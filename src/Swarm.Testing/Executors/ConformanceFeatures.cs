@@ -10,7 +10,7 @@ public enum ConformanceFeatures
     /// <summary>Only the basic <c>ITaskController</c> methods are supported, for workloads that run until stopped.</summary>
     None = 0,
 
-    /// <summary>Workloads can exit on their own with any code from 0 to 255. Implies <see cref="Ends"/>.</summary>
+    /// <summary>Workloads can exit on their own with any code from 0 to 255. Implies <see cref="Completion"/>.</summary>
     Exits = 1,
 
     /// <summary>
@@ -37,7 +37,7 @@ public enum ConformanceFeatures
     Secrets = 128,
 
     /// <summary>Workloads can succeed or fail on their own. Exit codes are not required.</summary>
-    Ends = 256,
+    Completion = 256,
 
     /// <summary>Controllers implement <see cref="ITaskAttachSource"/>. Its cases also need <see cref="Exits"/>.</summary>
     Attach = 512,
@@ -52,5 +52,5 @@ public enum ConformanceFeatures
     Commands = 4096,
 
     /// <summary>All features.</summary>
-    All = Exits | Logs | Ports | Adoption | Resources | Kill | Limits | Secrets | Ends | Attach | Files | Connections | Commands,
+    All = Exits | Logs | Ports | Adoption | Resources | Kill | Limits | Secrets | Completion | Attach | Files | Connections | Commands,
 }

@@ -29,7 +29,7 @@ public sealed record ConformanceWork
 
     /// <summary>
     /// Gets the exit code, from 0 to 255, or null to run until stopped. Requires <see cref="ConformanceFeatures.Exits"/>. With only
-    /// <see cref="ConformanceFeatures.Ends"/>, the value is 0 for success or 1 for any failure.
+    /// <see cref="ConformanceFeatures.Completion"/>, the value is 0 for success or 1 for any failure.
     /// </summary>
     public int? ExitCode { get; init; }
 

@@ -235,7 +235,7 @@ public sealed class ClusterScenario
         _cluster.Crash(_cluster.Manager);
         _cluster.Loop.RunFor(_random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(20)));
         _cluster.Restart(_cluster.Manager);
-        _checker.Follow(_cluster.Manager.Node!.Manager!.Writer);
+        _checker.Attach(_cluster.Manager.Node!.Manager!.Writer);
     }
 
     private T CallWithRetries<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null) => _calls.Run(call, findResult);

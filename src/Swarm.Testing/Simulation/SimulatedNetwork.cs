@@ -54,7 +54,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
     public void CutOneWay(string from, string to)
     {
         _cut.Add((from, to));
-        _loop.Trace.Note($"{_loop.Now:O} cut {from} {to}");
+        _loop.Trace.Record($"{_loop.Now:O} cut {from} {to}");
     }
 
     /// <summary>Blocks the connections that one host opens to another, as a firewall does. Connections opened the other way still work.</summary>
@@ -63,7 +63,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
     public void BlockConnections(string client, string server)
     {
         _blocked.Add((client, server));
-        _loop.Trace.Note($"{_loop.Now:O} block {client} {server}");
+        _loop.Trace.Record($"{_loop.Now:O} block {client} {server}");
     }
 
     /// <summary>Drops large messages in one direction, as an MTU black hole does. A connection works until its first large message.</summary>
@@ -73,7 +73,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
     public void DropLargeMessages(string from, string to, int maxBytes)
     {
         _sizeLimits[(from, to)] = maxBytes;
-        _loop.Trace.Note($"{_loop.Now:O} limit {from} {to} {maxBytes}");
+        _loop.Trace.Record($"{_loop.Now:O} limit {from} {to} {maxBytes}");
     }
 
     /// <summary>Disconnects a host from all others.</summary>
@@ -81,7 +81,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
     public void Isolate(string host)
     {
         _isolated.Add(host);
-        _loop.Trace.Note($"{_loop.Now:O} isolate {host}");
+        _loop.Trace.Record($"{_loop.Now:O} isolate {host}");
     }
 
     /// <summary>Removes all partitions, connection blocks and size limits.</summary>
@@ -91,7 +91,7 @@ public sealed class SimulatedNetwork : ILinkPolicy
         _blocked.Clear();
         _sizeLimits.Clear();
         _isolated.Clear();
-        _loop.Trace.Note($"{_loop.Now:O} heal");
+        _loop.Trace.Record($"{_loop.Now:O} heal");
     }
 
     /// <summary>Heals the network and disables random message loss and connection resets.</summary>

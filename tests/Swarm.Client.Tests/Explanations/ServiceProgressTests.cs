@@ -246,10 +246,10 @@ public sealed class ServiceProgressTests
         ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Ready);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = "database" } };
-        Assert.Equal("starts after database", TaskReasons.Of(task));
+        Assert.Equal("starts after database", TaskReasons.Describe(task));
 
         task.DesiredState = TaskState.Running;
-        Assert.Equal("", TaskReasons.Of(task));
+        Assert.Equal("", TaskReasons.Describe(task));
     }
 
     [Theory]
@@ -260,6 +260,6 @@ public sealed class ServiceProgressTests
         ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Pending);
         task.Status.Message = message;
 
-        Assert.Equal(reason, TaskReasons.Of(task));
+        Assert.Equal(reason, TaskReasons.Describe(task));
     }
 }

@@ -95,7 +95,7 @@ public sealed class NetworkTests
         NetworkBuilder builder = NetworkBuilder.Overlay("back");
         NetworkSpec first = builder.Build();
 
-        builder.Label("a", "b").Change(static n => n.Internal = true);
+        builder.Label("a", "b").Configure(static n => n.Internal = true);
 
         Assert.Empty(first.Annotations.Labels);
         Assert.False(first.Internal);

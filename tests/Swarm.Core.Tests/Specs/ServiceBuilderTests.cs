@@ -406,7 +406,7 @@ public sealed class ServiceBuilderTests
         ServiceBuilder builder = ServiceBuilder.Replicated("web").Image("nginx:1");
         ServiceSpec first = builder.Build();
 
-        builder.Image("nginx:2").Change(static spec => spec.Task.ForceUpdate++);
+        builder.Image("nginx:2").Configure(static spec => spec.Task.ForceUpdate++);
 
         Assert.Equal(("nginx:1", 0UL), (first.Task.Container.Image, first.Task.ForceUpdate));
         Assert.Equal(("nginx:2", 1UL), (builder.Build().Task.Container.Image, builder.Build().Task.ForceUpdate));

@@ -16,7 +16,7 @@ public sealed class ObjectRowsTests
         var volume = new Volume
         {
             Id = "v1",
-            Spec = VolumeBuilder.Create("data", "nfs").Change(static s => s.Availability = VolumeSpec.Types.VolumeAvailability.Pause),
+            Spec = VolumeBuilder.Create("data", "nfs").Configure(static s => s.Availability = VolumeSpec.Types.VolumeAvailability.Pause),
             VolumeInfo = new VolumeInfo { VolumeId = "disk-7", CapacityBytes = 3L << 29 },
             PublishStatus = { new VolumePublishStatus { NodeId = "n1" } },
         };

@@ -26,8 +26,8 @@ public sealed class MailboxWorkQueueTests
     public void DisposeAsync_DiskIsBusy_WaitsForPostedWork()
     {
         bool isWritten = false;
-        _workQueues.Writing.Post(() => _host.BlockMailbox(DiskTime));
-        _workQueues.Writing.Post(() => isWritten = true);
+        _workQueues.Storage.Post(() => _host.BlockMailbox(DiskTime));
+        _workQueues.Storage.Post(() => isWritten = true);
 
         _loop.Run(_owner, () => _workQueues.DisposeAsync().AsTask(), 2 * DiskTime);
 
@@ -39,7 +39,7 @@ public sealed class MailboxWorkQueueTests
     {
         _loop.Run(_owner, () => _workQueues.DisposeAsync().AsTask(), DiskTime);
 
-        _workQueues.Writing.Post(() => throw new InvalidOperationException("the disk is closed"));
+        _workQueues.Storage.Post(() => throw new InvalidOperationException("the disk is closed"));
 
         _loop.RunFor(DiskTime);
     }

@@ -29,7 +29,7 @@ public sealed class NetworkIsolationRuleTests
         string[] labels = ["", "example.com", "10.1", "010.0.0.1", "10.1.2.3/8", "[fd00::1]:80", "none,internet", "::/0 -j ACCEPT"];
         ServiceBuilder[] invalid =
         [
-            .. labels.Select(static label => Box.Change(s => s.Task.Container.Labels[EgressPolicy.Label] = label)),
+            .. labels.Select(static label => Box.Configure(s => s.Task.Container.Labels[EgressPolicy.Label] = label)),
             ServiceBuilder.Replicated("box").Process("/bin/true").Network("none"),
             Box.Network("none").Network("back"),
             Box.Network("none").Publish(8080, 80),

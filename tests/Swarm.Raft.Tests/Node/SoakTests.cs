@@ -60,7 +60,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
             first,
             new RaftNodeDependencies
             {
-                Storage = new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Writing),
+                Storage = new RaftDiskStorage(disk, workQueues.Snapshots, workQueues.Storage),
                 StateMachine = machine,
                 Transport = new Nowhere(),
                 WorkQueues = workQueues,

@@ -15,7 +15,7 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
     public async Task WorkQueue_Throws_MemberStopsWithTheReason(int queue)
     {
         await using RaftNode node = Start();
-        IRaftWorkQueue[] queues = [node.WorkQueues.Deciding, node.WorkQueues.Writing, node.WorkQueues.Applying, node.WorkQueues.Snapshots];
+        IRaftWorkQueue[] queues = [node.WorkQueues.Consensus, node.WorkQueues.Storage, node.WorkQueues.StateMachine, node.WorkQueues.Snapshots];
 
         queues[queue].Post(() => throw _bug);
 
@@ -30,7 +30,7 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
         await using RaftNode node = Start();
         var request = new TaskCompletionSource<Task>();
 
-        node.WorkQueues.Deciding.Post(() =>
+        node.WorkQueues.Consensus.Post(() =>
         {
             node.Inbox.Call(() => throw _bug, null);
             request.SetResult(node.GetStatusAsync());

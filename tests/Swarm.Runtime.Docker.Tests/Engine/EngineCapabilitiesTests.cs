@@ -36,7 +36,7 @@ public class EngineCapabilitiesTests
         await AssertRejectedAsync("AllowPrivileged", static c => c.Privileged());
         await AssertRejectedAsync("AllowedRuntimes", static c => c.Runtime("runsc"));
         await AssertRejectedAsync("AllowedDevices", static c => c.Device("/dev/kvm"));
-        await AssertRejectedAsync("pid limits", static c => c.Change(static spec => spec.PidsLimit = 9));
+        await AssertRejectedAsync("pid limits", static c => c.Configure(static spec => spec.PidsLimit = 9));
 
         // moby#41328: image volumes bypass the limit.
         await AssertRejectedAsync("volume /data", static c => c.DiskLimit("1g"));

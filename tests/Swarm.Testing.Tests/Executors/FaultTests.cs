@@ -94,5 +94,5 @@ public sealed class FaultTests
         Assert.Contains("Requirement: ", found.Message);
     }
 
-    private static ModelTarget WithoutExitCodes() => new(Fault.WaitLosesExitCode, ConformanceFeatures.Ends);
+    private static ModelTarget WithoutExitCodes() => new(Fault.WaitLosesExitCode, ConformanceFeatures.Completion);
 }

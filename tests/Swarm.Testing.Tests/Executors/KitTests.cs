@@ -45,7 +45,7 @@ public sealed class KitTests
     public void Cases_WithoutExitCodes_TestOnlySuccessAndError() =>
         Assert.Equal(
             ["Exit_0_IsReported", "Exit_1_IsReported", "Exit_WhileWaiting_EndsTheWait"],
-            new ExecutorConformance(new ModelTarget(Fault.None, ConformanceFeatures.Ends))
+            new ExecutorConformance(new ModelTarget(Fault.None, ConformanceFeatures.Completion))
                 .Cases.Select(static one => one.Name)
                 .Where(static name => name.StartsWith("Exit_", StringComparison.Ordinal))
         );

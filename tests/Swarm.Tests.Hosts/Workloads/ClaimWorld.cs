@@ -236,7 +236,7 @@ internal sealed class MailJobs(IJobManager manager)
     public Task<IReadOnlyList<JobInfo>> ListAsync(JobListOptions? options = null) =>
         manager.ListAsync((options ?? new()) with { Kind = Kind });
 
-    public Task<JobResult> WaitAsync(string key, JobWaitUntil until = JobWaitUntil.End) => manager.WaitAsync(GetId(key), until);
+    public Task<JobResult> WaitAsync(string key, JobWaitUntil until = JobWaitUntil.Completed) => manager.WaitAsync(GetId(key), until);
 
     public Task<JobChangeOutcome> CancelAsync(string key) => manager.CancelAsync(GetId(key));
 

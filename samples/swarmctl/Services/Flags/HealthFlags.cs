@@ -64,7 +64,7 @@ internal sealed class HealthFlags
             );
             if (result.GetValue(_command) is "")
             {
-                builder.Change(static container => container.Healthcheck.Test.Clear());
+                builder.Configure(static container => container.Healthcheck.Test.Clear());
             }
         }
     }

@@ -28,7 +28,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         Cli.Require(unsupported is null, $"{unsupported?.Name} works only for containers, but this service does not run containers");
         if (spec.IsProcess())
         {
-            new ServiceBuilder(service).Process(builder => builder.Change(Process));
+            new ServiceBuilder(service).Process(builder => builder.Configure(Process));
         }
 
         SetReferences(spec);

@@ -75,8 +75,8 @@ internal static class NetworkDiagnosis
     // start, so ignore them.
     private static IEnumerable<NetworkProblem> FindWaitingTasks(NetworkSnapshot state) =>
         from task in state.Tasks
-        where task.DesiredState <= TaskState.Complete && task.ObservedState() == TaskState.New && TaskReasons.Of(task).Length > 0
-        group task by (task.ServiceId, Reason: TaskReasons.Of(task)) into waiting
+        where task.DesiredState <= TaskState.Complete && task.ObservedState() == TaskState.New && TaskReasons.Describe(task).Length > 0
+        group task by (task.ServiceId, Reason: TaskReasons.Describe(task)) into waiting
         let service = state.Services.FirstOrDefault(s => s.Id == waiting.Key.ServiceId)
         where service is not null || waiting.Key.ServiceId.Length == 0
         select new NetworkProblem(

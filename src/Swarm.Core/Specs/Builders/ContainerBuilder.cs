@@ -52,7 +52,7 @@ public sealed partial class ContainerBuilder
     /// <remarks>Nothing is escaped, so nodes expand templates in these values.</remarks>
     /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Change(Action<ContainerSpec> change)
+    public ContainerBuilder Configure(Action<ContainerSpec> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec);
@@ -62,7 +62,7 @@ public sealed partial class ContainerBuilder
     /// <summary>Sets the image.</summary>
     /// <param name="image">The image, for example <c>nginx:alpine</c>.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Image(string image) => Change(spec => spec.Image = image);
+    public ContainerBuilder Image(string image) => Configure(spec => spec.Image = image);
 
     /// <summary>Overrides the image's entry point.</summary>
     /// <param name="words">The executable and its leading arguments. An empty list restores the image's entry point.</param>
@@ -98,12 +98,12 @@ public sealed partial class ContainerBuilder
     /// <summary>Sets the user that the container runs as.</summary>
     /// <param name="user">USER or USER:GROUP, as names or numeric IDs.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder User(string user) => Change(spec => spec.User = user);
+    public ContainerBuilder User(string user) => Configure(spec => spec.User = user);
 
     /// <summary>Sets how long to wait after the stop signal before killing the container.</summary>
     /// <param name="time">A non-negative duration. The default is 10 seconds.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder StopGracePeriod(TimeSpan time) => Change(spec => spec.StopGracePeriod = Duration.FromTimeSpan(time));
+    public ContainerBuilder StopGracePeriod(TimeSpan time) => Configure(spec => spec.StopGracePeriod = Duration.FromTimeSpan(time));
 
     /// <summary>Bind-mounts a path from the node, replacing any mount at the same target.</summary>
     /// <param name="source">The path on the node.</param>
@@ -184,7 +184,7 @@ public sealed partial class ContainerBuilder
     /// <summary>Sets the host name.</summary>
     /// <param name="name">The name. It is literal, except within <see cref="WithTemplates"/>.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Hostname(string name) => Change(spec => spec.Hostname = ToTemplate(name));
+    public ContainerBuilder Hostname(string name) => Configure(spec => spec.Hostname = ToTemplate(name));
 
     /// <summary>Adds an entry to the container's hosts file.</summary>
     /// <param name="name">The host name.</param>
@@ -201,7 +201,7 @@ public sealed partial class ContainerBuilder
     /// <param name="servers">The servers' IP addresses, which replace any existing ones.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Dns(params string[] servers) =>
-        Change(spec =>
+        Configure(spec =>
         {
             ContainerSpec.Types.DNSConfig dns = spec.DnsConfig ??= new ContainerSpec.Types.DNSConfig();
             dns.Nameservers.Clear();
@@ -212,7 +212,7 @@ public sealed partial class ContainerBuilder
     /// <param name="groups">The group names or IDs, which replace any existing ones.</param>
     /// <returns>This builder.</returns>
     public ContainerBuilder Groups(params string[] groups) =>
-        Change(spec =>
+        Configure(spec =>
         {
             spec.Groups.Clear();
             spec.Groups.AddRange(groups);
@@ -220,15 +220,15 @@ public sealed partial class ContainerBuilder
 
     /// <summary>Allocates a pseudo-terminal for the container.</summary>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Tty() => Change(static spec => spec.Tty = true);
+    public ContainerBuilder Tty() => Configure(static spec => spec.Tty = true);
 
     /// <summary>Runs the command under a small init process that handles signal forwarding and zombie reaping.</summary>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Init() => Change(static spec => spec.Init = true);
+    public ContainerBuilder Init() => Configure(static spec => spec.Init = true);
 
     /// <summary>Makes the root file system read-only.</summary>
     /// <returns>This builder.</returns>
-    public ContainerBuilder ReadOnly() => Change(static spec => spec.ReadOnly = true);
+    public ContainerBuilder ReadOnly() => Configure(static spec => spec.ReadOnly = true);
 
     /// <summary>Adds a Linux capability.</summary>
     /// <param name="name">The name, for example <c>CAP_NET_ADMIN</c>.</param>
@@ -262,13 +262,13 @@ public sealed partial class ContainerBuilder
     /// <summary>Sets a kernel parameter in the container.</summary>
     /// <param name="name">The name, for example <c>net.core.somaxconn</c>.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder Sysctl(string name, string value) => Change(spec => spec.Sysctls[name] = value);
+    public ContainerBuilder Sysctl(string name, string value) => Configure(spec => spec.Sysctls[name] = value);
 
     /// <summary>Sets a security option, for example a seccomp or AppArmor profile.</summary>
     /// <param name="text">An option in Docker's <c>--security-opt</c> syntax, for example <c>no-new-privileges</c>.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="SwarmException">The syntax is invalid.</exception>
-    public ContainerBuilder Security(string text) => Change(spec => SecurityText.Apply(spec, text));
+    public ContainerBuilder Security(string text) => Configure(spec => SecurityText.Apply(spec, text));
 
     /// <summary>Configures a periodic health check. An unhealthy task fails and is replaced.</summary>
     /// <param name="command">A shell command to run in the container. Exit code 0 means healthy.</param>
@@ -317,14 +317,14 @@ public sealed partial class ContainerBuilder
 
     /// <summary>Disables health checks, including any defined by the image.</summary>
     /// <returns>This builder.</returns>
-    public ContainerBuilder NoHealthCheck() => Change(static spec => spec.Healthcheck = new HealthConfig { Test = { NoTest } });
+    public ContainerBuilder NoHealthCheck() => Configure(static spec => spec.Healthcheck = new HealthConfig { Test = { NoTest } });
 
     /// <summary>Sets the registry credentials used to pull the image.</summary>
     /// <returns>This builder.</returns>
     public ContainerBuilder Registry(RegistryCredentials credentials)
     {
         ArgumentNullException.ThrowIfNull(credentials);
-        return Change(spec => spec.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = credentials.Encode() });
+        return Configure(spec => spec.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = credentials.Encode() });
     }
 
     private static void Remove<T>(ICollection<T> items, Func<T, bool> condition)

@@ -49,7 +49,7 @@ public sealed class NetworkBuilder
     /// <summary>Modifies the underlying spec directly, for settings that the builder does not expose.</summary>
     /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
-    public NetworkBuilder Change(Action<NetworkSpec> change)
+    public NetworkBuilder Configure(Action<NetworkSpec> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec);
@@ -58,7 +58,7 @@ public sealed class NetworkBuilder
 
     /// <summary>
     /// Adds a subnet. A network can have one IPv4 and one IPv6 subnet. Adding an IPv6 subnet enables IPv6, and the cluster still allocates
-    /// an IPv4 subnet if none is specified. For an IPv6-only network, follow this call with <c>Change(n => n.Ipv6Enabled = false)</c>.
+    /// an IPv4 subnet if none is specified. For an IPv6-only network, follow this call with <c>Configure(n => n.Ipv6Enabled = false)</c>.
     /// </summary>
     /// <param name="subnet">The subnet in CIDR notation, for example <c>10.5.0.0/24</c>.</param>
     /// <param name="gateway">The gateway address. Defaults to the subnet's first host address.</param>

@@ -38,7 +38,7 @@ public sealed class ProcessBuilder
     /// <remarks>Nothing is escaped, so nodes expand templates in these values.</remarks>
     /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
-    public ProcessBuilder Change(Action<ProcessSpec> change)
+    public ProcessBuilder Configure(Action<ProcessSpec> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec);
@@ -71,24 +71,24 @@ public sealed class ProcessBuilder
     /// <summary>Sets the working directory.</summary>
     /// <param name="path">An absolute path. By default, each task has its own directory.</param>
     /// <returns>This builder.</returns>
-    public ProcessBuilder Directory(string path) => Change(spec => spec.Dir = ToTemplate(path));
+    public ProcessBuilder Directory(string path) => Configure(spec => spec.Dir = ToTemplate(path));
 
     /// <summary>Sets the user that the process runs as.</summary>
     /// <param name="user">USER or USER:GROUP, as names or numeric IDs. The node may define a default.</param>
     /// <returns>This builder.</returns>
-    public ProcessBuilder User(string user) => Change(spec => spec.User = user);
+    public ProcessBuilder User(string user) => Configure(spec => spec.User = user);
 
     /// <summary>Sets how long to wait after the stop signal before killing the process.</summary>
     /// <param name="time">A non-negative duration. The default is 10 seconds.</param>
     /// <returns>This builder.</returns>
-    public ProcessBuilder StopGracePeriod(TimeSpan time) => Change(spec => spec.StopGracePeriod = Duration.FromTimeSpan(time));
+    public ProcessBuilder StopGracePeriod(TimeSpan time) => Configure(spec => spec.StopGracePeriod = Duration.FromTimeSpan(time));
 
     /// <summary>
     /// Keeps the task in the STARTING state until the process writes a port to the file named by <c>SWARM_PORTS_FILE</c>, so that rolling
     /// updates wait until the new task is listening.
     /// </summary>
     /// <returns>This builder.</returns>
-    public ProcessBuilder RunningWhenListening() => Change(static spec => spec.RunningWhenListening = true);
+    public ProcessBuilder RunningWhenListening() => Configure(static spec => spec.RunningWhenListening = true);
 
     /// <summary>Gives the process access to a secret.</summary>
     /// <param name="name">The secret's name or ID.</param>

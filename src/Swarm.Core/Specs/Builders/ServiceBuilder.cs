@@ -47,7 +47,7 @@ public sealed partial class ServiceBuilder
         ArgumentOutOfRangeException.ThrowIfNegative(completions);
         ArgumentOutOfRangeException.ThrowIfNegative(maxConcurrent ?? 0, nameof(maxConcurrent));
         ServiceBuilder batchJob = Create(name).Mode("replicated-job", (ulong)completions);
-        return maxConcurrent is { } max ? batchJob.Change(spec => spec.ReplicatedJob.MaxConcurrent = (ulong)max) : batchJob;
+        return maxConcurrent is { } max ? batchJob.Configure(spec => spec.ReplicatedJob.MaxConcurrent = (ulong)max) : batchJob;
     }
 
     /// <summary>Creates a batch job that runs one task to completion on every eligible node. Updating the job runs it again.</summary>
@@ -81,7 +81,7 @@ public sealed partial class ServiceBuilder
     /// <summary>Modifies the underlying spec directly, for settings that the builder does not expose.</summary>
     /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder Change(Action<ServiceSpec> change)
+    public ServiceBuilder Configure(Action<ServiceSpec> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec);
@@ -96,7 +96,7 @@ public sealed partial class ServiceBuilder
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The mode is unknown.</exception>
     public ServiceBuilder Mode(string? mode, ulong replicas = 1) =>
-        Change(
+        Configure(
             mode switch
             {
                 null or "" or "replicated" => spec => spec.Replicated = new ReplicatedService { Replicas = replicas },

@@ -50,7 +50,7 @@ public sealed class VolumeBuilder
     /// <summary>Modifies the underlying spec directly, for settings that the builder does not expose.</summary>
     /// <param name="change">A callback that modifies the spec in place.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Change(Action<VolumeSpec> change)
+    public VolumeBuilder Configure(Action<VolumeSpec> change)
     {
         ArgumentNullException.ThrowIfNull(change);
         change(_spec);
@@ -70,7 +70,7 @@ public sealed class VolumeBuilder
     /// <param name="sharing">How tasks may share the volume.</param>
     /// <returns>This builder.</returns>
     public VolumeBuilder Access(Scope scope, Sharing sharing) =>
-        Change(spec =>
+        Configure(spec =>
         {
             spec.AccessMode ??= new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() };
             spec.AccessMode.Scope = scope;
@@ -85,23 +85,23 @@ public sealed class VolumeBuilder
     public VolumeBuilder Size(string min, string? max = null)
     {
         var range = new CapacityRange { RequiredBytes = SpecParser.ParseBytes(min), LimitBytes = max is null ? 0 : SpecParser.ParseBytes(max) };
-        return Change(spec => spec.CapacityRange = range);
+        return Configure(spec => spec.CapacityRange = range);
     }
 
     /// <summary>Adds the volume to a group. Tasks can request any volume in the group with <c>group:NAME</c>.</summary>
     /// <param name="group">The group: up to 64 letters, digits, '-', '_' and '.'.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Group(string group) => Change(spec => spec.Group = group);
+    public VolumeBuilder Group(string group) => Configure(spec => spec.Group = group);
 
     /// <summary>Sets a storage plugin option.</summary>
     /// <param name="name">The name of the option.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Option(string name, string value) => Change(spec => (spec.Driver ??= new Driver()).Options[name] = value);
+    public VolumeBuilder Option(string name, string value) => Configure(spec => (spec.Driver ??= new Driver()).Options[name] = value);
 
     /// <summary>Sets a volume label.</summary>
     /// <param name="name">The name of the label.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Label(string name, string value) => Change(spec => (spec.Annotations ??= new Annotations()).Labels[name] = value);
+    public VolumeBuilder Label(string name, string value) => Configure(spec => (spec.Annotations ??= new Annotations()).Labels[name] = value);
 }

@@ -7,7 +7,7 @@ internal sealed class CaseList(IExecutorConformanceTarget target)
     private readonly List<ConformanceCase> _cases = [];
 
     public ConformanceFeatures Features =>
-        (target.Features & ConformanceFeatures.Exits) == 0 ? target.Features : target.Features | ConformanceFeatures.Ends;
+        (target.Features & ConformanceFeatures.Exits) == 0 ? target.Features : target.Features | ConformanceFeatures.Completion;
 
     public IReadOnlyList<ConformanceCase> Cases => _cases;
 

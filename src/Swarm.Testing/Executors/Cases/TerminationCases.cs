@@ -16,14 +16,14 @@ internal static class TerminationCases
         foreach (int code in new[] { 0, 1, 7, 255 })
         {
             cases.Add(
-                code <= 1 ? ConformanceFeatures.Ends : Exits,
+                code <= 1 ? ConformanceFeatures.Completion : Exits,
                 $"Exit_{code}_IsReported",
                 $"If work exits with code {code}, every wait reports that code. The work is not restarted.",
                 bench => ExitAsync(bench, code)
             );
         }
 
-        cases.Add(ConformanceFeatures.Ends, "Exit_WhileWaiting_EndsTheWait", "A pending wait completes when the work exits.", async bench =>
+        cases.Add(ConformanceFeatures.Completion, "Exit_WhileWaiting_EndsTheWait", "A pending wait completes when the work exits.", async bench =>
             await ExitAsync(bench, 1, waitFirst: true)
         );
         cases.Add("Wait_WhileWorkRuns_StaysPending", "A wait does not complete while the work is running.", PendingAsync);

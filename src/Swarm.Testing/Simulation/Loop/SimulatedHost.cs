@@ -123,7 +123,7 @@ public sealed class SimulatedHost : IMailboxFactory
             mailbox.Clear();
         }
 
-        Loop.Trace.Note($"{Loop.Now:O} crash {Name}");
+        Loop.Trace.Record($"{Loop.Now:O} crash {Name}");
     }
 
     internal int CountWaitingForPool() => _mailboxes.Count(static m => m is { Kind: MailboxKind.ThreadPool, HasWork: true });

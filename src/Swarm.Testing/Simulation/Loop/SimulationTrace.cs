@@ -27,7 +27,7 @@ public sealed class SimulationTrace
 
     /// <summary>Adds a note to the history.</summary>
     /// <param name="line">The note, which must be deterministic for a given seed.</param>
-    public void Note(string line)
+    public void Record(string line)
     {
         _hash.Append(Encoding.UTF8.GetBytes(line));
         _lines?.Add(line);
