@@ -81,7 +81,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
     /// <summary>Generates the unique key of a triggered job.</summary>
     protected virtual string CreateJobKey() => SystemIdGenerator.Instance.NewId();
 
-    /// <summary>Validates a schedule id, and returns it as the leader stores it.</summary>
+    /// <summary>Validates a schedule ID and returns it.</summary>
     protected virtual string CheckId(string id)
     {
         ArgumentNullException.ThrowIfNull(id);

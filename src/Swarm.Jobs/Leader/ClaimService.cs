@@ -159,13 +159,20 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             Work = { ClaimRecords.GetAllWork(state).Where(KindDeclarations.IsListed) },
             Problems = { WorkProblems.Find(state, _feature.Managers.Members) },
         };
+        HostLease[] allLeases = [.. ClaimRecords.GetAllLeases(state)];
+        ILookup<string, string> declaredIds = allLeases
+            .SelectMany(static lease => lease.Offers)
+            .SelectMany(static offer => offer.Schedules, static (_, schedule) => schedule.Id)
+            .ToLookup(static id => id, StringComparer.OrdinalIgnoreCase);
         foreach (WorkStatus work in response.Work.Where(static work => work.Schedules > 0))
         {
-            JobSchedule? named = ClaimRecords.FindSchedule(state, ClaimIds.GetName(work.Work));
+            // Kind names are lowercase, but schedule IDs keep their case.
+            string name = ClaimIds.GetName(work.Work);
+            JobSchedule? named = ClaimRecords.FindSchedule(state, declaredIds[name].FirstOrDefault() ?? name);
             work.Schedule = named is { IsDeclared: true } && named.Work == work.Work ? named.Status : null;
         }
 
-        IEnumerable<HostLease> leases = ClaimRecords.GetAllLeases(state).Where(static lease => !lease.IsExpired && !lease.IsReplaced);
+        IEnumerable<HostLease> leases = allLeases.Where(static lease => !lease.IsExpired && !lease.IsReplaced);
         foreach ((string work, int hosts) in leases.SelectMany(static lease => lease.Offers).CountBy(static offer => offer.Work))
         {
             response.Hosts.Add(work, (uint)hosts);

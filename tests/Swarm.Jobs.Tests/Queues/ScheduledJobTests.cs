@@ -149,15 +149,16 @@ public sealed class ScheduledJobTests : IDisposable
     public void ScheduleOfTheCode_IsListedAndPaused_ButNotSetOrRemoved()
     {
         _world.Application = static node => node.AddSchedule<Invoices>("Invoices", EachMinute).AddJobSender<Mail>();
-        _world.Start(hosts: 1).Call(0, static c => c.Schedules.PauseAsync("INVOICES"));
+        _world.Start(hosts: 1).Call(0, static c => c.Schedules.PauseAsync("Invoices"));
 
         Assert.True(
-            Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())) is { Id: "invoices", IsDeclared: true, IsPaused: true }
+            Assert.Single(_world.Call(0, static c => c.Schedules.ListAsync())) is { Id: "Invoices", IsDeclared: true, IsPaused: true }
         );
-        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.RemoveAsync("invoices")).Code);
+        Assert.NotNull(_world.Call(0, static c => c.Node.Client.Work.ResolveAsync("invoices")).Schedule);
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, _world.Fails(0, static c => c.Schedules.RemoveAsync("Invoices")).Code);
         Assert.Equal(
             SwarmErrorCode.FailedPrecondition,
-            _world.Fails(0, static c => c.Schedules.SetAsync("invoices", "@daily", new Mail("a"))).Code
+            _world.Fails(0, static c => c.Schedules.SetAsync("Invoices", "@daily", new Mail("a"))).Code
         );
     }
 

@@ -19,8 +19,8 @@ internal sealed class DeclaredSchedules(IServiceProvider services)
             return;
         }
 
-        IEnumerable<Entry> entries = services.GetServices<Entry>();
-        foreach (Entry entry in entries.Where(e => e.JobType == kind.Type && (e.Job is not null || e.Id == kind.Name)))
+        IEnumerable<Entry> entries = services.GetServices<Entry>().Where(e => e.JobType == kind.Type);
+        foreach (Entry entry in entries.Where(e => e.Job is not null || e.Id.Equals(kind.Name, StringComparison.OrdinalIgnoreCase)))
         {
             string? cron = entry.GetCron(services);
             if (string.IsNullOrEmpty(cron))

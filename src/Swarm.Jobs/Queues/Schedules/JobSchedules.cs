@@ -51,8 +51,6 @@ internal sealed class JobSchedules(IServiceProvider scope) : JobScheduleClient(n
     protected override string CheckId(string id)
     {
         ScheduleParser.CheckId(id);
-
-        // A schedule without arguments is named after its job kind, and kind names ignore case.
-        return _client.Catalog.FindKind(id) is TypedJobWork<EmptyJob> kind ? kind.Name : id;
+        return id;
     }
 }

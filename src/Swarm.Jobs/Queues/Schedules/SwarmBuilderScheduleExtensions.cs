@@ -50,7 +50,7 @@ public static class SwarmBuilderScheduleExtensions
     /// <summary>Runs a handler without arguments on a schedule, as a job kind with the same name.</summary>
     /// <typeparam name="THandler">The handler, which is resolved from a new scope for each attempt.</typeparam>
     /// <param name="builder">The node's builder.</param>
-    /// <param name="name">The job kind: 1 to 63 letters, digits, dots, hyphens and underscores. In lowercase, also the schedule id.</param>
+    /// <param name="name">The schedule ID and job kind: 1 to 63 letters, digits, dots, hyphens and underscores.</param>
     /// <param name="cron">A cron expression such as <c>30 3 * * *</c>, or an interval such as <c>@every 90m</c>.</param>
     /// <param name="options">The time zone and other options, or null for the defaults.</param>
     /// <param name="configure">Sets the job kind's options, such as its queue and retries.</param>
@@ -72,7 +72,7 @@ public static class SwarmBuilderScheduleExtensions
     /// <summary>Runs a handler without arguments on a schedule that comes from configuration or another service.</summary>
     /// <typeparam name="THandler">The handler, which is resolved from a new scope for each attempt.</typeparam>
     /// <param name="builder">The node's builder.</param>
-    /// <param name="name">The job kind: 1 to 63 letters, digits, dots, hyphens and underscores. In lowercase, also the schedule id.</param>
+    /// <param name="name">The schedule ID and job kind: 1 to 63 letters, digits, dots, hyphens and underscores.</param>
     /// <param name="cron">Returns the cron expression or interval. Called once at startup, which fails if the result is invalid.</param>
     /// <param name="options">The time zone and other options, or null for the defaults.</param>
     /// <param name="configure">Sets the job kind's options, such as its queue and retries.</param>
@@ -98,7 +98,7 @@ public static class SwarmBuilderScheduleExtensions
             static scope => new HandlerAdapter(scope.GetRequiredService<THandler>())
         );
         builder.Services.TryAddScoped<THandler>();
-        return Declare(builder, new DeclaredSchedules.Entry(name.ToLowerInvariant(), cron, options ?? new(), JobType: null, Job: null));
+        return Declare(builder, new DeclaredSchedules.Entry(name, cron, options ?? new(), JobType: null, Job: null));
     }
 
     /// <summary>Enqueues a job on a schedule. A job kind can have several schedules.</summary>
