@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using System.Data.Common;
-using System.Transactions;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.EntityFrameworkCore.Infrastructure;
@@ -28,8 +27,6 @@ internal sealed class OutboxDatabases(
     private static readonly string[] IgnoredSettings = ["password", "pwd", "timeout", "pool", "application"];
 
     private readonly ConcurrentDictionary<string, (string Tenant, long CheckedAt)> _tenantsByTable = new(StringComparer.Ordinal);
-
-    private volatile bool _seesAllRows;
 
     public Type Context => contextType;
 
@@ -65,6 +62,7 @@ internal sealed class OutboxDatabases(
             return;
         }
 
+        await RequireNoRowSecurityAsync(context, stop);
         if (startup is null)
         {
             await FindTenantAsync(table, known.Tenant, stop);
@@ -75,6 +73,53 @@ internal sealed class OutboxDatabases(
         Task search = Task.CompletedTask;
         ExecutionContext.Run(startup, _ => search = FindTenantAsync(table, known.Tenant, stop), state: null);
         await search;
+    }
+
+    // A policy could hide jobs from the relay, or keep it from deleting them, and neither would raise an error. The check uses the caller's
+    // connection, because waiting for a second one could deadlock an exhausted pool.
+    private static async Task RequireNoRowSecurityAsync(DbContext context, CancellationToken stop)
+    {
+        if (
+            context.Database.ProviderName != "Npgsql.EntityFrameworkCore.PostgreSQL"
+            || context.Model.FindEntityType(typeof(JobOutboxRow)) is not { } row
+            || row.GetTableName() is not { } name
+        )
+        {
+            return;
+        }
+
+        DbConnection connection = context.Database.GetDbConnection();
+        await using DbCommand command = connection.CreateCommand();
+        DbParameter table = command.CreateParameter();
+        table.Value = context.GetService<ISqlGenerationHelper>().DelimitIdentifier(name, row.GetSchema());
+        command.Parameters.Add(table);
+        command.CommandText = "SELECT row_security_active(to_regclass($1)::oid)";
+        object? isActive;
+        try
+        {
+            await context.Database.OpenConnectionAsync(stop);
+            try
+            {
+                isActive = await command.ExecuteScalarAsync(stop);
+            }
+            finally
+            {
+                await context.Database.CloseConnectionAsync();
+            }
+        }
+        catch (DbException)
+        {
+            // The connection is down or busy with a reader. SaveChanges reports an outage, and a later enqueue repeats this check.
+            return;
+        }
+
+        if (isActive is true)
+        {
+            throw new InvalidOperationException(
+                $"Row-level security applies to the outbox table {table.Value}, so the relay might never see the job. "
+                    + $"Run ALTER TABLE {table.Value} DISABLE ROW LEVEL SECURITY."
+            );
+        }
     }
 
     // DbConnection.DataSource cannot be used here, because providers change it when the connection opens.
@@ -113,82 +158,23 @@ internal sealed class OutboxDatabases(
         return $"{string.Join(';', location)};{current};{row?.GetSchema()}.{row?.GetTableName()}";
     }
 
-    // Returns null if the answer is not known yet.
-    private static async Task<bool?> HasRowSecurityAsync(DbContext context, CancellationToken stop)
-    {
-        if (
-            context.Database.ProviderName != "Npgsql.EntityFrameworkCore.PostgreSQL"
-            || context.Model.FindEntityType(typeof(JobOutboxRow)) is not { } row
-            || row.GetTableName() is not { } name
-        )
-        {
-            return false;
-        }
-
-        string table = context.GetService<ISqlGenerationHelper>().DelimitIdentifier(name, row.GetSchema());
-        using var outsideTransaction = new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled);
-        try
-        {
-            await context.Database.OpenConnectionAsync(stop);
-            await using DbCommand command = context.Database.GetDbConnection().CreateCommand();
-            DbParameter parameter = command.CreateParameter();
-            parameter.Value = table;
-            command.Parameters.Add(parameter);
-            command.CommandText = "SELECT row_security_active(to_regclass($1)::oid)";
-            return await command.ExecuteScalarAsync(stop) as bool?;
-        }
-        catch (DbException)
-        {
-            // The caller's own SaveChanges reports an outage, and retries it with its execution strategy.
-            return null;
-        }
-        finally
-        {
-            await context.Database.CloseConnectionAsync();
-        }
-    }
-
-    // Without UseTenants, the relay reads the table as no tenant, so a row-level security policy would hide every job from it.
-    private async Task RequireVisibleRowsAsync(CancellationToken stop)
-    {
-        if (_seesAllRows || options.ListTenants is not null)
-        {
-            return;
-        }
-
-        bool? isRestricted = await UseAsync("", context => HasRowSecurityAsync(context, stop));
-        if (isRestricted == true)
-        {
-            throw new InvalidOperationException(
-                $"Row-level security applies to the outbox table of {contextType.Name}, so the relay might never see the job. "
-                    + "Disable it for that table, or call UseTenants in the AddJobOutbox options."
-            );
-        }
-
-        _seesAllRows = isRestricted == false;
-    }
-
     private async Task FindTenantAsync(string table, string? likeliest, CancellationToken stop)
     {
         Exception? failure = null;
         foreach (string tenant in (await ListTenantsAsync(stop)).OrderBy(name => name != likeliest))
         {
-            string relayed;
             try
             {
-                relayed = await UseAsync(tenant, context => IdentifyTableAsync(context, stop));
+                string relayed = await UseAsync(tenant, context => IdentifyTableAsync(context, stop));
+                _tenantsByTable[relayed] = (tenant, time.GetTimestamp());
+                if (relayed == table)
+                {
+                    return;
+                }
             }
             catch (Exception e) when (!stop.IsCancellationRequested)
             {
                 failure ??= e;
-                continue;
-            }
-
-            await RequireVisibleRowsAsync(stop);
-            _tenantsByTable[relayed] = (tenant, time.GetTimestamp());
-            if (relayed == table)
-            {
-                return;
             }
         }
 

@@ -99,7 +99,7 @@ public static class SwarmBuilderJobExtensions
     /// <summary>Registers a job kind that this host only enqueues. Its jobs wait until some host has the handler.</summary>
     /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <param name="name">The kind's name, which must match on the hosts that run it. Defaults to the type name.</param>
-    /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>. The other options belong to the hosts that run the jobs.</param>
+    /// <param name="configure">Sets the priority, retention and <see cref="JobOptions.MaxJobs"/>. Other options apply where the jobs run.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     [RequiresUnreferencedCode(JobCatalog.NeedsReflection)]
     [RequiresDynamicCode(JobCatalog.NeedsReflection)]
@@ -110,7 +110,7 @@ public static class SwarmBuilderJobExtensions
     /// <typeparam name="TJob">The job type, which is stored as JSON.</typeparam>
     /// <param name="json">The JSON contract. It is rejected if it has a stack or a numeric enum without an explicit converter.</param>
     /// <param name="name">The kind's name, which must match on the hosts that run it. Defaults to the type name.</param>
-    /// <param name="configure">Sets <see cref="JobOptions.Retention"/> and <see cref="JobOptions.MaxJobs"/>.</param>
+    /// <param name="configure">Sets the priority, retention and <see cref="JobOptions.MaxJobs"/>.</param>
     /// <exception cref="ArgumentException">The name is invalid, or the name or type is already registered.</exception>
     public static ISwarmBuilder AddJobSender<TJob>(
         this ISwarmBuilder builder,
