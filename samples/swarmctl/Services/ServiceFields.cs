@@ -83,7 +83,9 @@ internal static class ServiceFields
 
     private static void LastError(FieldList fields, IEnumerable<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
-        ClusterTask? last = tasks.Where(static t => TaskReasons.Describe(t).Length > 0).MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
+        ClusterTask? last = tasks
+            .Where(static t => TaskReasons.Describe(t).Length > 0)
+            .MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
         if (last is not null)
         {
             fields.AddHeading("Last Error");

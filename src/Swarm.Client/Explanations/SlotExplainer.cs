@@ -102,7 +102,8 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     /// <summary>Gets advice for a global service that has no task on any node.</summary>
     /// <returns>The advice, or an empty string if there is none.</returns>
-    public string GetAdvice(IReadOnlyList<IneligibleNode> missing) => Advice.For(missing, nodes.FindUnmetConstraints(CreateNext(), missing));
+    public string GetAdvice(IReadOnlyList<IneligibleNode> missing) =>
+        Advice.For(missing, nodes.FindUnmetConstraints(CreateNext(), missing));
 
     private Node? FindDrainingNode(List<ClusterTask> slot, ClusterTask newest) =>
         slot.Where(t => t.Id != newest.Id && t.MustRun())

@@ -142,7 +142,14 @@ internal static class ContainerConverter
 
         ComposeMap values = isDisabled ? ComposeMap.Empty : check;
         int retries = (int)Math.Min(int.MaxValue, values.Parse("retries", ComposeText.ParseNumber, 0UL));
-        builder.ConfigureHealthCheck(command: null, Time("interval"), Time("timeout"), retries, Time("start_period"), Time("start_interval"));
+        builder.ConfigureHealthCheck(
+            command: null,
+            Time("interval"),
+            Time("timeout"),
+            retries,
+            Time("start_period"),
+            Time("start_interval")
+        );
         builder.Configure(spec => spec.Healthcheck.Test.AddRange(isDisabled ? [ContainerBuilder.NoTest] : check.Texts("test")));
 
         // Docker stores unset durations as 0.

@@ -66,7 +66,12 @@ internal static class DeployConverter
         if (policy is not null)
         {
             ulong attempts = policy.Parse("max_attempts", ComposeText.ParseNumber, 0UL);
-            builder.Restart(SpecParser.ParseEnum<Condition>(policy.Text("condition")), policy.Time("delay"), attempts, policy.Time("window"));
+            builder.Restart(
+                SpecParser.ParseEnum<Condition>(policy.Text("condition")),
+                policy.Time("delay"),
+                attempts,
+                policy.Time("window")
+            );
             return;
         }
 
@@ -84,7 +89,10 @@ internal static class DeployConverter
         new()
         {
             Constraints = { placement.Texts("constraints") },
-            Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => SpecParser.ToPreference(p.Text("spread"))) },
+            Preferences =
+            {
+                placement.List("preferences").Cast<ComposeMap>().Select(static p => SpecParser.ToPreference(p.Text("spread"))),
+            },
             MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
         };
 

@@ -35,7 +35,11 @@ internal static class Shapes
 
         if (node is ComposeScalar scalar)
         {
-            return new ComposeList(node.At, [.. scalar.Parse(SpecParser.SplitWords).Select(w => new ComposeScalar(node.At, w))], node.Merge);
+            return new ComposeList(
+                node.At,
+                [.. scalar.Parse(SpecParser.SplitWords).Select(w => new ComposeScalar(node.At, w))],
+                node.Merge
+            );
         }
 
         return List(Text)(node, scope);

@@ -88,9 +88,9 @@ public sealed record PublishOptions
     public override string ToString() =>
         string.Join(
             ',',
-            ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, PreserveClientAddress ? "" : Translated]).Where(
-                static p => p.Length > 0
-            )
+            (
+                (string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, PreserveClientAddress ? "" : Translated]
+            ).Where(static p => p.Length > 0)
         );
 
     private static IPAddress? WithoutAny(IPAddress? address) =>

@@ -17,7 +17,8 @@ internal sealed class MaxReplicasFilter : IFilterPlugin
         ArgumentNullException.ThrowIfNull(node);
         ulong max = context.Task.Spec?.Placement?.MaxReplicas ?? 0;
         string serviceId = context.Task.ServiceId;
-        bool isFull = max > 0 && serviceId.Length > 0 && (ulong)(node.GetActiveTaskCount(serviceId) + node.OutgoingTasksOf(serviceId)) >= max;
+        bool isFull =
+            max > 0 && serviceId.Length > 0 && (ulong)(node.GetActiveTaskCount(serviceId) + node.OutgoingTasksOf(serviceId)) >= max;
         return isFull ? "max replicas per node limit exceed" : null;
     }
 }

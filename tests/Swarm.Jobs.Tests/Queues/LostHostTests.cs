@@ -239,7 +239,9 @@ public sealed class LostHostTests : IDisposable
         Assert.Equal(JobState.Failed, _world.Find("poison").State);
         Assert.Equal(
             5,
-            _world.Claims("job/mail").Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { CrashCount: 0 } })
+            _world
+                .Claims("job/mail")
+                .Count(static claim => claim is { State: Claim.Types.State.Running, Crashes: null or { CrashCount: 0 } })
         );
     }
 

@@ -15,7 +15,13 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
     public async Task WorkQueue_Throws_MemberStopsWithTheReason(int queue)
     {
         await using RaftNode node = Start();
-        IRaftWorkQueue[] queues = [node.WorkQueues.Consensus, node.WorkQueues.Storage, node.WorkQueues.StateMachine, node.WorkQueues.Snapshots];
+        IRaftWorkQueue[] queues =
+        [
+            node.WorkQueues.Consensus,
+            node.WorkQueues.Storage,
+            node.WorkQueues.StateMachine,
+            node.WorkQueues.Snapshots,
+        ];
 
         queues[queue].Post(() => throw _bug);
 

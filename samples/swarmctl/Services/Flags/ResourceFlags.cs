@@ -18,7 +18,12 @@ internal sealed class ResourceFlags
         SpecParser.ParseCpus
     );
 
-    private readonly Option<long?> _memoryLimit = Flag.Value("--memory-limit", "Memory limit, such as 512m", "bytes", SpecParser.ParseBytes);
+    private readonly Option<long?> _memoryLimit = Flag.Value(
+        "--memory-limit",
+        "Memory limit, such as 512m",
+        "bytes",
+        SpecParser.ParseBytes
+    );
 
     private readonly Option<long?> _memoryReservation = Flag.Value(
         "--memory-reservation",

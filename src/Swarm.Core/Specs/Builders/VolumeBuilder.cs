@@ -84,7 +84,11 @@ public sealed class VolumeBuilder
     /// <exception cref="SwarmException">InvalidArgument: a size is invalid.</exception>
     public VolumeBuilder Size(string min, string? max = null)
     {
-        var range = new CapacityRange { RequiredBytes = SpecParser.ParseBytes(min), LimitBytes = max is null ? 0 : SpecParser.ParseBytes(max) };
+        var range = new CapacityRange
+        {
+            RequiredBytes = SpecParser.ParseBytes(min),
+            LimitBytes = max is null ? 0 : SpecParser.ParseBytes(max),
+        };
         return Configure(spec => spec.CapacityRange = range);
     }
 
@@ -103,5 +107,6 @@ public sealed class VolumeBuilder
     /// <param name="name">The name of the label.</param>
     /// <param name="value">The value. Can be empty.</param>
     /// <returns>This builder.</returns>
-    public VolumeBuilder Label(string name, string value) => Configure(spec => (spec.Annotations ??= new Annotations()).Labels[name] = value);
+    public VolumeBuilder Label(string name, string value) =>
+        Configure(spec => (spec.Annotations ??= new Annotations()).Labels[name] = value);
 }

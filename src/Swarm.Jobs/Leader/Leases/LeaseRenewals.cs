@@ -87,7 +87,8 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         lease.Overload = request.Overload;
         lease.IsStarting &= request.IsStarting;
         lease.IsReplaced = false;
-        lease.ProcessOutcome = lease.ProcessOutcome == HostLease.Types.ProcessOutcome.Crashed ? HostLease.Types.ProcessOutcome.Unknown : lease.ProcessOutcome;
+        lease.ProcessOutcome =
+            lease.ProcessOutcome == HostLease.Types.ProcessOutcome.Crashed ? HostLease.Types.ProcessOutcome.Unknown : lease.ProcessOutcome;
 
         // Copy the endpoint to drop unknown fields, so that a host cannot store unvalidated data.
         lease.Web = request.Web is { } sent ? new WebEndpoint { Port = sent.Port, IsHttps = sent.IsHttps } : lease.Web;

@@ -193,7 +193,9 @@ internal static class LeaseWrites
             return earlier.Number < request.Create.Number ? ProcessOutcome.Survived : earlier.ProcessOutcome;
         }
 
-        return earlier.ProcessOutcome == ProcessOutcome.Survived || request.StoppedProcessIds.Contains(earlier.ProcessId) ? ProcessOutcome.Survived : ProcessOutcome.Crashed;
+        return earlier.ProcessOutcome == ProcessOutcome.Survived || request.StoppedProcessIds.Contains(earlier.ProcessId)
+            ? ProcessOutcome.Survived
+            : ProcessOutcome.Crashed;
     }
 
     private static void AddOffer(IStoreTransaction tx, HostLease lease, WorkOffer offer, Dictionary<string, WorkStatus> known)

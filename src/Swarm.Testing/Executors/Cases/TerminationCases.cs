@@ -23,8 +23,11 @@ internal static class TerminationCases
             );
         }
 
-        cases.Add(ConformanceFeatures.Completion, "Exit_WhileWaiting_EndsTheWait", "A pending wait completes when the work exits.", async bench =>
-            await ExitAsync(bench, 1, waitFirst: true)
+        cases.Add(
+            ConformanceFeatures.Completion,
+            "Exit_WhileWaiting_EndsTheWait",
+            "A pending wait completes when the work exits.",
+            async bench => await ExitAsync(bench, 1, waitFirst: true)
         );
         cases.Add("Wait_WhileWorkRuns_StaysPending", "A wait does not complete while the work is running.", PendingAsync);
         cases.Add(

@@ -244,11 +244,7 @@ public sealed class PeerLinkTests
         group.Loop.RunFor(TimeSpan.FromSeconds(1));
         Assert.Equal((isRemoved, withNode), (group.Members[1].ToldItIsRemoved, group.Members[1].ToldItsNodeIsRemoved));
 
-        Task Reject(
-            IAsyncStreamReader<RaftEnvelope> batches,
-            IServerStreamWriter<Api.Ext.RaftBatchAck> answers,
-            ServerCallContext context
-        )
+        Task Reject(IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchAck> answers, ServerCallContext context)
         {
             calls++;
             return Task.FromException(new RpcException(new Status(code, text)));
@@ -297,11 +293,7 @@ public sealed class PeerLinkTests
             return calls;
         }
 
-        Task Reject(
-            IAsyncStreamReader<RaftEnvelope> batches,
-            IServerStreamWriter<Api.Ext.RaftBatchAck> answers,
-            ServerCallContext context
-        )
+        Task Reject(IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchAck> answers, ServerCallContext context)
         {
             calls++;
             return Task.FromException(new RpcException(new Status(StatusCode.PermissionDenied, "this is another cluster")));
