@@ -16,7 +16,7 @@ internal static partial class DashboardLog
         Level = LogLevel.Warning,
         Message = "the dashboard failed to watch the cluster and will retry: {Reason}"
     )]
-    public static partial void ClusterNotFollowed(ILogger logger, string reason);
+    public static partial void WatchFailed(ILogger logger, string reason);
 
     [LoggerMessage(EventId = 1303, Level = LogLevel.Information, Message = "{User} changed the cluster from the dashboard: {Message}")]
     public static partial void ClusterChanged(ILogger logger, string user, string message);

@@ -211,7 +211,7 @@ public sealed class SwarmClientTests
             manager,
             service,
             "service web: 0/1 tasks are running after 300 s (",
-            "web.1 was assigned to node-1, which is not READY",
+            "web.1 is assigned to node-1, which is not READY",
             ")"
         );
     }

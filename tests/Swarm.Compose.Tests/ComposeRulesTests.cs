@@ -53,7 +53,7 @@ public sealed class ComposeRulesTests
         (
             "compose-value",
             "services:\n  web:\n    image: a\n    deploy:\n      mode: global\n      replicas: 2\n",
-            "compose.yml:6: services.web.deploy.replicas: the mode global runs one task per node: remove this key, or use another mode"
+            "compose.yml:6: services.web.deploy.replicas: mode global runs one task per node: remove this key, or use another mode"
         ),
         (
             "compose-value",
@@ -95,7 +95,7 @@ public sealed class ComposeRulesTests
         (
             "compose-variable",
             "services:\n  web:\n    image: ${NOT_SET:?add the image}\n",
-            "compose.yml:3: services.web.image: the variable NOT_SET has no value: add the image"
+            "compose.yml:3: services.web.image: the required variable NOT_SET has no value: add the image"
         ),
         ("compose-template", "services:\n  web:\n    image: a$\n", "compose.yml:3: services.web.image: invalid variable syntax in \"a$\""),
         (

@@ -329,7 +329,7 @@ public sealed class StackPlanTests
     [InlineData("services: { a: { image: x, ports: ['9:9'] }, b: { image: x, ports: ['9:9'] } }", "service st_b needs port 9,")]
     [InlineData(
         "services: { web: { image: x, ports: ['81:80'] }, api: { image: x, ports: ['80:80'] } }",
-        "the services st_web and st_api exchange"
+        "the services st_web and st_api are swapping ports"
     )]
     [InlineData("services: { other: { image: x } }", "service st_other exists, but does not belong to stack st")]
     [InlineData("services: { web: { image: x, deploy: { mode: global } } }", "the mode of service st_web cannot change")]

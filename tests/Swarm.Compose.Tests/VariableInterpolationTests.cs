@@ -58,8 +58,8 @@ public sealed class VariableInterpolationTests
     }
 
     [Theory]
-    [InlineData("${MISSING?}", "compose.yml:3: services.web.image: the variable MISSING has no value")]
-    [InlineData("${EMPTY:?set it to $SET}", "compose.yml:3: services.web.image: the variable EMPTY has no value: set it to v")]
+    [InlineData("${MISSING?}", "compose.yml:3: services.web.image: the required variable MISSING has no value")]
+    [InlineData("${EMPTY:?set it to $SET}", "compose.yml:3: services.web.image: the required variable EMPTY has no value: set it to v")]
     public void Expand_RequiredVariable_IsAnError(string text, string message) =>
         Assert.Equal(message, Assert.Throws<SwarmException>(() => Expand(text)).Message);
 

@@ -131,7 +131,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult result = await App.PostAsync("api/actions", request);
         ApiResult repeated = await App.PostAsync("api/actions", request);
 
-        Assert.Equal("""{"message":"scaled now needs 3 tasks."}""", result.Body);
+        Assert.Equal("""{"message":"Scaling scaled to 3 tasks."}""", result.Body);
         Assert.Equal((409, "scaled is already scaled to 3 tasks"), (repeated.Status, repeated.Error));
         Assert.Equal(3UL, (await _cluster.Client.Services.GetAsync(id)).Spec.Replicated.Replicas);
     }

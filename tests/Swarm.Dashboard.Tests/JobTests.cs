@@ -109,7 +109,7 @@ public sealed class JobTests : IAsyncLifetime
         ApiResult preview = await app.PostAsync("api/actions/preview", request + "}");
         await app.PostAsync("api/actions", $$"""{{request}},"version":"{{preview.GetText("version")}}"}""");
 
-        Assert.Equal("Delete 1,100 failed jobs of pay?", preview.GetText("title"));
+        Assert.Equal("Delete 1,100 failed jobs in pay?", preview.GetText("title"));
         await WaitForFailuresAsync(2);
     }
 

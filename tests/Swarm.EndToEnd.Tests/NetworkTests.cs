@@ -177,7 +177,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
 
         Assert.True(result.ExitCode == 0, result.Output);
         Assert.Contains(
-            "are translated for 8080/tcp of whoami, because keep-address=false is set.",
+            "are translated for 8080/tcp of whoami because keep-address=false is set.",
             result.Output,
             StringComparison.Ordinal
         );

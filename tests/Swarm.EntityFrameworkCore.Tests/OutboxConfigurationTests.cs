@@ -156,7 +156,7 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
         Build(static swarm => AddOutbox<NonRelational>(swarm));
         await using var db = new NonRelational();
 
-        await AssertRejectedAsync("needs a relational database, but NonRelational uses Documents", () => EnqueueAsync(db, "a"));
+        await AssertRejectedAsync("requires a relational database, but NonRelational uses Documents", () => EnqueueAsync(db, "a"));
     }
 
     [Fact]

@@ -28,7 +28,7 @@ public sealed class BaseClassTests
         };
         Assert.False(executor.CanRun(container));
         var rejected = Assert.Throws<SwarmException>(() => executor.CreateController(container, NoTaskDependencies.Instance));
-        Assert.Equal((SwarmErrorCode.InvalidArgument, "task t2 needs runtime 'docker', not 'own'"), (rejected.Code, rejected.Message));
+        Assert.Equal((SwarmErrorCode.InvalidArgument, "task t2 requires runtime 'docker', not 'own'"), (rejected.Code, rejected.Message));
     }
 
     [Fact]

@@ -188,7 +188,7 @@ internal sealed class LiveStateWatcher(SwarmClient client, LiveState state, Time
     {
         if (isNew && problem is not null)
         {
-            DashboardLog.ClusterNotFollowed(logger, problem);
+            DashboardLog.WatchFailed(logger, problem);
         }
     }
 

@@ -148,9 +148,8 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             return;
         }
 
-        foreach (
-            ContainerListResponse found in (await ListAsync(networks, ["created", "exited"], cancellationToken)).Where(IsUserContainer)
-        )
+        IList<ContainerListResponse> stopped = await ListAsync(networks, ["created", "exited"], cancellationToken);
+        foreach (ContainerListResponse found in stopped.Where(IsUserContainer))
         {
             try
             {

@@ -274,7 +274,7 @@ public sealed class BackupTests : IDisposable
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, null, Cancellation));
 
-        Assert.StartsWith("the backup cannot be restored: the config large has", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("the backup cannot be restored: the config large is", error.Message, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
     }
 
@@ -362,10 +362,10 @@ public sealed class BackupTests : IDisposable
         await File.WriteAllTextAsync(key, "correct horse battery staple\n", Cancellation);
 
         string saved = (await from.CtlAsync("backup", Path, "--key-file", key)).Succeeded().Output;
-        Assert.Contains("Cluster             : default (old-one)\nLog position        : ", saved, StringComparison.Ordinal);
-        Assert.Contains("By                  : test 1.0\n", saved, StringComparison.Ordinal);
-        Assert.Contains("Encrypted           : yes\n", saved, StringComparison.Ordinal);
-        Assert.Matches(@"Objects             : \d extensions?, .*\d services?\n", saved);
+        Assert.Contains("Cluster              : default (old-one)\nLog position         : ", saved, StringComparison.Ordinal);
+        Assert.Contains("By                   : test 1.0\n", saved, StringComparison.Ordinal);
+        Assert.Contains("Encrypted            : yes\n", saved, StringComparison.Ordinal);
+        Assert.Matches(@"Objects              : \d extensions?, .*\d services?\n", saved);
         (await from.CtlAsync("backup", Path)).FailedWith("--force");
         (await from.CtlAsync("restore", Path, "--check")).FailedWith("--key-file");
         string check = (await from.CtlAsync("restore", Path, "--check", "--key-file", key)).Succeeded().Output;

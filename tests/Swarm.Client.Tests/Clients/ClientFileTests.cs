@@ -67,12 +67,12 @@ public sealed class ClientFileTests : IDisposable
     [Theory]
     [InlineData("version", null, "it has no format version")]
     [InlineData("version", "2", "it has format version 2, but this program supports only version 1")]
-    [InlineData("name", "7", "the text \"name\" is missing")]
+    [InlineData("name", "7", "the string property \"name\" is missing")]
     [InlineData("managers", "[]", "it contains no managers")]
     [InlineData("managers", "[7]", "\"managers\" must contain strings")]
     [InlineData("managers", "[\"10.0.0.1\"]", "'10.0.0.1' is not a valid address")]
     [InlineData("rootCertificate", "\"text\"", "contains no PEM certificate")]
-    [InlineData("certificate", null, "the text \"certificate\" is missing")]
+    [InlineData("certificate", null, "the string property \"certificate\" is missing")]
     [InlineData("key", "\"text\"", "the private key does not match the client's certificate")]
     public void Parse_CorruptProperty_SaysWhatIsWrong(string property, string? value, string message)
     {

@@ -58,7 +58,7 @@ public sealed class EventTests
     [InlineData(TaskState.Running, TaskState.Failed, "exit 3", "failed", "failed on node-1: exit 3")]
     [InlineData(TaskState.Pending, TaskState.Assigned, "", "assigned", "was assigned to node-1")]
     [InlineData(TaskState.Running, TaskState.Complete, "", "complete", "exited without an error on node-1")]
-    [InlineData(TaskState.Pending, TaskState.Pending, "no suitable node", "wait", "waits: no suitable node")]
+    [InlineData(TaskState.Pending, TaskState.Pending, "no suitable node", "wait", "is waiting: no suitable node")]
     [InlineData(TaskState.Ready, TaskState.Shutdown, "", "shutdown", "canceled a task that had not started")]
     [InlineData(TaskState.Assigned, TaskState.Preparing, "", "", "")]
     public void Describe_StateOfATask_IsAnEventIfItMatters(TaskState before, TaskState after, string error, string action, string text)

@@ -47,7 +47,7 @@ public sealed class BatchJobExplanationTests
         fields.WriteTo(output);
 
         Assert.Matches(
-            "History +: run 3 started at .* UTC, and is still in progress\\s+History +: run 2 .* and was stopped\\s+History +: run 1 .* "
+            "History +: run 3 started at .* UTC and is still in progress\\s+History +: run 2 .* and was stopped\\s+History +: run 1 .* "
                 + "and failed after 5s: exit 2\\s+History +: run 0 .* and completed after 15s, with 1 retry\\s",
             output.ToString()
         );

@@ -107,7 +107,7 @@ public sealed class DockerCredentialsTests : IDisposable
             DockerCredentials.FindAsync(image, _folder, TestContext.Current.CancellationToken)
         );
 
-        Assert.Contains($"docker-credential-{helper}, ", e.Message, StringComparison.Ordinal);
+        Assert.Contains($"docker-credential-{helper} failed to start", e.Message, StringComparison.Ordinal);
     }
 
     private static string Auth(string user) => Convert.ToBase64String(System.Text.Encoding.UTF8.GetBytes(user + ":secret"));

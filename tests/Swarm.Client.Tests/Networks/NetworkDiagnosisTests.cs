@@ -173,7 +173,7 @@ public sealed class NetworkDiagnosisTests
 
     [Theory]
     [InlineData("name web.front -", "tasks on node-1 cannot resolve these names: web.front")]
-    [InlineData("name web.front 10.0.1.9", "tasks on node-1 find web.front at 10.0.1.9 instead of 10.0.1.2")]
+    [InlineData("name web.front 10.0.1.9", "tasks on node-1 resolve web.front to 10.0.1.9 instead of 10.0.1.2")]
     [InlineData("name web.front - no response", "tasks on node-1 cannot resolve names: no response")]
     public void Create_NameIsWrong_SaysWhatTheNodeFinds(string result, string description)
     {

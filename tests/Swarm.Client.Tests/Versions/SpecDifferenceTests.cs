@@ -19,7 +19,7 @@ public sealed class SpecDifferenceTests
             .Container(static c => c.Env("A", "1").Hostname("web"));
 
         Assert.Equal(
-            ["environment variable: A=1", "hostname: web", "label a.b: c", "memory limit: 512 MiB", "port: 8080:80/tcp", "CPU limit: 0.5"],
+            ["CPU limit: 0.5", "environment variable: A=1", "hostname: web", "label a.b: c", "memory limit: 512 MiB", "port: 8080:80/tcp"],
             SpecDifference.Between(before, after).Select(static c => $"{c.Name}: {c.After}").Order(StringComparer.Ordinal)
         );
     }

@@ -28,12 +28,12 @@ public sealed class StartOrderTests
     }
 
     [Theory]
-    [InlineData("", "use 1 to 20 names")]
-    [InlineData("data base", "use 1 to 20 names")]
-    [InlineData("a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q,r,s,t,u", "use 1 to 20 names")]
+    [InlineData("", "use 1 to 20 service names")]
+    [InlineData("data base", "use 1 to 20 service names")]
+    [InlineData("a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p,q,r,s,t,u", "use 1 to 20 service names")]
     [InlineData("database,WEB", "cannot start after itself")]
     [InlineData("web:completed", "cannot start after itself")]
-    [InlineData("database:started", "use 1 to 20 names")]
+    [InlineData("database:started", "use 1 to 20 service names")]
     public void Validate_InvalidLabel_SaysWhatIsValid(string text, string error) =>
         Assert.Contains(error, Assert.Throws<SwarmException>(() => StartOrder.Validate(Labelled(text))).Message, StringComparison.Ordinal);
 

@@ -167,7 +167,7 @@ public sealed class StackCommandTests : IDisposable
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
         Write("c.yml", "services: { pg: { image: postgres, volumes: ['rows:/data'] } }\nvolumes: { rows: {} }");
 
-        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).FailedWith("st_pg would write to the volume st_rows beside st_db");
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).FailedWith("st_pg would write to the volume st_rows alongside st_db");
         Assert.Equal(1, manager.Writer.Committed.Count<Service>());
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, flag, "st");
 

@@ -40,7 +40,7 @@ public sealed class WhyCommandTests
         );
         string all = (await manager.CtlAsync("service", "why", "web", "--all")).Succeeded().Output;
         Assert.Contains("\nweb.1 is running on node-1", all, StringComparison.Ordinal);
-        Assert.Contains("\nweb.4 waits", all, StringComparison.Ordinal);
+        Assert.Contains("\nweb.4 is waiting", all, StringComparison.Ordinal);
     }
 
     [Fact]

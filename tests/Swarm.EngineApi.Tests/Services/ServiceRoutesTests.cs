@@ -118,10 +118,12 @@ public sealed class ServiceRoutesTests : IAsyncLifetime
         EngineResponse rejected = await UpdateAsync("private", CreateSpec("private", "a:2"), "&registryAuthFrom=previous-spec");
         Assert.Equal((500, "service does not have a previous spec"), (rejected.Status, rejected.Error));
 
-        await UpdateAsync("private", CreateSpec("private", "a:3"), "&registryAuthFrom=spec");
+        await UpdateAsync("private", CreateSpec("private", "registry.example.com/a:3"), "&registryAuthFrom=spec");
         Assert.Equal(Credentials, GetStoredCredentials("private"));
-        await UpdateAsync("private", CreateSpec("private", "a:4"), "&registryAuthFrom=previous-spec");
+        await UpdateAsync("private", CreateSpec("private", "registry.example.com/a:4"), "&registryAuthFrom=previous-spec");
         Assert.Equal(Credentials, GetStoredCredentials("private"));
+        await UpdateAsync("private", CreateSpec("private", "other.example.com/a:5"), "&registryAuthFrom=spec");
+        Assert.Null(GetStoredCredentials("private"));
     }
 
     [Theory]

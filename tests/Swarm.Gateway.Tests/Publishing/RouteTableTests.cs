@@ -39,7 +39,7 @@ public sealed class RouteTableTests
 
         Assert.Equal(("old", "new"), (table.Find("b.example", "/x"), table.Find("c.example", "/x")));
         Assert.StartsWith(
-            "service new is not published at b.example/X, because the older service old is there",
+            "service new is not published at b.example/X because the older service old already uses that route",
             Assert.Single(table.Conflicts),
             StringComparison.Ordinal
         );

@@ -102,7 +102,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
         await AdvanceUntilAsync(() => Task.FromResult(stopped.IsCompleted), seconds: 86_400);
 
         await Assert.ThrowsAsync<HttpRequestException>(() => slow);
-        Assert.Matches("aborts 1 requests .* --gateway-stop-timeout", Assert.Single(first.Log.Warnings));
+        Assert.Matches("aborting 1 in-flight requests\\. .* --gateway-stop-timeout", Assert.Single(first.Log.Warnings));
     }
 
     [Fact]

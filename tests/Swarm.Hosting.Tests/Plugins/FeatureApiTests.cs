@@ -182,11 +182,11 @@ public sealed class FeatureApiTests
         world.Add("draft");
         world.RunFor(2);
         Resource note = world.State.Get<Resource>("note")!;
-        AssertDegraded(bare, "lacks feature 'notes'");
+        AssertDegraded(bare, "is missing feature 'notes'");
 
         world.HandOver(bare);
 
-        AssertDegraded(bare, "lacks feature 'notes'");
+        AssertDegraded(bare, "is missing feature 'notes'");
         Fails(StatusCode.Unimplemented, "Add its feature to every manager", () => world.Add("x", full.Node.Client.Invoker));
         Fails(StatusCode.Unimplemented, "/test.Notes/Add", () => world.Add("x"));
         IsReserved(() =>
@@ -236,7 +236,7 @@ public sealed class FeatureApiTests
         Assert.Equal("note", Assert.Single(target.State.ResourcesByKind(NoteFeature.Kind)).Id);
         Assert.False(target.State.Get<Resource>("note")!.Annotations.Labels.ContainsKey("scribble"));
         Assert.Null(target.State.GetByName<Extension>(NoteFeature.DraftKind));
-        AssertDegraded(target.Machines[0], "lacks feature 'notes'");
+        AssertDegraded(target.Machines[0], "is missing feature 'notes'");
 
         void Restore() => target.Await(target.Caller.RunAsync(() => TenantSampleTests.RestoreAsync(target.Leader.Node.Client, backup)));
     }

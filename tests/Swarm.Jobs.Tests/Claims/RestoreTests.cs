@@ -69,7 +69,7 @@ public sealed class RestoreTests : IDisposable
         _new.RunFor(5);
 
         Assert.Equal(
-            (1UL, "the key '0' of the keyed work 'tenant' has saved another checkpoint"),
+            (1UL, "the key '0' of the keyed work 'tenant' has saved a different checkpoint"),
             (response.Skipped, Assert.Single(response.Differences))
         );
         Assert.Equal("new", Owner(_new, "0").Context.Checkpoint);

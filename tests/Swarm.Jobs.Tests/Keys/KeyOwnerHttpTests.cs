@@ -72,7 +72,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
         HttpRequestException broken = await Assert.ThrowsAsync<HttpRequestException>(() =>
             http.PostAsync(keys.GetUri("acme", "/breaks"), content)
         );
-        Assert.Contains("key/tenant/acme broke", broken.Message, StringComparison.Ordinal);
+        Assert.Contains("key/tenant/acme was lost", broken.Message, StringComparison.Ordinal);
         Assert.Equal(1, _calls);
 
         await http.GetStringAsync(keys.GetUri("acme", "/breaks"));

@@ -105,7 +105,7 @@ public sealed class FakeJobsTests : IDisposable
         await schedules.SetAsync("digest", "@daily", new Mail("old"));
         await schedules.SetAsync("digest", "@daily", new Mail("new"));
         await schedules.TriggerAsync("digest");
-        await schedules.TriggerAsync("Nightly");
+        await schedules.TriggerAsync("nightly");
         await schedules.RemoveAsync("digest");
 
         await Fake.RunAllAsync();

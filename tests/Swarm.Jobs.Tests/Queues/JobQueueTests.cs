@@ -127,7 +127,7 @@ public sealed class JobQueueTests : IDisposable
         Enqueue("good");
         SwarmException error = _world.Fails(0, static c => c.Manager.WaitAsync("mail:bad"));
 
-        Assert.Equal("the job 'mail:bad' has failed: IOException: no such mailbox", error.Message);
+        Assert.Equal("the job 'mail:bad' failed: IOException: no such mailbox", error.Message);
         Assert.Equal([0, 0, 5, 15, 35], _world.Mails.Select(m => Math.Round((m.Started - _world.Mails[0].Started).TotalSeconds)));
         Assert.Equal(4, Assert.Single(_world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Failed }))).Failures);
         _world.OnMail = static _ => Task.CompletedTask;

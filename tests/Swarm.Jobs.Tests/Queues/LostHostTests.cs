@@ -165,7 +165,7 @@ public sealed class LostHostTests : IDisposable
 
         _world.RunFor(120);
         Assert.StartsWith("3 processes died", _world.Find("poison").Error?.Message, StringComparison.Ordinal);
-        Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the job 'mail:poison' has failed")));
+        Assert.Equal((3, 1), (_world.Starts("poison"), _world.Logged("the job 'mail:poison' failed and will not run again")));
         Assert.Equal(8, _world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Succeeded })).Count);
     }
 
@@ -435,7 +435,7 @@ public sealed class LostHostTests : IDisposable
         _world.RunFor(60);
 
         Assert.True(Stored is { State: Claim.Types.State.Failed, Failures: 4 }, $"{Stored}");
-        Assert.Equal(1, _world.Logged("does not run again unless you retry it: JsonException: This version cannot read"));
+        Assert.Equal(1, _world.Logged("will not run again unless you retry it: JsonException: This version cannot read"));
     }
 
     [Fact]

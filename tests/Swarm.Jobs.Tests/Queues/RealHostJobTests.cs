@@ -156,7 +156,7 @@ public sealed class RealHostJobTests : IDisposable
         using IHost host = builder.Build();
 
         Assert.Contains(
-            "Write Swarm__Peers",
+            "Use Swarm__Peers",
             Assert.Throws<SwarmException>(host.Services.GetRequiredService<SwarmNode>).Message,
             StringComparison.Ordinal
         );

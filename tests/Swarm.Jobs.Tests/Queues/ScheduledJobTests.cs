@@ -103,7 +103,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(130);
 
         Assert.Empty(_world.Claims(Job));
-        Assert.EndsWith("missed, because no running host had the code to run it", Schedule.Problem, StringComparison.Ordinal);
+        Assert.EndsWith("missed because no running host had the code to run it", Schedule.Problem, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed class ScheduledJobTests : IDisposable
     {
         _world.OnMail = static _ => throw new IOException("no paper");
         Start("1 * * * *").RunFor(70);
-        Assert.EndsWith("failed (run 1), because IOException: no paper", Schedule.Problem, StringComparison.Ordinal);
+        Assert.EndsWith("failed (run 1) because IOException: no paper", Schedule.Problem, StringComparison.Ordinal);
         Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()])).Key.Kind);
 
         _world.OnMail = static _ => Task.CompletedTask;

@@ -38,7 +38,7 @@ public sealed class SharedQueueHostTests : IDisposable
 
         _world.RunFor(15);
 
-        Assert.Equal(1, _world.Logged("all 1 handlers of the queue 'default' on this host wait"));
+        Assert.Equal(1, _world.Logged("all 1 handlers of the queue 'default' on this host are waiting"));
     }
 
     [Fact]

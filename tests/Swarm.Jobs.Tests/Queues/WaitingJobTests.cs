@@ -160,7 +160,7 @@ public sealed class WaitingJobTests : IDisposable
     [InlineData("child", 3, null)]
     [InlineData("group", 9, "is waiting for the job 'mail:child-a', which cannot finish until it does")]
     [InlineData("itself", 9, "is waiting for the job 'mail:a', which cannot finish until it does")]
-    [InlineData("lock", 9, "waits for the lock 'a', which it holds itself")]
+    [InlineData("lock", 9, "is waiting for the lock 'a', which it holds itself")]
     public void HandlersThatWaitForThemselves_AreReported(string kind, int concurrency, string? problem)
     {
         _world.OnMail = run => run.To.Length > 1 ? run.WorkAsync(3_600) : WaitAsync(run);
@@ -205,7 +205,7 @@ public sealed class WaitingJobTests : IDisposable
 
         _world.RunFor(15);
 
-        Assert.Equal(1, _world.Logged("all 1 handlers of the queue 'mail' on this host wait"));
+        Assert.Equal(1, _world.Logged("all 1 handlers of the queue 'mail' on this host are waiting"));
     }
 
     [Fact]

@@ -437,8 +437,8 @@ public sealed class BackupServiceTests
         List<BackupPart> older = [parts[0].Clone(), .. parts[1..]];
         older[0].Head.ContentVersion = 1;
 
-        await RejectedAsync(to, newer, SwarmErrorCode.InvalidArgument, "version 3");
-        await RejectedAsync(to, older, SwarmErrorCode.InvalidArgument, "version 1");
+        await RejectedAsync(to, newer, SwarmErrorCode.InvalidArgument, "content version is 3");
+        await RejectedAsync(to, older, SwarmErrorCode.InvalidArgument, "content version is 1");
         await RejectedAsync(to, parts, SwarmErrorCode.ResourceExhausted, "1024 bytes");
         SwarmException none = await Assert.ThrowsAsync<SwarmException>(() =>
             to.SendAsync([.. parts.Select(static p => new RestoreRequest { Part = p })])

@@ -132,13 +132,13 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
         _world.Advance((40 * Minute) + 2);
 
         string skipped =
-            "3 times from 2026-01-01 00:20 UTC to 2026-01-01 00:40 UTC: skipped, because the previous run was still in progress";
+            "3 times from 2026-01-01 00:20 UTC to 2026-01-01 00:40 UTC: skipped because the previous run was still in progress";
         Assert.Equal(["2026-01-01 00:10 UTC: started (run 0)", skipped], History(_world));
         Assert.Equal(skipped, Status(_world).Problem);
     }
 
     [Theory]
-    [InlineData(1, "144 times from 2026-01-01 00:10 UTC to 2026-01-02 00:00 UTC: missed, because the cluster had no leader")]
+    [InlineData(1, "144 times from 2026-01-01 00:10 UTC to 2026-01-02 00:00 UTC: missed because the cluster had no leader")]
     [InlineData(3650, "at least 10000 times from 2026-01-01 00:10 UTC")]
     public async Task NewLeader_AfterALongTime_ReportsTheMisfires(int days, string words)
     {
@@ -197,7 +197,7 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
 
         Assert.Equal(
             [
-                "2 times from 2026-01-01 00:10 UTC to 2026-01-01 00:20 UTC: skipped, because the schedule was paused",
+                "2 times from 2026-01-01 00:10 UTC to 2026-01-01 00:20 UTC: skipped because the schedule was paused",
                 "2026-01-01 00:30 UTC: ran (run 0)",
             ],
             History(_world)

@@ -68,7 +68,7 @@ public sealed class RepairTests
         var state = new RaftInitialState { Entries = first.Entries, HardState = HardState.Repair with { Term = 1 } };
 
         Assert.Contains(
-            "damaged",
+            "corrupted",
             Assert.Throws<InvalidOperationException>(() => state.ForceNewGroup(1)).Message,
             StringComparison.Ordinal
         );

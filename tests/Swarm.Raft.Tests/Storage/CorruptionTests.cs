@@ -263,7 +263,7 @@ public sealed class CorruptionTests : DiskTestBase
             Assert.InRange(found.TruncatedBytes, 4000, 4200);
             string loss = Assert.Single(found.DataLossWarnings);
             Assert.StartsWith(
-                $"{First}: the last {found.TruncatedBytes} bytes with 2 entries are incomplete",
+                $"{First}: the last {found.TruncatedBytes} bytes (2 entries) were incomplete",
                 loss,
                 StringComparison.Ordinal
             );

@@ -236,7 +236,7 @@ public sealed class InProcessExecutorTests
         var error = Assert.Throws<SwarmException>(() =>
             _executor.CreateController(RuntimeTestTasks.WithPayload("process", null), NoTaskDependencies.Instance)
         );
-        Assert.Equal("task t1 needs runtime 'process', not 'inproc'", error.Message);
+        Assert.Equal("task t1 requires runtime 'process', not 'inproc'", error.Message);
     }
 
     [Fact]

@@ -73,7 +73,7 @@ public sealed class EntryTests
         world.Settle();
 
         Assert.Equal(SwarmErrorCode.ResourceExhausted, WriterWorld.Rejected(answer));
-        Assert.Matches("has 3[0-9]{3} bytes, which exceeds the log entry limit of 2000 bytes", answer.Exception!.InnerException!.Message);
+        Assert.Matches("is 3[0-9]{3} bytes, which exceeds the log entry limit of 2000 bytes", answer.Exception!.InnerException!.Message);
         Assert.Empty(world.Manual.Proposed);
         Assert.Equal(0, world.Writer.Counters.Errors);
     }

@@ -43,7 +43,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         Assert.Empty(_history.Disks["node-1"].Running);
         Assert.Contains("web.1 is running while another node prepares its replacement.", _lines);
-        Assert.Equal(["db.1 stops.", "db.1 has stopped on node-1.", "node-1 is drained: no tasks are running on it."], _lines[^3..]);
+        Assert.Equal(["db.1 is stopping.", "db.1 has stopped on node-1.", "node-1 is drained: no tasks are running on it."], _lines[^3..]);
     }
 
     [Fact]

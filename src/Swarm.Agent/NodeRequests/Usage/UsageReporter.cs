@@ -170,10 +170,9 @@ internal sealed class UsageRates
     internal List<TaskUsage> Update(Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)> measured)
     {
         var usages = new List<TaskUsage>();
-        foreach (
-            (string taskId, (TaskResourceUsage value, DateTimeOffset at)) in measured.OrderBy(static m => m.Key, StringComparer.Ordinal)
-        )
+        foreach (string taskId in measured.Keys.Order(StringComparer.Ordinal))
         {
+            (TaskResourceUsage value, DateTimeOffset at) = measured[taskId];
             if (_last.TryGetValue(taskId, out (TaskResourceUsage Value, DateTimeOffset At) last) && at > last.At)
             {
                 // Total CPU time can decrease when a process exits.

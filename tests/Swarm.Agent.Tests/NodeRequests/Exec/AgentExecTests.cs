@@ -258,7 +258,7 @@ public sealed class AgentExecTests
         FakeExecCall second = Connect("t1", "sh");
 
         _world.Until(() => second.Messages.Count == 1, "the response");
-        Assert.Contains("already runs 1 programs", second.Result?.Message, StringComparison.Ordinal);
+        Assert.Contains("already running 1 exec sessions", second.Result?.Message, StringComparison.Ordinal);
     }
 
     [Fact]

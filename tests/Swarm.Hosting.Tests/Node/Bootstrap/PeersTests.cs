@@ -181,7 +181,7 @@ public sealed class PeersTests : IDisposable
             SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => StartOf(node));
 
             Assert.Contains(
-                "waited 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine",
+                "timed out after waiting 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine",
                 e.Message,
                 StringComparison.Ordinal
             );

@@ -238,12 +238,8 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
             ("SourcePort", members.Self.Address.Port),
             ("SourceNode", members.Self.Name)
         );
-        foreach (
-            Member helper in context.Random.Choose(
-                members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0),
-                IndirectProbeCount
-            )
-        )
+        IEnumerable<Member> candidates = members.Reachable.Where(m => m != probe.Member && m.FailedProbes == 0);
+        foreach (Member helper in context.Random.Choose(candidates, IndirectProbeCount))
         {
             context.Send(helper.Record.Address, request);
         }
