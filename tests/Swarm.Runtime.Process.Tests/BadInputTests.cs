@@ -174,7 +174,7 @@ public sealed class BadInputTests : IAsyncDisposable
         };
         Assert.False(_fixture.Executor.CanRun(task));
         var error = Assert.Throws<SwarmException>(() => _fixture.Executor.CreateController(task, NoTaskDependencies.Instance));
-        Assert.Equal("task t1 needs runtime 'docker', not 'process'", error.Message);
+        Assert.Equal("task t1 requires runtime 'docker', not 'process'", error.Message);
     }
 
     [Fact]

@@ -96,7 +96,7 @@ public sealed class TcpRaftTransportTests
         Assert.Contains(caller.Problems, p =>
             p.Contains("this is member 3, but member 9 expected member 4 at this address", StringComparison.Ordinal)
         );
-        await other.UntilAsync(() => other.Problems.Any(p => p.Contains("not of 'test'", StringComparison.Ordinal)));
+        await other.UntilAsync(() => other.Problems.Any(p => p.Contains("not 'test'", StringComparison.Ordinal)));
     }
 
     [Theory]
