@@ -83,10 +83,10 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         bool hasWrites = false;
         await _loop.Mailbox.RunAsync(async () =>
         {
-            // Sharing a log entry saves a round of replication. A lone manager has none to save, and would only slow the next job down.
-            bool canDelay = _feature.Managers.Members.Count > 1 && _streams.CanDelay(request.Commands);
             await (
-                canDelay ? SubmitWithNextCallAsync(Execute, context.CancellationToken) : SubmitAsync(Execute, context.CancellationToken)
+                _streams.CanDelay(request.Commands)
+                    ? SubmitWithNextCallAsync(Execute, context.CancellationToken)
+                    : SubmitAsync(Execute, context.CancellationToken)
             );
             foreach ((ClaimCommand command, ClaimResult result) in request.Commands.Zip(results.Results))
             {
