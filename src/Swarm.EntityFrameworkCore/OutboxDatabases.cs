@@ -26,7 +26,7 @@ internal sealed class OutboxDatabases(
     // Connection string keywords that contain one of these words do not select a database.
     private static readonly string[] IgnoredSettings = ["password", "pwd", "timeout", "pool", "application"];
 
-    private readonly ConcurrentDictionary<string, (string Tenant, long CheckedAt)> _tenantsByTable = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (string Tenant, long? CheckedAt)> _tenantsByTable = new(StringComparer.Ordinal);
 
     public Type Context => contextType;
 
@@ -57,7 +57,8 @@ internal sealed class OutboxDatabases(
     public async Task RequireRelayAsync(DbContext context, CancellationToken stop)
     {
         string table = await IdentifyTableAsync(context, stop);
-        if (_tenantsByTable.TryGetValue(table, out var known) && time.GetElapsedTime(known.CheckedAt) < RecheckInterval)
+        _tenantsByTable.TryGetValue(table, out var known);
+        if (known.CheckedAt is { } checkedAt && time.GetElapsedTime(checkedAt) < RecheckInterval)
         {
             return;
         }
@@ -166,11 +167,14 @@ internal sealed class OutboxDatabases(
             try
             {
                 string relayed = await UseAsync(tenant, context => IdentifyTableAsync(context, stop));
-                _tenantsByTable[relayed] = (tenant, time.GetTimestamp());
                 if (relayed == table)
                 {
+                    _tenantsByTable[table] = (tenant, time.GetTimestamp());
                     return;
                 }
+
+                // Shortens the search for this tenant's table, which has not had its own checks yet.
+                _tenantsByTable.TryAdd(relayed, (tenant, CheckedAt: null));
             }
             catch (Exception e) when (!stop.IsCancellationRequested)
             {
