@@ -20,8 +20,8 @@ internal sealed class OutboxDatabases(
     TimeProvider time
 )
 {
-    // A tenant that is no longer listed must stop accepting jobs.
-    private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(10);
+    // A tenant that is no longer listed, or a table that gains row-level security, must stop accepting jobs.
+    public static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(10);
 
     // Connection string keywords that contain one of these words do not select a database.
     private static readonly string[] IgnoredSettings = ["password", "pwd", "timeout", "pool", "application"];
@@ -78,7 +78,7 @@ internal sealed class OutboxDatabases(
 
     // A policy could hide jobs from the relay, or keep it from deleting them, and neither would raise an error. The check uses the caller's
     // connection, because waiting for a second one could deadlock an exhausted pool.
-    private static async Task RequireNoRowSecurityAsync(DbContext context, CancellationToken stop)
+    public static async Task RequireNoRowSecurityAsync(DbContext context, CancellationToken stop)
     {
         if (
             context.Database.ProviderName != "Npgsql.EntityFrameworkCore.PostgreSQL"
@@ -110,7 +110,7 @@ internal sealed class OutboxDatabases(
         }
         catch (DbException)
         {
-            // The connection is down or busy with a reader. SaveChanges reports an outage, and a later enqueue repeats this check.
+            // The connection is down or busy with a reader. The next query reports an outage, and the relay runs this check too.
             return;
         }
 

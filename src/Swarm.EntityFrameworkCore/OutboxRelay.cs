@@ -73,9 +73,20 @@ internal sealed class OutboxRelay<TContext>(
     private Task RelayAsync(string outbox, string tenant, Func<bool> isActive, CancellationToken stop)
     {
         var reader = new OutboxReader(pipeline, time);
+        long? checkedAt = null;
         return PollAsync(outbox, isActive, () => _databases.UseAsync(tenant, ReadAsync), stop);
 
-        async Task<PollResult> ReadAsync(DbContext context) => new(await reader.RelayAsync(context, stop), reader.Problem);
+        async Task<PollResult> ReadAsync(DbContext context)
+        {
+            // Enqueuing checks this too, but possibly as another database role, or before the policy was added.
+            if (checkedAt is not { } last || time.GetElapsedTime(last) >= OutboxDatabases.RecheckInterval)
+            {
+                await OutboxDatabases.RequireNoRowSecurityAsync(context, stop);
+                checkedAt = time.GetTimestamp();
+            }
+
+            return new(await reader.RelayAsync(context, stop), reader.Problem);
+        }
     }
 
     private async Task PollAsync(string outbox, Func<bool> isActive, Func<Task<PollResult>> poll, CancellationToken stop)

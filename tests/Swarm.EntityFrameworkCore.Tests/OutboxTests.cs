@@ -255,7 +255,9 @@ public abstract class OutboxTests : IAsyncLifetime
 
     private Task WaitForRowsAsync(int count) => UseAsync((db, _) => Eventually.TrueAsync(() => db.Set<JobOutboxRow>().Count() == count));
 
-    private async Task WaitForHealthAsync(string? words)
+    protected Task StartHostAsync() => _host.StartAsync();
+
+    protected async Task WaitForHealthAsync(string? words)
     {
         OutboxState state = _host.Services.GetRequiredService<OutboxState>();
         await Eventually.TrueAsync(() =>

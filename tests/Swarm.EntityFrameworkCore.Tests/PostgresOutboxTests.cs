@@ -52,7 +52,7 @@ public sealed class PostgresOutboxTests : OutboxTests
         );
 
     [Fact]
-    public async Task RowLevelSecurityOnTheOutbox_FailsBeforeTheCommit_UntilItIsDisabled()
+    public async Task RowLevelSecurityOnTheOutbox_IsRejectedAndReported_UntilItIsDisabled()
     {
         await AsSuperuserAsync(
             """
@@ -67,8 +67,11 @@ public sealed class PostgresOutboxTests : OutboxTests
         Exception error = await Assert.ThrowsAsync<InvalidOperationException>(EnqueueAsync);
         Assert.Contains("Row-level security", error.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<InvalidOperationException>(EnqueueAsync);
+        await StartHostAsync();
+        await WaitForHealthAsync("Row-level security");
 
         await AsSuperuserAsync("ALTER TABLE shop.swarm_job_outbox DISABLE ROW LEVEL SECURITY");
+        await WaitForHealthAsync(null);
         await EnqueueAsync();
 
         Task EnqueueAsync() => UseAsync(static (_, jobs) => jobs.EnqueueAsync(new Mail("a")));
