@@ -30,7 +30,7 @@ public static partial class DocumentedCode
 
             public static string Output { get { lock (Printed) { return Printed.ToString(); } } }
 
-            public static void WriteLine(string text) { lock (Printed) { Printed.WriteLine(text); } }
+            public static void WriteLine(object value) { lock (Printed) { Printed.WriteLine(value); } }
         }
         """;
 
