@@ -4,7 +4,7 @@
 #
 #   ./run.sh                runs a demo, then keeps the cluster running until you press Ctrl-C
 #   ./run.sh --once         stops the cluster after the demo; the exit code is 0 if every step succeeded
-#   ./run.sh --embedded     runs a 10,000-tenant shop as its own cluster, kills and replaces each process under load, and reports downtime
+#   ./run.sh --embedded     runs a 10,000-tenant shop as its own cluster, replaces each process and kills one under load, and reports gaps
 #   ./run.sh --docker       runs containers on the Docker Engine at DOCKER_HOST or the default socket
 #   ./run.sh --managers 3   starts three managers (or 5, or 7) and kills the leader during a service update, which still completes
 #   ./run.sh --docker-cli   controls two hosts with the Docker CLI: init, join, services, stacks

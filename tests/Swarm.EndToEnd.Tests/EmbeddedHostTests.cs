@@ -77,7 +77,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     [Fact]
-    public async Task Tour_KillsAndReplacesEachHost_AndTheWorkContinues()
+    public async Task Tour_ReplacesEachHostAndKillsOne_AndTheWorkContinues()
     {
         Tool.RequireBuilt("Load");
 
@@ -85,7 +85,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
 
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("lost 0, overlaps 0", tour.Output, StringComparison.Ordinal);
-        Assert.Equal(3, tour.Output.Split('\n').Count(static line => line.StartsWith("kill -9 of host-", StringComparison.Ordinal)));
+        Assert.Contains("kill -9 of host-4", tour.Output, StringComparison.Ordinal);
     }
 
     [Fact]

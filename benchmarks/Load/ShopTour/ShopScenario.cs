@@ -9,7 +9,7 @@ using Swarm.Tests;
 
 namespace Load.ShopTour;
 
-/// <summary>Runs three processes of the sample Shop under a stream of orders. It kills each of them, and then replaces each with a new host.</summary>
+/// <summary>Runs three Shop processes under a stream of orders, replaces each with a new host, and then kills one.</summary>
 internal sealed class ShopScenario(string program, string directory, CancellationToken stop)
 {
     private const int Hosts = 3;
@@ -35,12 +35,10 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             await OpenAsync();
             using var orders = new PeriodicTimer(OrderInterval);
             Task<int> ordering = OrderAsync(orders, accepted: 0);
-            for (int host = 0; host < Hosts; host++)
-            {
-                await KillAndRestartAsync(host);
-            }
-
             await ReplaceAllAsync();
+
+            // Only once: keys that lose a second host within seconds are isolated as suspects, and recover slowly by design.
+            await KillAndRestartAsync(host: Hosts);
             orders.Dispose();
             int accepted = await ordering;
             await CheckAsync(accepted);
@@ -95,13 +93,13 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
 
         // Some of these calls must wait for a new owner.
         await Task.WhenAll(
-            Enumerable.Range(0, 10).Select(i => Http.GetStringAsync(GetUri((host + 1) % Hosts, $"tenants/tenant-{i}.example"), stop))
+            Enumerable.Range(0, 10).Select(i => Http.GetStringAsync(GetUri(host + 1, $"tenants/tenant-{i}.example"), stop))
         );
         await WaitForTenantsAsync();
         Console.WriteLine(
             $"kill -9 of {GetName(host)}: {tenants:N0} tenants moved, longest gap {_journal.GetLongestGap(since).TotalSeconds:0.0} s"
         );
-        Start(host, firstPeer: 0);
+        Start(host, firstPeer: Hosts);
         await WaitUntilHealthyAsync();
     }
 
@@ -109,7 +107,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
     {
         await WaitAsync("the tenants spread", () => Task.FromResult(_processes.Keys.Min(_journal.CountTenants) == Tenants / Hosts));
         Console.WriteLine(
-            "The tenants have spread again. Now each host is replaced by one with a new name, a new port and an empty directory."
+            "Now each host is replaced by one with a new name, a new port and an empty volume."
         );
         int starts = _journal.Starts;
         for (int old = 0; old < Hosts; old++)
@@ -155,7 +153,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
         await WaitAsync($"the history of the new hosts counts {orders} mails", async () =>
         {
             using var report = JsonDocument.Parse(await Http.GetStringAsync(GetUri(Hosts, "swarm/api/report?work=sendmail"), stop));
-            return report.RootElement.GetProperty("queues")[0].GetProperty("total").GetProperty("succeeded").GetInt32() == orders;
+            return report.RootElement.GetProperty("kinds")[0].GetProperty("total").GetProperty("succeeded").GetInt32() == orders;
         });
     }
 
@@ -201,7 +199,9 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
                 ["Swarm__Hostname"] = GetName(host),
                 ["Swarm__Addresses__Listen"] = _addresses[host],
                 ["Swarm__StateDirectory"] = Path.Combine(directory, GetName(host)),
-                ["Swarm__Storage__IsEphemeral"] = "true",
+
+                // The first hosts leave the cluster when they stop. Their replacements have volumes, so that their keys fail over at once.
+                ["Swarm__Storage__IsEphemeral"] = host < Hosts ? "true" : "false",
             },
         };
         Process process = Process.Start(info)!;
