@@ -92,9 +92,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
         await KillAsync(host);
 
         // Some of these calls must wait for a new owner.
-        await Task.WhenAll(
-            Enumerable.Range(0, 10).Select(i => Http.GetStringAsync(GetUri(host + 1, $"tenants/tenant-{i}.example"), stop))
-        );
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(i => Http.GetStringAsync(GetUri(host + 1, $"tenants/tenant-{i}.example"), stop)));
         await WaitForTenantsAsync();
         Console.WriteLine(
             $"kill -9 of {GetName(host)}: {tenants:N0} tenants moved, longest gap {_journal.GetLongestGap(since).TotalSeconds:0.0} s"
@@ -106,9 +104,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
     private async Task ReplaceAllAsync()
     {
         await WaitAsync("the tenants spread", () => Task.FromResult(_processes.Keys.Min(_journal.CountTenants) == Tenants / Hosts));
-        Console.WriteLine(
-            "Now each host is replaced by one with a new name, a new port and an empty volume."
-        );
+        Console.WriteLine("Now each host is replaced by one with a new name, a new port and an empty volume.");
         int starts = _journal.Starts;
         for (int old = 0; old < Hosts; old++)
         {

@@ -38,7 +38,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private readonly List<ClaimRunner> _allRunners = [];
     private readonly Dictionary<SimulatedHost, CancellationToken> _stops = [];
     private readonly Dictionary<string, HashSet<SimulatedHost>> _hostsByJob = [];
-    private readonly List<(SimulatedHost Host, ClaimRun Run)> _suspects = [];
+    private readonly List<(SimulatedHost Host, ClaimRun Run, DateTimeOffset StartedAt)> _suspects = [];
     private readonly HashSet<string> _explainedCrashes = [];
     private readonly Dictionary<string, SimulatedHost> _processes = [];
     private readonly List<(SimulatedHost Host, string JobId)> _waits = [];
@@ -66,6 +66,9 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
 
     /// <summary>Gets or sets whether the scenario never removes a live node. Such a removal would count as a crash.</summary>
     public bool NeverRemovesLiveNodes { get; set; }
+
+    /// <summary>Gets or sets whether the managers keep their state. If not, suspect jobs may share a host after their probation.</summary>
+    public bool HasVolumes { get; set; } = true;
 
     /// <summary>Gets or sets the callback that a poison job uses to crash its host.</summary>
     public Action<SimulatedHost> Crash { get; set; } = static _ => { };
@@ -291,11 +294,19 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
                 other.Host.Crashed || !other.Run.IsHeld || _explainedCrashes.Overlaps(other.Run.Claim.Crashes.CrashedLeaseIds)
             );
             bool isAlone = !_suspects.Exists(other =>
-                other.Host == host && Math.Max(other.Run.Claim.Crashes.CrashedLeaseIds.Count, crashes.CrashedLeaseIds.Count) > 1
+                other.Host == host
+                && Math.Max(other.Run.Claim.Crashes.CrashedLeaseIds.Count, crashes.CrashedLeaseIds.Count) > 1
+                && !MayShare(other.Run.Claim.Crashes, other.StartedAt)
             );
             Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
-            _suspects.Add((host, run));
+            _suspects.Add((host, run, loop.Now));
         }
+
+        // Without volumes, one host may have to run all suspects, so an isolated job has it to itself only for its probation.
+        bool MayShare(CrashRecord other, DateTimeOffset startedAt) =>
+            !HasVolumes
+            && loop.Now - startedAt >= TimeSpan.FromSeconds(15)
+            && Math.Max(other.SharedCrashes, crashes.SharedCrashes) < ClaimEntry.MaxSharedCrashes;
     }
 
     private bool WasPaused(SimulatedHost host) => loop.Now - host.PausedUntil <= StopTime;

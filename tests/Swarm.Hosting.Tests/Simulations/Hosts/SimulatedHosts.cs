@@ -52,6 +52,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         _longLease = TimeSpan.FromSeconds(seed % 3 == 0 ? 45 : (seed % 3 == 1 ? 15 : 90));
         _supervisor = Loop.AddHost("supervisor");
         Shop.Crash = CrashAndRestart;
+        Shop.HasVolumes = HasVolumes;
         foreach (HostMachine machine in Machines)
         {
             machine.MemoryLimit = SmallMemory + ((long)((seed + (ulong)machine.Name[^1]) % 3) * 1024 * 1024);
