@@ -83,7 +83,7 @@ internal sealed class DedicatedScheduler
 
         if (sleeper is null)
         {
-            DedicatedThread.Start("swarm-vital", Run);
+            DedicatedThread.Start("swarm-dedicated", Run);
         }
         else
         {

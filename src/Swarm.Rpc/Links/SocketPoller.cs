@@ -32,7 +32,7 @@ internal sealed class SocketPoller(string name)
     public static SocketPoller Handshakes { get; } = new("swarm-accept");
 
     /// <summary>Gets the poller for handshakes from unknown addresses, isolated so that a flood cannot delay cluster nodes.</summary>
-    public static SocketPoller UnknownPeers { get; } = new("swarm-strangers");
+    public static SocketPoller UnknownPeers { get; } = new("swarm-unknown");
 
     public static SocketPoller Links { get; } = new("swarm-links");
 
