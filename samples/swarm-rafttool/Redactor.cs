@@ -77,9 +77,9 @@ internal static class Redactor
             key.Key = Hidden(key.Key);
         }
 
-        if (cluster.Spec?.CaConfig is { } authority)
+        if (cluster.Spec?.CaConfig is { } caConfig)
         {
-            authority.SigningCaKey = Hidden(authority.SigningCaKey);
+            caConfig.SigningCaKey = Hidden(caConfig.SigningCaKey);
         }
 
         if (cluster.RootCa is not { } root)

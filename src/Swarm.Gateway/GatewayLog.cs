@@ -81,7 +81,7 @@ internal static partial class GatewayLog
         Level = LogLevel.Warning,
         Message = "{Address} will reject connections during the next restart: {Reason}"
     )]
-    public static partial void PortNotKept(ILogger logger, string address, string reason);
+    public static partial void PortHandoffFailed(ILogger logger, string address, string reason);
 
     [LoggerMessage(
         EventId = 1113,

@@ -123,7 +123,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
 
     private static JobScheduleRun ToRun(string kind, JobRun run, JobState state)
     {
-        DateTimeOffset? scheduledAt = ToTime(run.Planned?.TimeMs ?? 0);
+        DateTimeOffset? scheduledAt = ToTime(run.Occurrence?.TimeMs ?? 0);
         var error = new JobError { Message = run.Error, ExceptionType = run.ErrorType.Length == 0 ? null : run.ErrorType };
         return new JobScheduleRun
         {

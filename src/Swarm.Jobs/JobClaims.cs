@@ -38,7 +38,7 @@ internal static class JobClaims
 
     /// <summary>Returns true if no group, batch, schedule or other job depends on this job's completion.</summary>
     public static bool IsIndependent(this Claim claim) =>
-        claim.Job is { Group: "", Batch: "", HasContinuations: false, Next: null, Planned: null };
+        claim.Job is { Group: "", Batch: "", HasContinuations: false, Next: null, Occurrence: null };
 
     /// <summary>Gets the name of the queue in which a host runs a job kind.</summary>
     public static string GetQueueName(this WorkOffer offer) => offer.Queue.Length > 0 ? offer.Queue : ClaimIds.GetName(offer.Work);

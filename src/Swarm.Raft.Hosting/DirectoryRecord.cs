@@ -47,23 +47,23 @@ internal sealed record DirectoryRecord(ulong Directory)
     /// <param name="options">The log options.</param>
     /// <param name="identity">The group and the member's configured id.</param>
     /// <param name="hasOthers">Whether other members are configured.</param>
-    /// <param name="onDamage">Called with the corruption error and the directory that the old files were moved to.</param>
+    /// <param name="onCorruption">Called with the corruption error and the directory that the old files were moved to.</param>
     /// <returns>The log, its contents and the directory record. The record is null if the directory must be treated as empty.</returns>
     /// <exception cref="LogCorruptedException">The directory is corrupt and cannot be repaired from another member.</exception>
     internal static (RaftDisk Disk, RaftRecovery Found, DirectoryRecord? Record) Open(
         RaftDiskOptions options,
         LogIdentity identity,
         bool hasOthers,
-        Action<LogCorruptedException, string> onDamage
+        Action<LogCorruptedException, string> onCorruption
     )
     {
         try
         {
             return Open(options, identity, hasOthers);
         }
-        catch (LogCorruptedException damage) when (damage.CanRepair && hasOthers)
+        catch (LogCorruptedException corruption) when (corruption.CanRepair && hasOthers)
         {
-            onDamage(damage, MoveAside(options, identity, damage));
+            onCorruption(corruption, MoveAside(options, identity, corruption));
             return Open(options, identity, hasOthers);
         }
     }
@@ -82,14 +82,14 @@ internal sealed record DirectoryRecord(ulong Directory)
         }
     }
 
-    private static string MoveAside(RaftDiskOptions options, LogIdentity identity, LogCorruptedException damage)
+    private static string MoveAside(RaftDiskOptions options, LogIdentity identity, LogCorruptedException corruption)
     {
         IBlockFileSystem files = options.FileSystem;
         string path = Path.Combine(options.Directory, FileName);
-        string reason = $"{damage.File}: {damage.Detail}";
+        string reason = $"{corruption.File}: {corruption.Detail}";
         var old = new LogArchive(files, options.Directory, subdirectory: "");
         old.Copy(path);
-        if (damage.File != path && HasStoredId(files, options.Directory))
+        if (corruption.File != path && HasStoredId(files, options.Directory))
         {
             old.Replace(options, identity, reason);
             return old.Path;

@@ -56,7 +56,7 @@ internal static partial class GroupLog
     public static partial void DirectoryLost(ILogger logger, string directory, ulong member, string group, ulong newMember);
 
     [LoggerMessage(EventId = 810, Level = LogLevel.Warning, Message = "Raft group {Group}: {Loss}")]
-    public static partial void DataRemoved(ILogger logger, string group, string loss);
+    public static partial void LogDataLost(ILogger logger, string group, string loss);
 
     [LoggerMessage(
         EventId = 812,

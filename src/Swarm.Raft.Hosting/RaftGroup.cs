@@ -92,11 +92,11 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             RaftDiskOptions.Embedded(directory),
             new LogIdentity(Name, Options.Id),
             hasOthers: Options.Members.Count > 1 || Options.Join,
-            (damage, oldLog) => GroupLog.LogCorrupted(_logger, Name, damage.File, damage.Detail, oldLog)
+            (corruption, oldLog) => GroupLog.LogCorrupted(_logger, Name, corruption.File, corruption.Detail, oldLog)
         );
         foreach (string loss in found.DataLossWarnings)
         {
-            GroupLog.DataRemoved(_logger, Name, loss);
+            GroupLog.LogDataLost(_logger, Name, loss);
         }
 
         _initial = found.State;

@@ -402,11 +402,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             );
             _services.Files.Delete(nodeId, taskId);
             _services.FinishedTasks.Remove(taskId);
-            DockerLog.UnknownRemoved(_logger, taskId);
+            DockerLog.OrphanRemoved(_logger, taskId);
         }
         catch (Exception e) when (e is DockerApiException or TaskControllerException)
         {
-            DockerLog.UnknownNotRemoved(_logger, taskId, e.Message);
+            DockerLog.OrphanNotRemoved(_logger, taskId, e.Message);
         }
         finally
         {

@@ -18,14 +18,14 @@ internal static partial class DockerLog
         Level = LogLevel.Information,
         Message = "Task {TaskId}: removed its container because the task is no longer assigned to this node"
     )]
-    public static partial void UnknownRemoved(ILogger logger, string taskId);
+    public static partial void OrphanRemoved(ILogger logger, string taskId);
 
     [LoggerMessage(
         EventId = 603,
         Level = LogLevel.Error,
         Message = "Task {TaskId}: no longer assigned to this node, but its container could not be removed: {Error}"
     )]
-    public static partial void UnknownNotRemoved(ILogger logger, string taskId, string error);
+    public static partial void OrphanNotRemoved(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 604, Level = LogLevel.Warning, Message = "Lost the event stream of the Docker Engine at {Endpoint}: {Error}")]
     public static partial void EventsStopped(ILogger logger, Uri endpoint, string error);

@@ -133,7 +133,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         {
             if (!known.Contains(id) && await TryRemoveTaskAsync(id, cancellationToken) is { } error)
             {
-                ProcessLog.UnknownNotStopped(_services.Logger, id, error.Message);
+                ProcessLog.OrphanNotStopped(_services.Logger, id, error.Message);
                 left ??= error;
             }
         }
@@ -235,7 +235,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
         }
 
         RemoveRun(run);
-        ProcessLog.UnknownRemoved(
+        ProcessLog.OrphanRemoved(
             _services.Logger,
             id,
             wasRunning ? "stopped and removed because the task is no longer assigned to this node" : "deleted the files of this old task"

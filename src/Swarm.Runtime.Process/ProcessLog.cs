@@ -15,17 +15,17 @@ internal static partial class ProcessLog
         Message = "Task {TaskId}: {Error}. If the task is running, it will keep running until it is stopped. Otherwise, "
             + "it will be prepared again."
     )]
-    public static partial void PreparedAgain(ILogger logger, string taskId, string error);
+    public static partial void RecoveredTaskNotPrepared(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 503, Level = LogLevel.Information, Message = "Task {TaskId}: {Action}")]
-    public static partial void UnknownRemoved(ILogger logger, string taskId, string action);
+    public static partial void OrphanRemoved(ILogger logger, string taskId, string action);
 
     [LoggerMessage(
         EventId = 504,
         Level = LogLevel.Error,
         Message = "Task {TaskId}: no longer assigned to this node, but could not be stopped: {Error}"
     )]
-    public static partial void UnknownNotStopped(ILogger logger, string taskId, string error);
+    public static partial void OrphanNotStopped(ILogger logger, string taskId, string error);
 
     [LoggerMessage(EventId = 505, Level = LogLevel.Error, Message = "Task {TaskId}: {Error}")]
     public static partial void NotStopped(ILogger logger, string taskId, string error);

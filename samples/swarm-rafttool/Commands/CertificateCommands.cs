@@ -51,15 +51,9 @@ internal static class CertificateCommands
                     throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"node {old.NodeId} is no longer a manager of the cluster");
                 }
 
-                var authority = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
+                var ca = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
                 TimeSpan validity = cluster.Spec?.CaConfig?.NodeCertExpiry?.ToTimeSpan() ?? SwarmDefaults.NodeCertificateExpiry;
-                NodeCredentials renewed = authority.IssueCredentials(
-                    old.NodeId,
-                    NodeRole.Manager,
-                    old.Organization,
-                    validity,
-                    time.GetUtcNow()
-                );
+                NodeCredentials renewed = ca.IssueCredentials(old.NodeId, NodeRole.Manager, old.Organization, validity, time.GetUtcNow());
                 directory.Save(renewed);
                 output.WriteLine($"The certificate of {renewed.NodeId} is valid until {renewed.NotAfter:u}");
                 return 0;

@@ -55,9 +55,9 @@ internal static class VerifyCommand
         }
 
         List<string> wrong = [.. unreadable.Values];
-        if (manager.Recovery.CorruptSnapshot is { } damage)
+        if (manager.Recovery.CorruptSnapshot is { } corruption)
         {
-            wrong.Add(damage.Message);
+            wrong.Add(corruption.Message);
         }
 
         var notes = new List<string>();

@@ -295,7 +295,7 @@ internal static class JobHistoryCommands
         TextTable.Of(
             runs,
             ("Job", r => GetId(work, r.Key)),
-            ("Planned", static r => r.Planned is { TimeMs: > 0 } planned ? FormatTime(planned.TimeMs) : "manual"),
+            ("Scheduled", static r => r.Occurrence is { TimeMs: > 0 } occurrence ? FormatTime(occurrence.TimeMs) : "manual"),
             ("Outcome", static r => Wire.Name(r.Outcome)),
             ("Started", static r => FormatTime(r.StartedMs)),
             ("Duration", static r => r.StartedMs == 0 ? "" : FormatSpan(r.DurationMs)),

@@ -378,7 +378,7 @@ internal static class WorkCommands
         fields.AddIfSet(" Problem", work.Schedule?.Problem is { Length: > 0 } own ? own : work.ScheduleProblem);
         foreach (string entry in GetHistory(work).Reverse())
         {
-            fields.Add(" Planned", entry);
+            fields.Add(" Scheduled", entry);
         }
 
         return fields;

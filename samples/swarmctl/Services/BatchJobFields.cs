@@ -13,12 +13,12 @@ internal static class BatchJobFields
     /// <summary>Adds a batch job's recent runs and schedule. Does nothing for other services.</summary>
     /// <param name="fields">The field list to add to.</param>
     /// <param name="tasks">The service's tasks, including finished ones.</param>
-    /// <param name="planned">The schedule status: the next occurrence and the outcomes of recent ones.</param>
+    /// <param name="scheduleStatus">The schedule status: the next occurrence and the outcomes of recent ones.</param>
     public static void Add(
         FieldList fields,
         Service service,
         IReadOnlyCollection<ClusterTask> tasks,
-        ScheduleStatus planned,
+        ScheduleStatus scheduleStatus,
         DateTimeOffset now
     )
     {
@@ -38,12 +38,12 @@ internal static class BatchJobFields
         ulong max = service.Spec.ReplicatedJob?.MaxConcurrent ?? 0;
         fields.AddIfSet(" Max Concurrent", max > 0 ? max.ToString(CultureInfo.InvariantCulture) : "");
         fields.AddIfSet(" Schedule", BatchJobSchedule.Describe(service.Spec));
-        string next = planned.Next?.ToDateTimeOffset().ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) ?? "";
+        string next = scheduleStatus.Next?.ToDateTimeOffset().ToString("yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture) ?? "";
         fields.AddIfSet(" Next Run", BatchJobSchedule.IsPaused(service.Spec.Annotations) ? "none, the schedule is paused" : next);
-        fields.AddIfSet(" Problem", planned.Problem);
-        foreach (ScheduleOccurrence entry in planned.History.Reverse())
+        fields.AddIfSet(" Problem", scheduleStatus.Problem);
+        foreach (ScheduleOccurrence entry in scheduleStatus.History.Reverse())
         {
-            fields.Add(" Planned", ScheduleRecords.Describe(entry));
+            fields.Add(" Scheduled", ScheduleRecords.Describe(entry));
         }
 
         if (BatchJobSchedule.Find(service.Spec) is { } schedule)

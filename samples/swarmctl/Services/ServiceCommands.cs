@@ -178,10 +178,10 @@ internal static class ServiceCommands
         IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [service.Spec?.Task]);
         ServiceStatus status = (await run.Client.Services.GetStatusesAsync([service.Id], run.Cancellation)).SingleOrDefault()
             ?? new ServiceStatus();
-        Api.Ext.ScheduleStatus planned = service.IsBatchJob()
+        Api.Ext.ScheduleStatus scheduleStatus = service.IsBatchJob()
             ? (await run.Client.Services.GetHistoryAsync(service.Id, run.Cancellation)).Schedule
             : new();
-        ServiceFields.Of(service, status, tasks, names, references, planned, run.Now).WriteTo(run.Output);
+        ServiceFields.Of(service, status, tasks, names, references, scheduleStatus, run.Now).WriteTo(run.Output);
         ClusterTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
         if (shown.Length > 0)
         {

@@ -17,14 +17,14 @@ internal static class ServiceFields
     /// <param name="tasks">The service's tasks, including finished ones.</param>
     /// <param name="names">Resolves IDs to display names.</param>
     /// <param name="references">The names of the secrets, configs and volumes that a process references, keyed by ID.</param>
-    /// <param name="planned">The schedule status, if the service is a scheduled batch job.</param>
+    /// <param name="scheduleStatus">The schedule status, if the service is a scheduled batch job.</param>
     public static FieldList Of(
         Service service,
         ServiceStatus status,
         IReadOnlyCollection<ClusterTask> tasks,
         Names names,
         IReadOnlyDictionary<string, string> references,
-        Api.Ext.ScheduleStatus planned,
+        Api.Ext.ScheduleStatus scheduleStatus,
         DateTimeOffset now
     )
     {
@@ -35,7 +35,7 @@ internal static class ServiceFields
         fields.Add("Replicas", Replicas(service, status));
         fields.AddIfSet("Scaling", ScalingFlags.Describe(service.Spec));
         fields.AddIfSet("Start After", string.Join(", ", (service.Spec?.Annotations).GetStartDependencies()));
-        BatchJobFields.Add(fields, service, tasks, planned, now);
+        BatchJobFields.Add(fields, service, tasks, scheduleStatus, now);
         if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)
         {
             fields.AddHeading("Update Status");

@@ -65,9 +65,9 @@ internal sealed class ApiCertificates
 
         try
         {
-            foreach (X509Certificate2 authority in _caCertificates)
+            foreach (X509Certificate2 ca in _caCertificates)
             {
-                using AsymmetricAlgorithm? key = (AsymmetricAlgorithm?)authority.GetECDsaPublicKey() ?? authority.GetRSAPublicKey();
+                using AsymmetricAlgorithm? key = (AsymmetricAlgorithm?)ca.GetECDsaPublicKey() ?? ca.GetRSAPublicKey();
             }
         }
         catch (Exception e) when (e is CryptographicException or NotSupportedException)

@@ -201,7 +201,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
         catch (RpcException e)
         {
             stop.ThrowIfCancellationRequested();
-            DockerPluginLog.AddressNotReturned(_logger, taskId, RpcErrors.ToSwarmException(e).Message);
+            DockerPluginLog.AddressNotReleased(_logger, taskId, RpcErrors.ToSwarmException(e).Message);
             return false;
         }
 

@@ -332,7 +332,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            DockerPluginLog.AbsenceNotDescribed(logger, options.DockerPluginSpecDirectory, e.Message.TrimEnd('.'));
+            DockerPluginLog.PluginSpecNotWritten(logger, options.DockerPluginSpecDirectory, e.Message.TrimEnd('.'));
         }
 
         _hasFallbackSpec = isNeeded;

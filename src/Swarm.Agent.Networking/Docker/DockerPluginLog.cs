@@ -35,7 +35,7 @@ internal static partial class DockerPluginLog
         Level = LogLevel.Warning,
         Message = "Failed to release the addresses of a removed container (task {TaskId}): {Reason}. The node will retry."
     )]
-    public static partial void AddressNotReturned(ILogger logger, string taskId, string reason);
+    public static partial void AddressNotReleased(ILogger logger, string taskId, string reason);
 
     [LoggerMessage(EventId = 955, Level = LogLevel.Warning, Message = "Docker Engine request {Method} failed: {Reason}")]
     public static partial void RequestFailed(ILogger logger, string method, string reason);
@@ -45,5 +45,5 @@ internal static partial class DockerPluginLog
         Level = LogLevel.Warning,
         Message = "Cannot write to {Folder}: {Reason}. A Docker Engine that starts before this node will wait 15 s for each container."
     )]
-    public static partial void AbsenceNotDescribed(ILogger logger, string folder, string reason);
+    public static partial void PluginSpecNotWritten(ILogger logger, string folder, string reason);
 }

@@ -179,7 +179,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
 
     [LoggerMessage(
         EventId = 103,
-        EventName = "SubscriptionEnded",
+        EventName = "SubscriptionClosed",
         Level = LogLevel.Information,
         Message = "Log subscription {SubscriptionId} closed prematurely: {Reason}"
     )]

@@ -275,7 +275,7 @@ internal sealed partial class SessionRunner
         {
             // A stream throws ObjectDisposedException if it is read after its connection was closed.
             status = StatusCode.Cancelled;
-            detail = "cancelled";
+            detail = "canceled";
         }
         catch (SwarmException e)
         {
@@ -356,7 +356,7 @@ internal sealed partial class SessionRunner
     )]
     private static partial void LogLost(ILogger logger, SessionPart part, StatusCode status, string reason, double wait);
 
-    [LoggerMessage(EventId = 107, EventName = "SessionDefect", Level = LogLevel.Error, Message = "Unexpected error in {Part}")]
+    [LoggerMessage(EventId = 107, EventName = "UnexpectedSessionError", Level = LogLevel.Error, Message = "Unexpected error in {Part}")]
     private static partial void LogUnexpectedError(ILogger logger, Exception error, SessionPart part);
 
     [LoggerMessage(

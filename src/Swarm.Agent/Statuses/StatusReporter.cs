@@ -185,7 +185,7 @@ internal sealed partial class StatusReporter
 
     [LoggerMessage(
         EventId = 109,
-        EventName = "StatusRefused",
+        EventName = "StatusRejected",
         Level = LogLevel.Warning,
         Message = "The manager rejected the status of task {TaskId}: {Reason}"
     )]

@@ -9,7 +9,7 @@ internal static partial class TaskRunnerLog
 {
     [LoggerMessage(
         EventId = 111,
-        EventName = "OperationEnded",
+        EventName = "OperationCompleted",
         Level = LogLevel.Debug,
         Message = "Task {TaskId}: {Operation} ended: {Outcome} {Error}"
     )]
@@ -17,7 +17,7 @@ internal static partial class TaskRunnerLog
 
     [LoggerMessage(
         EventId = 112,
-        EventName = "ChangeNotTaken",
+        EventName = "TaskUpdateFailed",
         Level = LogLevel.Warning,
         Message = "Failed to apply the updated definition of task {TaskId}: {Reason}"
     )]
@@ -33,7 +33,7 @@ internal static partial class TaskRunnerLog
 
     [LoggerMessage(
         EventId = 114,
-        EventName = "FactsNotRead",
+        EventName = "RuntimeStatusNotRead",
         Level = LogLevel.Warning,
         Message = "Failed to read the port and process status of task {TaskId}: {Reason}"
     )]

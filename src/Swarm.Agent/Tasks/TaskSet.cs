@@ -455,7 +455,12 @@ internal sealed partial class TaskSet
     [LoggerMessage(EventId = 123, EventName = "ExecutorMissing", Level = LogLevel.Error, Message = "Tasks are waiting: {Reason}")]
     private static partial void LogMissingExecutor(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 115, EventName = "TaskRefused", Level = LogLevel.Warning, Message = "Task {TaskId} cannot run here: {Reason}")]
+    [LoggerMessage(
+        EventId = 115,
+        EventName = "TaskRejected",
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId} cannot run here: {Reason}"
+    )]
     private static partial void LogRejected(ILogger logger, string taskId, string reason);
 }
 

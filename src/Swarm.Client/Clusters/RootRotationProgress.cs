@@ -40,10 +40,10 @@ public sealed record RootRotationProgress
             return null;
         }
 
-        CertificateAuthorityInfo authority = OperatingSystemCertificateIssuer.Instance.ReadCaCertificate(rotation.CaCert);
+        CertificateAuthorityInfo ca = OperatingSystemCertificateIssuer.Instance.ReadCaCertificate(rotation.CaCert);
         ILookup<int, Node> groups = nodes.ToLookup(node =>
         {
-            if (authority.IsIssuerOf(node))
+            if (ca.IsIssuerOf(node))
             {
                 return 0;
             }

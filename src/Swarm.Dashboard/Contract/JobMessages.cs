@@ -99,7 +99,7 @@ internal sealed record RunRow(string Key, string Outcome)
     public DateTimeOffset? Ended { get; init; }
 
     /// <summary>Gets the scheduled time, or null if the job was triggered manually or did not come from a schedule.</summary>
-    public DateTimeOffset? Planned { get; init; }
+    public DateTimeOffset? ScheduledAt { get; init; }
 
     public long WaitedMs { get; init; }
 

@@ -136,9 +136,9 @@ internal sealed class JobReader(HttpContext http, SwarmClient client, JobPrivacy
         {
             Queue = RowText.OrNull(details.Job.Explanation.Queue),
             Result = privacy.Data(job.Result),
-            Group = job.Planned is null ? RowText.OrNull(job.Group) : null,
+            Group = job.Occurrence is null ? RowText.OrNull(job.Group) : null,
             Priority = job.Priority,
-            Schedule = job.Planned?.ScheduleId,
+            Schedule = job.Occurrence?.ScheduleId,
             After = ToLink(job.After),
             Batch = ToLink(job.Batch),
             BatchCounts = ended is null

@@ -50,7 +50,7 @@ internal static class ClaimRows
             AddedMs = run.AddedMs,
             Started = ToTime(run.StartedMs),
             Ended = ToTime(run.EndedMs),
-            Planned = ToTime(run.Planned?.TimeMs ?? 0),
+            ScheduledAt = ToTime(run.Occurrence?.TimeMs ?? 0),
             WaitedMs = run.WaitedMs,
             DurationMs = run.DurationMs,
             Host = RowText.OrNull(run.Host),

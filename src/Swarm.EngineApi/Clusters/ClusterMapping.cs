@@ -95,26 +95,26 @@ internal static class ClusterMapping
         target.HeartbeatTick = raft.HeartbeatTick == 0 ? target.HeartbeatTick : raft.HeartbeatTick;
     }
 
-    private static void Apply(DockerCaConfig authority, CAConfig target)
+    private static void Apply(DockerCaConfig caConfig, CAConfig target)
     {
-        if (authority.NodeCertExpiry != 0)
+        if (caConfig.NodeCertExpiry != 0)
         {
-            target.NodeCertExpiry = GoTime.FromNanoseconds(authority.NodeCertExpiry);
+            target.NodeCertExpiry = GoTime.FromNanoseconds(caConfig.NodeCertExpiry);
         }
 
-        if (authority.SigningCaCert.Length > 0)
+        if (caConfig.SigningCaCert.Length > 0)
         {
-            target.SigningCaCert = ByteString.CopyFromUtf8(authority.SigningCaCert);
+            target.SigningCaCert = ByteString.CopyFromUtf8(caConfig.SigningCaCert);
         }
 
-        if (authority.SigningCaKey.Length > 0)
+        if (caConfig.SigningCaKey.Length > 0)
         {
-            target.SigningCaKey = ByteString.CopyFromUtf8(authority.SigningCaKey);
+            target.SigningCaKey = ByteString.CopyFromUtf8(caConfig.SigningCaKey);
         }
 
-        target.ForceRotate = authority.ForceRotate == 0 ? target.ForceRotate : authority.ForceRotate;
+        target.ForceRotate = caConfig.ForceRotate == 0 ? target.ForceRotate : caConfig.ForceRotate;
         target.ExternalCas.Add(
-            (authority.ExternalCas ?? []).Select(static external => new ExternalCA
+            (caConfig.ExternalCas ?? []).Select(static external => new ExternalCA
             {
                 Protocol = external.Protocol.Equals("cfssl", StringComparison.OrdinalIgnoreCase)
                     ? ExternalCA.Types.CAProtocol.Cfssl
@@ -153,13 +153,13 @@ internal static class ClusterMapping
         };
 
     // Omit the signing certificate: clients would send it back without its secret key, and the update would be rejected.
-    private static DockerCaConfig ToDocker(CAConfig authority) =>
+    private static DockerCaConfig ToDocker(CAConfig caConfig) =>
         new()
         {
-            NodeCertExpiry = authority.NodeCertExpiry is { } expiry ? GoTime.ToNanoseconds(expiry) : 0,
+            NodeCertExpiry = caConfig.NodeCertExpiry is { } expiry ? GoTime.ToNanoseconds(expiry) : 0,
             ExternalCas =
             [
-                .. authority.ExternalCas.Select(static external => new DockerExternalCa
+                .. caConfig.ExternalCas.Select(static external => new DockerExternalCa
                 {
                     Protocol = external.Protocol.ToString().ToLowerInvariant(),
                     Url = external.Url,
@@ -167,7 +167,7 @@ internal static class ClusterMapping
                     CaCert = external.CaCert.ToStringUtf8(),
                 }),
             ],
-            ForceRotate = authority.ForceRotate,
+            ForceRotate = caConfig.ForceRotate,
         };
 
     // During root rotation, clients compare each node's issuer with the new root.

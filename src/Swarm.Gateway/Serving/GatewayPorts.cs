@@ -57,7 +57,7 @@ internal sealed class GatewayPorts(ISocketStore? store, ILogger logger) : IConne
             }
             catch (IOException e)
             {
-                GatewayLog.PortNotKept(logger, $"{listener.EndPoint}", e.Message);
+                GatewayLog.PortHandoffFailed(logger, $"{listener.EndPoint}", e.Message);
             }
         }
     }

@@ -304,24 +304,24 @@ internal sealed partial class ClaimCommandBatch
         };
     }
 
-    private void RelinkToPredecessor(Claim cancelled)
+    private void RelinkToPredecessor(Claim canceled)
     {
-        if (cancelled.Job.After.Length == 0)
+        if (canceled.Job.After.Length == 0)
         {
             return;
         }
 
-        if (claims.Find(cancelled.Job.After) is not { } predecessor)
+        if (claims.Find(canceled.Job.After) is not { } predecessor)
         {
-            if (!claims.HasSucceeded(cancelled.Job.After))
+            if (!claims.HasSucceeded(canceled.Job.After))
             {
                 throw WrongState(
-                    cancelled,
+                    canceled,
                     "is a continuation of a job that no longer exists. To run it anyway, delete it and enqueue it again"
                 );
             }
 
-            cancelled.Job.After = "";
+            canceled.Job.After = "";
             return;
         }
 
@@ -330,7 +330,7 @@ internal sealed partial class ClaimCommandBatch
             case State.Canceled:
                 throw WrongState(predecessor, "was canceled, so it cannot have continuations. Retry it first");
             case State.Succeeded:
-                cancelled.Job.After = "";
+                canceled.Job.After = "";
                 break;
             default:
                 predecessor.Job.HasContinuations = true;

@@ -302,7 +302,7 @@ internal sealed partial class ClaimCommandBatch
         }
 
         JobRun details = RecordUnfinishedAttempt(stored, failure.Run, failure.StackTrace);
-        bool isOvertaken = job.Planned is { RetryUntilMs: > 0 } planned && planned.RetryUntilMs <= claims.NowMs + failure.DelayMs;
+        bool isOvertaken = job.Occurrence is { RetryUntilMs: > 0 } occurrence && occurrence.RetryUntilMs <= claims.NowMs + failure.DelayMs;
         if (stored.Stop == Stop.Cancel)
         {
             claims.End(stored, State.Canceled, details);

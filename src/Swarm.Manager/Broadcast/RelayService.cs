@@ -50,10 +50,10 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
     private async Task ServeAsync(
         IAsyncStreamReader<RelayRequest> requests,
         IServerStreamWriter<RelayResponse> responses,
-        CancellationToken cancelled
+        CancellationToken canceled
     )
     {
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(canceled);
         if (!await requests.MoveNext(end.Token) || _isStopped)
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "the relay has stopped. Use another manager");

@@ -10,9 +10,9 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>Signs certificates through a cluster's external CAs. Thread-safe.</summary>
-/// <param name="authority">The client for external CAs, or null if this manager doesn't support them.</param>
+/// <param name="caClient">The client for external CAs, or null if this manager doesn't support them.</param>
 /// <param name="issuer">Verifies the issued certificates.</param>
-internal sealed class ExternalSigner(IExternalCaClient? authority, CertificateIssuer issuer)
+internal sealed class ExternalSigner(IExternalCaClient? caClient, CertificateIssuer issuer)
 {
     /// <summary>Gets the addresses of the external CAs that currently sign the cluster's certificates.</summary>
     /// <returns>The addresses in the order to try them, or an empty list if the cluster signs with its own key.</returns>
@@ -158,7 +158,7 @@ internal sealed class ExternalSigner(IExternalCaClient? authority, CertificateIs
     }
 
     private IExternalCaClient Require() =>
-        authority
+        caClient
         ?? throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
             $"this manager cannot use external CAs. Set SwarmManagerOptions.{nameof(SwarmManagerOptions.ExternalCaClient)}"

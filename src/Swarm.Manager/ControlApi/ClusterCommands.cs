@@ -12,10 +12,10 @@ internal static class ClusterCommands
     // The signing key is redacted from responses, so restore it when a client sends the spec back. A different certificate with no key
     // indicates an external CA.
     public static ClusterSpec KeepSigningKey(Cluster stored, ClusterSpec desired) =>
-        desired.CaConfig is { SigningCaKey.IsEmpty: true } authority
+        desired.CaConfig is { SigningCaKey.IsEmpty: true } caConfig
         && stored.Spec?.CaConfig is { SigningCaKey.IsEmpty: false } kept
-        && PemCertificates.Normalize(kept.SigningCaCert).Equals(PemCertificates.Normalize(authority.SigningCaCert))
-            ? desired.WithCaConfig(authority.WithSigningCaKey(kept.SigningCaKey))
+        && PemCertificates.Normalize(kept.SigningCaCert).Equals(PemCertificates.Normalize(caConfig.SigningCaCert))
+            ? desired.WithCaConfig(caConfig.WithSigningCaKey(kept.SigningCaKey))
             : desired;
 
     /// <summary>Applies a validated spec and any root CA change, and generates a new join token for each non-null secret.</summary>

@@ -19,9 +19,9 @@ internal static class Redaction
             copy.RootCa = root.WithCaKey(ByteString.Empty).WithRootRotation(rotation);
         }
 
-        if (cluster.Spec?.CaConfig is { } authority)
+        if (cluster.Spec?.CaConfig is { } caConfig)
         {
-            copy.Spec = cluster.Spec.WithCaConfig(authority.WithSigningCaKey(ByteString.Empty));
+            copy.Spec = cluster.Spec.WithCaConfig(caConfig.WithSigningCaKey(ByteString.Empty));
         }
 
         return copy;

@@ -103,10 +103,10 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
 
     private async Task CheckAsync(RootCA root, CAConfig config, ByteString certificate, CancellationToken cancellationToken)
     {
-        CertificateAuthorityInfo authority;
+        CertificateAuthorityInfo ca;
         try
         {
-            authority = issuer.ReadCaCertificate(certificate);
+            ca = issuer.ReadCaCertificate(certificate);
         }
         catch (SwarmException e)
         {
@@ -119,7 +119,7 @@ internal sealed class RootCaChanges(CertificateIssuer issuer, ExternalSigner ext
                 + "least 2048 bits). RSA-PSS is not supported"
         );
         ControlRules.ClusterSigningCertificate.Require(
-            authority.NotAfter >= time.GetUtcNow() + MinValidity,
+            ca.NotAfter >= time.GetUtcNow() + MinValidity,
             "it must be valid for at least one more year"
         );
         if (config.SigningCaKey.IsEmpty)

@@ -219,16 +219,19 @@ public abstract class CronPlanner
         DateTimeOffset firstKept = history.FindEarliestOfLast(first, _now, Math.Max(1, MaxCatchUp));
         DateTimeOffset lastLost = tooLate < firstKept ? firstKept.AddSeconds(-1) : tooLate;
         DateTimeOffset? next = first;
-        for (int count = 1; next is { } planned && planned <= _now; count++)
+        for (int count = 1; next is { } scheduledAt && scheduledAt <= _now; count++)
         {
-            next = history.GetNext(planned);
-            bool wasBusy = planned <= busyUntil && (runs || !(planned < LastRun?.Start));
+            next = history.GetNext(scheduledAt);
+            bool wasBusy = scheduledAt <= busyUntil && (runs || !(scheduledAt < LastRun?.Start));
 
             // Time spent waiting for the previous run doesn't count toward the deadline.
-            DateTimeOffset possible = wasBusy && schedule.Overlap == CronOverlap.Wait ? busyUntil : planned;
-            if (FindObstacle(schedule, planned, wasBusy, isLate: possible <= tooLate || planned < firstKept) is ({ } outcome, { } reason))
+            DateTimeOffset possible = wasBusy && schedule.Overlap == CronOverlap.Wait ? busyUntil : scheduledAt;
+            if (
+                FindObstacle(schedule, scheduledAt, wasBusy, isLate: possible <= tooLate || scheduledAt < firstKept) is
+                ({ } outcome, { } reason)
+            )
             {
-                ScheduleOccurrence entry = history.Add(planned, outcome, reason);
+                ScheduleOccurrence entry = history.Add(scheduledAt, outcome, reason);
                 if (count >= (HasShortHistory ? ShortHistoryMisfires : MaxCountedMisfires) && next < lastLost)
                 {
                     entry.HasMore = true;
@@ -241,12 +244,12 @@ public abstract class CronPlanner
                 DateTimeOffset? coming = history.GetNext(_now);
                 Due = !LacksHost || coming < possible + schedule.Deadline ? coming : possible + schedule.Deadline;
                 WaitsForCompletion = true;
-                return planned;
+                return scheduledAt;
             }
             else
             {
                 // Start at most one run per plan. Any other due occurrences wait for the next call.
-                Start(history, planned);
+                Start(history, scheduledAt);
                 return next;
             }
         }
@@ -254,7 +257,7 @@ public abstract class CronPlanner
         return next;
     }
 
-    private (Outcome? Outcome, string? Reason) FindObstacle(CronSchedule schedule, DateTimeOffset planned, bool wasBusy, bool isLate)
+    private (Outcome? Outcome, string? Reason) FindObstacle(CronSchedule schedule, DateTimeOffset scheduledAt, bool wasBusy, bool isLate)
     {
         if (IsPaused)
         {
@@ -262,7 +265,7 @@ public abstract class CronPlanner
         }
 
         // The last run was started manually or by a SwarmKit leader, which keeps no history.
-        if (LastRun is { } last && planned <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
+        if (LastRun is { } last && scheduledAt <= last.Start && last.Start <= _now && !IsPlanned(last.Number))
         {
             return (Outcome.Skipped, "another run started at or after this time");
         }
@@ -282,7 +285,7 @@ public abstract class CronPlanner
 
     private bool IsPlanned(ulong run) => Status.History.Any(e => e.Outcome <= Outcome.Failed && e.Run == run);
 
-    private void Start(ScheduleHistory history, DateTimeOffset planned)
+    private void Start(ScheduleHistory history, DateTimeOffset scheduledAt)
     {
         if (!IsParallel && history.Running is { } replaced)
         {
@@ -290,7 +293,7 @@ public abstract class CronPlanner
             replaced.Reason = "stopped by a later run";
         }
 
-        Starting = history.Add(planned, Outcome.Running);
+        Starting = history.Add(scheduledAt, Outcome.Running);
         Starting.Run = NextRunNumber;
     }
 

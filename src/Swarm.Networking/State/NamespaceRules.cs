@@ -157,7 +157,7 @@ internal sealed class NamespaceRules : IDisposable
             return _nft.Read(Table(new RulesEntry(isIPv6, [])));
         }
 
-        return Iptables(isIPv6).GetState() is { Length: > 0 } told ? told : null;
+        return Iptables(isIPv6).GetState() is { Length: > 0 } state ? state : null;
     }
 
     /// <summary>Checks whether other software has installed forwarding rules.</summary>

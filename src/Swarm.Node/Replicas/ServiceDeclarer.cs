@@ -257,7 +257,7 @@ internal sealed class ServiceDeclarer(
                 DeclarationLog.DeclarationIgnored(logger, declaration.Name, declaration.Version);
                 break;
             case DeclarationStatus.Foreign:
-                DeclarationLog.ServiceForeign(logger, declaration.Name);
+                DeclarationLog.ServiceNameConflict(logger, declaration.Name);
                 break;
         }
     }
@@ -304,7 +304,7 @@ internal static partial class DeclarationLog
         Message = "the application declares service {Service}, but the cluster has a service with that name that no application declared, "
             + "so the declaration has no effect. Rename one of them, or remove the service from the cluster and restart this application"
     )]
-    public static partial void ServiceForeign(ILogger logger, string service);
+    public static partial void ServiceNameConflict(ILogger logger, string service);
 
     [LoggerMessage(
         EventId = 54,

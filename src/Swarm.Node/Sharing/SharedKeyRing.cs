@@ -106,8 +106,8 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
                 await AddKeyAsync(Serialize(_proposed), onlyIfVersion: copy.Version);
             }
 
-            string? damaged = copy.Items.FirstOrDefault(static item => Parse(item.Value) is null).Key;
-            SetProblem(damaged is null ? "" : $"a Data Protection key is not valid XML. Run 'swarmctl secret rm {damaged}'");
+            string? corruptKey = copy.Items.FirstOrDefault(static item => Parse(item.Value) is null).Key;
+            SetProblem(corruptKey is null ? "" : $"a Data Protection key is not valid XML. Run 'swarmctl secret rm {corruptKey}'");
         }
         catch (SwarmException e)
         {

@@ -49,7 +49,7 @@ internal sealed class ServiceUsers
             }
             catch (Exception e) when (e is InvalidDataException or IOException or UnauthorizedAccessException)
             {
-                ProcessLog.PreparedAgain(logger, id, e.Message);
+                ProcessLog.RecoveredTaskNotPrepared(logger, id, e.Message);
             }
         }
     }

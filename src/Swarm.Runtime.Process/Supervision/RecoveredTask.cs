@@ -20,7 +20,7 @@ internal readonly record struct RecoveredTask(RunState State, TaskRecord? Record
         }
         catch (InvalidDataException e)
         {
-            ProcessLog.PreparedAgain(logger, taskId, e.Message);
+            ProcessLog.RecoveredTaskNotPrepared(logger, taskId, e.Message);
         }
 
         if (record is null)

@@ -86,7 +86,7 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
                 yield break;
             }
 
-            await using CancellationTokenRegistration cancelled = changed.CancelWith(cancellationToken);
+            await using CancellationTokenRegistration canceled = changed.CancelWith(cancellationToken);
             await changed.Task;
         }
     }

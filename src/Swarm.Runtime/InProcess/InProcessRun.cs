@@ -200,7 +200,7 @@ internal sealed class InProcessRun : IDisposable
             _healthWaiters.Add(waiter);
         }
 
-        using CancellationTokenRegistration cancelled = waiter.CancelWith(cancellationToken);
+        using CancellationTokenRegistration canceled = waiter.CancelWith(cancellationToken);
         try
         {
             await waiter.Task;
@@ -261,7 +261,7 @@ internal sealed class InProcessRun : IDisposable
             _waiters.Add(waiter);
         }
 
-        using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(
+        using CancellationTokenRegistration canceled = cancellationToken.UnsafeRegister(
             static (state, token) => ((TaskCompletionSource<bool>)state!).TrySetCanceled(token),
             waiter
         );

@@ -26,7 +26,7 @@ public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKi
         error switch
         {
             null => Success(operation),
-            OperationCanceledException => new(operation, TaskOutcomeKind.Canceled, "cancelled"),
+            OperationCanceledException => new(operation, TaskOutcomeKind.Canceled, "canceled"),
             TaskExitException exit => new(operation, TaskOutcomeKind.Exited, exit.Message),
             TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted } => Success(
                 operation

@@ -189,7 +189,7 @@ public sealed class FakeJobs
             ?? Pipeline.CreateScheduledJob(scheduleId)
             ?? throw new Core.SwarmException(Core.SwarmErrorCode.NotFound, $"there is no schedule '{scheduleId}'");
         claim.Key = jobId;
-        claim.Job.Planned = new() { ScheduleId = scheduleId };
+        claim.Job.Occurrence = new() { ScheduleId = scheduleId };
         _waiting.Add(claim);
         return claim;
     }

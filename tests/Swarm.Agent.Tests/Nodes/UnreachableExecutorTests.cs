@@ -89,7 +89,7 @@ public sealed class UnreachableExecutorTests
         _world.Start();
         _world.Until(() => _world.Executor.Calls.Count(static call => call == "start t1") > 10, "several attempts");
 
-        Assert.Single(_log.Events, static name => name == "FactsNotRead");
+        Assert.Single(_log.Events, static name => name == "RuntimeStatusNotRead");
     }
 
     private void StartTask()

@@ -340,11 +340,11 @@ public sealed class ServiceExplanationTests
     public void Of_NodesWouldFitButTheManagerHasAnotherReason_ShowsThatReason()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, "", "no suitable node (no licence on 1 node)");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, "", "no suitable node (no license on 1 node)");
 
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
-        Assert.Equal("is waiting for a node: no suitable node (no licence on 1 node)", slot.Summary);
+        Assert.Equal("is waiting for a node: no suitable node (no license on 1 node)", slot.Summary);
         Assert.Empty(slot.IneligibleNodes);
     }
 

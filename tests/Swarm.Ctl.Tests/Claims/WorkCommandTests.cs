@@ -109,7 +109,7 @@ public sealed class WorkCommandTests
         string details = (await manager.CtlAsync("work", "inspect", "report")).Succeeded().Output;
 
         Assert.Matches("report .* @daily +1970-01-02.* unknown time zone\n", list);
-        Assert.Matches("Planned *: 1970-01-01 00:00 UTC: missed\n", details);
+        Assert.Matches("Scheduled *: 1970-01-01 00:00 UTC: missed\n", details);
     }
 
     [Fact]

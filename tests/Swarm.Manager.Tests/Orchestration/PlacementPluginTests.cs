@@ -10,10 +10,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>A cluster with a plugin that needs a license for each task. The config "licences" has one character for each license.</summary>
+/// <summary>A cluster with a plugin that needs a license for each task. The config "licenses" has one character for each license.</summary>
 public sealed class PlacementPluginTests : IAsyncDisposable
 {
-    private const string Licences = "licences";
+    private const string Licenses = "licenses";
 
     private readonly World _world = new(new OrchestrationOptions { Placement = new PlacementOptions().WithPlugins([new LicensePlugin()]) });
 
@@ -29,7 +29,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         StoreChange placement = Assert.Single(_world.Changes, static c =>
             c is { Old: ClusterTask { NodeId: "" }, New: ClusterTask { NodeId: "n1" } }
         );
-        Assert.Equal([PlacementReservation.Named("licence", "A")], ((ClusterTask)placement.New!).AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("license", "A")], ((ClusterTask)placement.New!).AssignedGenericResources);
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         string first = _world.CreateService(TestSpecs.Replicated("first", 1));
         string second = _world.CreateService(TestSpecs.Replicated("second", 1));
         _world.RunAgents();
-        Assert.Equal("no suitable node (no free licence on 1 node)", Assert.Single(_world.Tasks(second)).Status.Err);
+        Assert.Equal("no suitable node (no free license on 1 node)", Assert.Single(_world.Tasks(second)).Status.Err);
 
         // A new leader knows the claim from the stored task.
         _world.StartNewTerm();
@@ -49,7 +49,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
 
         _world.RemoveService(first);
         _world.RunAgents();
-        Assert.Equal([PlacementReservation.Named("licence", "A")], Assert.Single(_world.Running(second)).AssignedGenericResources);
+        Assert.Equal([PlacementReservation.Named("license", "A")], Assert.Single(_world.Running(second)).AssignedGenericResources);
     }
 
     [Fact]
@@ -91,7 +91,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         var error = Assert.Throws<ArgumentException>(static () =>
             OrchestrationControllers.Default([new LicensePlugin(), new LicensePlugin()])
         );
-        Assert.Contains("the name \"licences\" of plugin", error.Message, StringComparison.Ordinal);
+        Assert.Contains("the name \"licenses\" of plugin", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
 
         comparison.NodeChanged(Manager("n2"));
         Assert.Equal(
-            "the managers have different placement plugins (n1: licences; n2: none); register the same plugins on all managers",
+            "the managers have different placement plugins (n1: licenses; n2: none); register the same plugins on all managers",
             comparison.TakeDifference()
         );
         comparison.NodeChanged(Manager("n2"));
@@ -171,27 +171,27 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         {
             var spec = new ConfigSpec
             {
-                Annotations = new Annotations { Name = Licences },
+                Annotations = new Annotations { Name = Licenses },
                 Data = ByteString.CopyFromUtf8(names),
             };
-            if (tx.GetByName<Config>(Licences) is { } config)
+            if (tx.GetByName<Config>(Licenses) is { } config)
             {
                 tx.Update(config.WithSpec(spec));
             }
             else
             {
-                tx.Create(new Config { Id = Licences, Spec = spec });
+                tx.Create(new Config { Id = Licenses, Spec = spec });
             }
         });
 
     private sealed class LicensePlugin : IFilterPlugin, IReservePlugin
     {
-        public string Name => "licences";
+        public string Name => "licenses";
 
         public IReadOnlyList<QueueingHint> QueueingHints { get; } =
         [
             QueueingHint.ForNodes(NodeChangeKinds.Capacity),
-            QueueingHint.For<Config>(static (_, _, now) => now?.Spec.Annotations.Name == Licences),
+            QueueingHint.For<Config>(static (_, _, now) => now?.Spec.Annotations.Name == Licenses),
         ];
 
         public string? Filter(PlacementContext context, NodeInfo node)
@@ -201,15 +201,15 @@ public sealed class PlacementPluginTests : IAsyncDisposable
                 return "forbidden image";
             }
 
-            return Free(context, node) is null ? "no free licence" : null;
+            return Free(context, node) is null ? "no free license" : null;
         }
 
         public IReadOnlyList<GenericResource> Reserve(PlacementContext context, NodeInfo node) =>
-            [PlacementReservation.Named("licence", Free(context, node)!)];
+            [PlacementReservation.Named("license", Free(context, node)!)];
 
         private static string? Free(PlacementContext context, NodeInfo node) =>
-            (context.GetByName<Config>(Licences)?.Spec.Data.ToStringUtf8() ?? "")
+            (context.GetByName<Config>(Licenses)?.Spec.Data.ToStringUtf8() ?? "")
                 .Select(static c => c.ToString())
-                .FirstOrDefault(name => !node.IsReserved("licence", name));
+                .FirstOrDefault(name => !node.IsReserved("license", name));
     }
 }

@@ -313,8 +313,8 @@ public sealed class FilterTests
     [Fact]
     public void Explain_OneAndMany_ReadsWell()
     {
-        Assert.Equal("no licence on 1 node", Explain(new HostPortFilter(), 1, reason: "no licence"));
-        Assert.Equal("no licence on 3 nodes", Explain(new ResourceFilter(), 3, reason: "no licence"));
+        Assert.Equal("no license on 1 node", Explain(new HostPortFilter(), 1, reason: "no license"));
+        Assert.Equal("no license on 3 nodes", Explain(new ResourceFilter(), 3, reason: "no license"));
         Assert.Equal("1 node not available for new tasks", Explain(new ReadyFilter(), 1, reason: ReadyFilter.Reason));
         Assert.Equal("2 nodes not available for new tasks", Explain(new ReadyFilter(), 2, reason: ReadyFilter.Reason));
     }

@@ -9,18 +9,18 @@ namespace Swarm.Scheduler.Tests;
 public sealed class QueueingHintTests
 {
     [Theory]
-    [InlineData("licence", 10, true)]
-    [InlineData("licence", 0, false)]
+    [InlineData("license", 10, true)]
+    [InlineData("license", 0, false)]
     [InlineData("other", 10, false)]
     public void ObjectChanged_ObjectThatTheHintSelects_HelpsTheTask(string name, int seats, bool helps)
     {
         var objects = new Objects();
         PlacementQueue queue = Queue(new LicensePlugin(), objects);
-        Assert.Equal(["t: no suitable node (no licence on 1 node)"], Run(queue));
+        Assert.Equal(["t: no suitable node (no license on 1 node)"], Run(queue));
 
-        Resource? old = objects.Licence;
-        objects.Licence = CreateResource(name, seats);
-        queue.ObjectChanged(old, objects.Licence);
+        Resource? old = objects.License;
+        objects.License = CreateResource(name, seats);
+        queue.ObjectChanged(old, objects.License);
 
         string[] expected = helps ? ["t -> a"] : [];
         Assert.Equal(expected, Run(queue));
@@ -30,11 +30,11 @@ public sealed class QueueingHintTests
     public void ObjectChanged_TaskThatWaitsForAnotherReason_IsNotTriedAgain()
     {
         var plugin = new LicensePlugin();
-        var objects = new Objects { Licence = CreateResource("licence", 1) };
+        var objects = new Objects { License = CreateResource("license", 1) };
         PlacementQueue queue = Queue(plugin, objects, Make.Reserving(9));
         Assert.Equal(["t: no suitable node (insufficient resources on 1 node)"], Run(queue));
 
-        queue.ObjectChanged(null, objects.Licence);
+        queue.ObjectChanged(null, objects.License);
 
         Assert.Empty(Run(queue));
         Assert.Equal(0, plugin.Hints);
@@ -50,8 +50,8 @@ public sealed class QueueingHintTests
         queue.TaskRemoved("old");
         Assert.Empty(Run(queue));
 
-        objects.Licence = CreateResource("licence", 1);
-        queue.ObjectChanged(null, objects.Licence);
+        objects.License = CreateResource("license", 1);
+        queue.ObjectChanged(null, objects.License);
 
         Assert.Equal(["t -> a"], Run(queue));
     }
@@ -65,8 +65,8 @@ public sealed class QueueingHintTests
         queue.TaskChanged(Make.Pending("older", "api"), Make.Now);
         Assert.Equal(2, Run(queue).Count);
 
-        objects.Licence = CreateResource("licence", 1);
-        Assert.Throws<InvalidOperationException>(() => queue.ObjectChanged(null, objects.Licence));
+        objects.License = CreateResource("license", 1);
+        Assert.Throws<InvalidOperationException>(() => queue.ObjectChanged(null, objects.License));
 
         Assert.Equal(["t -> a"], Run(queue));
     }
@@ -111,13 +111,13 @@ public sealed class QueueingHintTests
 
     private sealed class Objects : IObjectReader
     {
-        public Resource? Licence { get; set; }
+        public Resource? License { get; set; }
 
         public T? Get<T>(string id)
-            where T : class, IStoreObject => Licence?.Id == id ? Licence as T : null;
+            where T : class, IStoreObject => License?.Id == id ? License as T : null;
 
         public T? GetByName<T>(string name)
-            where T : class, IStoreObject => Licence?.Annotations.Name == name ? Licence as T : null;
+            where T : class, IStoreObject => License?.Annotations.Name == name ? License as T : null;
     }
 
     private sealed class LicensePlugin : IFilterPlugin
@@ -133,7 +133,7 @@ public sealed class QueueingHintTests
                             throw new InvalidOperationException("this hint has a defect");
                         }
 
-                        return task.ServiceId == "web" && now?.Annotations.Name == "licence";
+                        return task.ServiceId == "web" && now?.Annotations.Name == "license";
                     }
                 ),
             ];
@@ -142,12 +142,12 @@ public sealed class QueueingHintTests
 
         public string? FailsFor { get; init; }
 
-        public string Name => "licences";
+        public string Name => "licenses";
 
         public IReadOnlyList<QueueingHint> QueueingHints { get; }
 
         public string? Filter(PlacementContext context, NodeInfo node) =>
-            context.GetByName<Resource>("licence")?.Annotations.Labels["seats"] is null or "0" ? "no licence" : null;
+            context.GetByName<Resource>("license")?.Annotations.Labels["seats"] is null or "0" ? "no license" : null;
     }
 
     private sealed class LabelPlugin : IFilterPlugin

@@ -52,7 +52,7 @@ internal sealed partial class SimulatedShop
         First,
         Follower,
         Sync,
-        Planned,
+        Scheduled,
         Low,
         High,
         Canceled,
@@ -183,7 +183,7 @@ internal sealed partial class SimulatedShop
             case StepKind.Committed:
                 OnCommittedJobStarted(attempt);
                 break;
-            case StepKind.Planned:
+            case StepKind.Scheduled:
                 RequireOneJob($"the time {attempt.ScheduledAt:O} of {attempt.ScheduleId}", attempt);
                 break;
             case StepKind.EndOfBatch:
@@ -508,11 +508,11 @@ internal sealed partial class SimulatedShop
 
         private Task ScheduleAsync(string key) =>
             branch.OneIn(2)
-                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Planned), new() { Overlap = OverlapPolicy.Allow })
+                ? schedules.SetAsync("cron", "*/20 * * * * *", new Step(StepKind.Scheduled), new() { Overlap = OverlapPolicy.Allow })
                 : schedules.SetAsync(
                     "interval",
                     "@every 25s",
-                    new Step(StepKind.Planned),
+                    new Step(StepKind.Scheduled),
                     new() { Misfire = MisfirePolicy.RunAll, MaxMisfires = 3 }
                 );
     }

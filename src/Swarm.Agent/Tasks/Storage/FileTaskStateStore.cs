@@ -13,7 +13,7 @@ namespace Swarm.Agent;
 /// <summary>
 /// Stores tasks in a single file that survives <c>kill -9</c> and power loss. Each write appends a checksummed record and flushes it to
 /// disk, and the file is compacted once it has doubled in size. Blocking I/O runs in a separate mailbox. The file is locked, so a second
-/// process cannot open it. A corrupt file is renamed with a <c>.damaged</c> suffix and replaced with a new one.
+/// process cannot open it. A corrupt file is renamed with a <c>.corrupt</c> suffix and replaced with a new one.
 /// </summary>
 public sealed partial class FileTaskStateStore : ITaskStateStore
 {
@@ -165,8 +165,8 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         catch (Exception e)
             when (e is InvalidDataException or InvalidProtocolBufferException || (e is IOException && ReadErrors.Contains(e.HResult)))
         {
-            PrivateFiles.Move(_path, _path + ".damaged", overwrite: true);
-            LogReplaced(_logger, _path, _path + ".damaged", e.Message);
+            PrivateFiles.Move(_path, _path + ".corrupt", overwrite: true);
+            LogReplaced(_logger, _path, _path + ".corrupt", e.Message);
         }
     }
 
@@ -227,7 +227,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
 
     [LoggerMessage(
         EventId = 122,
-        EventName = "TaskStateDamaged",
+        EventName = "TaskStateCorrupted",
         Level = LogLevel.Warning,
         Message = "The task state file {Path} is corrupt. It was renamed to {NewPath} and replaced with a new file. Tasks keep running, "
             + "and a manager will resend their assignments. {Reason}"

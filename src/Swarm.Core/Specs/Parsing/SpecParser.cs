@@ -181,7 +181,7 @@ public static partial class SpecParser
     {
         ArgumentNullException.ThrowIfNull(text);
         ArgumentNullException.ThrowIfNull(readFile);
-        var authority = new ExternalCA();
+        var ca = new ExternalCA();
         bool hasProtocol = false;
         foreach (string field in SplitFields(text))
         {
@@ -192,19 +192,19 @@ public static partial class SpecParser
                     hasProtocol = string.Equals(value, "cfssl", StringComparison.OrdinalIgnoreCase);
                     break;
                 case "url":
-                    authority.Url = value;
+                    ca.Url = value;
                     break;
                 case "cacert":
-                    authority.CaCert = ByteString.CopyFromUtf8(readFile(value));
+                    ca.CaCert = ByteString.CopyFromUtf8(readFile(value));
                     break;
                 case { Length: > 0 } option:
-                    authority.Options[option] = value;
+                    ca.Options[option] = value;
                     break;
             }
         }
 
-        TextRules.ExternalCa.Require(hasProtocol && authority.Url.Length > 0);
-        return authority;
+        TextRules.ExternalCa.Require(hasProtocol && ca.Url.Length > 0);
+        return ca;
     }
 
     /// <summary>

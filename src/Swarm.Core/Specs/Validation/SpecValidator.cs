@@ -114,13 +114,13 @@ public static class SpecValidator
         SpecRules.ClusterHeartbeat.Require(
             CommonValidator.ToTimeSpan(spec.Dispatcher?.HeartbeatPeriod, "heartbeat period") is not { Ticks: < 0 }
         );
-        foreach (ExternalCA authority in spec.CaConfig?.ExternalCas ?? [])
+        foreach (ExternalCA ca in spec.CaConfig?.ExternalCas ?? [])
         {
             SpecRules.ClusterExternalCa.Require(
-                authority.Protocol == ExternalCA.Types.CAProtocol.Cfssl
-                    && Uri.TryCreate(authority.Url, UriKind.Absolute, out Uri? address)
+                ca.Protocol == ExternalCA.Types.CAProtocol.Cfssl
+                    && Uri.TryCreate(ca.Url, UriKind.Absolute, out Uri? address)
                     && address.Scheme == Uri.UriSchemeHttps,
-                authority.Url
+                ca.Url
             );
         }
     }

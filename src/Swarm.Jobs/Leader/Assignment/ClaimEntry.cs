@@ -169,7 +169,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
             var facts = new RareFields(
                 job is not null && claim.State == State.Waiting ? job.After : "",
                 job is not null && claim is { State: State.Waiting or State.Running, Stop: not Claim.Types.Stop.Cancel } ? job.Batch : "",
-                job?.Planned?.ScheduleId,
+                job?.Occurrence?.ScheduleId,
                 JobCauses.Of(claim),
                 job?.FailingSinceMs ?? 0,
                 claim.FailedNodeId,

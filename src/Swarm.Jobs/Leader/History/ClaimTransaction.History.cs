@@ -108,7 +108,7 @@ internal sealed partial class ClaimTransaction
         run.EndedMs = NowMs;
         run.Failures = claim.Failures;
         run.Partition = job.Partition;
-        run.Planned = job.Planned;
+        run.Occurrence = job.Occurrence;
         run.Batch = job.Batch;
         if (outcome is Outcome.Failed or Outcome.Retried)
         {
@@ -143,7 +143,7 @@ internal sealed partial class ClaimTransaction
         };
 
         // The key only differs if the schedule's jobs overlap or queue up, so most starts need no extra write.
-        JobSchedule? schedule = claim.Job.Planned is { } planned ? FindSchedule(planned.ScheduleId) : null;
+        JobSchedule? schedule = claim.Job.Occurrence is { } occurrence ? FindSchedule(occurrence.ScheduleId) : null;
         if (schedule is not null && schedule.Work == claim.Work && schedule.LastJobKey != claim.Key)
         {
             schedule.LastJobKey = claim.Key;
@@ -167,7 +167,9 @@ internal sealed partial class ClaimTransaction
             runs.RemoveAll(static run => run.Outcome == Outcome.Released);
             WriteRuns(work, HistorySeries.Successes, runs.FindAll(static run => run.Outcome == Outcome.Succeeded));
             WriteRuns(work, HistorySeries.Failures, runs.FindAll(static run => run.Outcome != Outcome.Succeeded));
-            foreach (JobRun run in runs.Where(static run => run is { Planned: not null, Outcome: not (Outcome.Retried or Outcome.Lost) }))
+            foreach (
+                JobRun run in runs.Where(static run => run is { Occurrence: not null, Outcome: not (Outcome.Retried or Outcome.Lost) })
+            )
             {
                 AddToSchedule(work, run);
             }
@@ -185,12 +187,12 @@ internal sealed partial class ClaimTransaction
     // Keep runs per schedule, so that a frequent schedule cannot evict a nightly one's last run.
     private void AddToSchedule(string work, JobRun run)
     {
-        if (Store.Get<Resource>(ClaimRecords.GetScheduleId(run.Planned.ScheduleId)) is null)
+        if (Store.Get<Resource>(ClaimRecords.GetScheduleId(run.Occurrence.ScheduleId)) is null)
         {
             return;
         }
 
-        string id = HistoryRecords.GetScheduleId(work, run.Planned.ScheduleId);
+        string id = HistoryRecords.GetScheduleId(work, run.Occurrence.ScheduleId);
         var record = new JobHistoryRecord { Runs = { HistoryRecords.Find(Store, id)?.Runs.TakeLast(MaxRunsPerSchedule - 1) ?? [] } };
         JobRun brief = ClaimExplanation.RemoveData(run.Clone());
         brief.Error = UntrustedText.Truncate(brief.Error, MaxScheduleErrorLength);

@@ -48,7 +48,7 @@ internal sealed class JobSearch(StoreView state, IndexReader index, Mailbox mail
                 AddedMs = run.AddedMs,
                 ErrorType = run.ErrorType,
                 Partition = run.Partition,
-                Planned = run.Planned,
+                Occurrence = run.Occurrence,
                 Batch = run.Batch,
                 LastRun = ClaimExplanation.RemoveData(run.WithError("")),
             },

@@ -122,7 +122,7 @@ internal sealed partial class ClaimCommandBatch
         ClaimErrors.Require(ClaimIds.IsValidKey(jobId), "the job ID is not valid");
         ValidateDelay(keepMs);
         WorkStatus work = GetWork(schedule.Work);
-        Claim claim = ScheduledJobs.CreateJob(schedule, jobId, planned: null);
+        Claim claim = ScheduledJobs.CreateJob(schedule, jobId, scheduledAt: null);
         claim.Job.IsKeyGenerated = true;
         claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, keepMs);
         if (claims.Find(ClaimIds.Of(claim)) is null)

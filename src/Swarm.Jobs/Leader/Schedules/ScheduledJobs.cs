@@ -61,7 +61,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             copy.LastJob = new JobRun
             {
                 Key = job.Key,
-                Planned = job.Job.Planned,
+                Occurrence = job.Job.Occurrence,
                 AddedMs = ClaimExplanation.GetAddedMs(job),
                 StartedMs = job.Job.LastRun?.StartedMs ?? 0,
                 EndedMs = job.State is State.Waiting or State.Running ? 0 : job.SinceMs,
@@ -153,14 +153,14 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     }
 
     /// <summary>Creates a job for a schedule. Call this after planning the next occurrence.</summary>
-    public static Claim CreateJob(JobSchedule schedule, string key, DateTimeOffset? planned)
+    public static Claim CreateJob(JobSchedule schedule, string key, DateTimeOffset? scheduledAt)
     {
         Claim claim = JobClaims.Create(schedule.Work, key, schedule.Job);
         claim.Job.Group = schedule.Rule.Overlap == Overlap.Allow ? "" : "schedule/" + schedule.Id;
-        claim.Job.Planned = new()
+        claim.Job.Occurrence = new()
         {
             ScheduleId = schedule.Id,
-            TimeMs = planned?.ToUnixTimeMilliseconds() ?? 0,
+            TimeMs = scheduledAt?.ToUnixTimeMilliseconds() ?? 0,
             RetryUntilMs = schedule.Status.Next.ToTime()?.ToUnixTimeMilliseconds() ?? 0,
         };
         return claim;
@@ -273,10 +273,11 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
 
         // Retain the job until the schedule has observed its outcome.
         claim.Job.KeepMs = Math.Max(claim.Job.KeepMs, 1);
-        if (claim.Job.Planned.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronSchedule? rule, out _))
+        if (claim.Job.Occurrence.RetryUntilMs <= claims.NowMs && TryReadRule(zone: null, out CronSchedule? rule, out _))
         {
             // Other misfires are pending, but they must not cut off this job's retries.
-            claim.Job.Planned.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))?.ToUnixTimeMilliseconds()
+            claim.Job.Occurrence.RetryUntilMs = rule.GetNext(DateTimeOffset.FromUnixTimeMilliseconds(claims.NowMs))
+                ?.ToUnixTimeMilliseconds()
                 ?? 0;
         }
 

@@ -19,7 +19,7 @@ internal static class KeyFile
 {
     internal const int MaxSize = 16 * 1024;
     private const ulong Magic = 0x7965_4b6d_7261_7753;
-    internal const string CorruptReason = "manager-keys-damaged";
+    internal const string CorruptReason = "manager-keys-corrupt";
 
     private const uint FormatVersion = 1;
     private const uint EncryptedFlag = 1;

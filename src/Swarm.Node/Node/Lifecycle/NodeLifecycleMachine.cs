@@ -333,11 +333,11 @@ internal sealed class NodeLifecycleMachine(TimeSpan startTimeout)
 
     private void CancelStart()
     {
-        var cancelled = new OperationCanceledException("node startup was canceled");
-        PendingShutdown shutdown = BeginShutdown(cancelled);
+        var canceled = new OperationCanceledException("node startup was canceled");
+        PendingShutdown shutdown = BeginShutdown(canceled);
         if (shutdown.Reenters)
         {
-            _shutdown = shutdown with { Reenters = false, Error = cancelled };
+            _shutdown = shutdown with { Reenters = false, Error = canceled };
         }
     }
 

@@ -145,7 +145,7 @@ internal sealed class LogRecovery
         }
     }
 
-    private void OnLostTail(LogCorruptedException damage) => LostTail = _allowLostTail ? damage : throw damage;
+    private void OnLostTail(LogCorruptedException corruption) => LostTail = _allowLostTail ? corruption : throw corruption;
 
     private void ReadSegment(IBlockFileSystem files, string path, ulong number, bool first, bool last, ILogCipher cipher)
     {

@@ -102,9 +102,9 @@ public sealed class CertificateDirectory
             throw CreateCorruptionError($"the file {missing} is missing");
         }
 
-        if (_issuer.FindCorruption(root, certificate) is { } damage)
+        if (_issuer.FindCorruption(root, certificate) is { } corruption)
         {
-            throw CreateCorruptionError(damage);
+            throw CreateCorruptionError(corruption);
         }
 
         if (expected is not null && !expected.Matches(root) && !ReadFormerRoots().Contains(expected.RootDigest))
@@ -206,9 +206,9 @@ public sealed class CertificateDirectory
         }
 
         ByteString root = Read(RootFile) ?? throw CreateCorruptionError($"the file {RootFile} is missing");
-        if (_issuer.FindCorruption(root, null) is { } damage)
+        if (_issuer.FindCorruption(root, null) is { } corruption)
         {
-            throw CreateCorruptionError(damage);
+            throw CreateCorruptionError(corruption);
         }
 
         if (!_issuer.MatchesKey(root, key))

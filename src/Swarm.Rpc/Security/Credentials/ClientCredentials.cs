@@ -61,9 +61,9 @@ public sealed class ClientCredentials : IPeerCredentials
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a client certificate");
         }
 
-        if (issuer.FindCorruption(rootPem, pair.CertificatePem) is { } damage)
+        if (issuer.FindCorruption(rootPem, pair.CertificatePem) is { } corruption)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, damage);
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, corruption);
         }
 
         return issuer.MatchesKey(pair.CertificatePem, pair.KeyPem)

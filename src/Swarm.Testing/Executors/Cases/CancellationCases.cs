@@ -70,10 +70,10 @@ internal static class CancellationCases
     private static async Task WaitAsync(CaseContext bench)
     {
         TaskUnderTest subject = await bench.StartNewTaskAsync();
-        using var cancelled = new CancellationTokenSource();
-        cancelled.Cancel();
+        using var canceled = new CancellationTokenSource();
+        canceled.Cancel();
         CaseContext.Require(
-            await subject.CallAsync("wait", cancelled.Token),
+            await subject.CallAsync("wait", canceled.Token),
             CallOutcomeKind.Canceled,
             "the wait that was canceled before it started"
         );

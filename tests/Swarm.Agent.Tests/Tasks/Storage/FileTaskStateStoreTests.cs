@@ -258,9 +258,9 @@ public sealed class FileTaskStateStoreTests : IDisposable
         }
 
         string warning = Assert.Single(log.Lines);
-        Assert.Contains(FilePath + ".damaged", warning, StringComparison.Ordinal);
+        Assert.Contains(FilePath + ".corrupt", warning, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', warning);
-        Assert.True(File.Exists(FilePath + ".damaged"));
+        Assert.True(File.Exists(FilePath + ".corrupt"));
         await using var next = new FileTaskStateStore(FilePath);
         Assert.Single(await next.LoadAsync(Cancelled));
     }

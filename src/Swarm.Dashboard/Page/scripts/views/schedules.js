@@ -54,7 +54,7 @@ const parts = ({ work, expression, next, neverFires, isPaused, isDeclared, open,
     ['Source', isDeclared ? 'declared in code' : 'created at run time'],
   ])),
   section('Recent runs', null, runs.length === 0 ? empty('No runs yet.') : table('runs', 'Recent runs', [
-    { title: 'Scheduled for', cell: (run) => h('a', { href: toJob(work, run.key, run.addedMs) }, timeOf(run.planned) ?? 'manual run') },
+    { title: 'Scheduled for', cell: (run) => h('a', { href: toJob(work, run.key, run.addedMs) }, timeOf(run.scheduledAt) ?? 'manual run') },
     { title: 'Outcome', cell: (run) => stateOf(outcomeOf(run.outcome)) },
     { title: 'Started', cell: (run) => timeOf(run.started) },
     { title: 'Duration', number: true, cell: (run) => run.started && duration(run.durationMs) },

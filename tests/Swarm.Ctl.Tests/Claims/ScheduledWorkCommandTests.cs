@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Ctl.Tests;
 
 /// <summary>Tests the commands for drains, canaries and local volumes. The manager has no controllers.</summary>
-public sealed class PlannedWorkCommandTests
+public sealed class ScheduledWorkCommandTests
 {
     [Fact]
     public async Task Drain_DryRunOrAMistake_ChangesNoNode()
