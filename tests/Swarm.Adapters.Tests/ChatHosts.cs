@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Adapters.Tests;
 
-/// <summary>Two web applications with a hub, in one cluster with TLS.</summary>
+/// <summary>Two web applications that host a hub, in one cluster with TLS.</summary>
 public sealed class ChatHosts : IAsyncLifetime, IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -91,7 +91,7 @@ internal sealed class ChatClient : IAsyncDisposable
 
     public string Id => Connection.ConnectionId!;
 
-    /// <summary>Reads the messages before the next one that says "end".</summary>
+    /// <summary>Reads messages up to the next "end" message.</summary>
     public async Task<string> ReadAsync()
     {
         using var limit = new CancellationTokenSource(TestLimits.Hang);

@@ -7,7 +7,7 @@ using Swarm.Testing;
 
 namespace Swarm.Adapters.Tests;
 
-/// <summary>Tests what users of the library DistributedLock expect, on two hosts.</summary>
+/// <summary>Tests the behavior that users of the DistributedLock library expect, across two hosts.</summary>
 public sealed class DistributedLockTests : IAsyncLifetime
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(50);

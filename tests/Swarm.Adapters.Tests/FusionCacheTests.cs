@@ -7,7 +7,7 @@ using ZiggyCreatures.Caching.Fusion;
 
 namespace Swarm.Adapters.Tests;
 
-/// <summary>Tests the caches of three hosts in front of one value in a database.</summary>
+/// <summary>Tests three hosts that cache the same database value.</summary>
 public sealed class FusionCacheTests : IAsyncLifetime
 {
     private TestCluster _cluster = null!;
@@ -173,7 +173,7 @@ public sealed class FusionCacheTests : IAsyncLifetime
             (await Task.WhenAll(Enumerable.Range(0, 3).Select(ReadAsync))).All(read => read == value)
         );
 
-    // Waits until the other hosts have all earlier notifications of one.
+    // Waits until the other hosts have received all of the sender's earlier notifications.
     private async Task FlushAsync(int sender)
     {
         string marker = $"marker-{++_markers}";

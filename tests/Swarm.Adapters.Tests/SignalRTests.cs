@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.SignalR.Client;
 
 namespace Swarm.Adapters.Tests;
 
-/// <summary>Tests the backplane with real clients. The host 0 sends. Each test runs with clients on this host, and on the other one.</summary>
+/// <summary>Tests the backplane with real clients. Host 0 sends, and each test runs with clients on that host and on the other.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class SignalRTests(ChatHosts hosts) : IClassFixture<ChatHosts>, IAsyncLifetime
 {
@@ -12,7 +12,7 @@ public sealed class SignalRTests(ChatHosts hosts) : IClassFixture<ChatHosts>, IA
 
     private IGroupManager Groups => hosts.Hub(0).Groups;
 
-    // The messages of an earlier test can still be on their way to the host 1, where they would reach the clients of this test.
+    // Messages from an earlier test may still be in flight to host 1, where they would reach this test's clients.
     public async ValueTask InitializeAsync()
     {
         await using ChatClient client = await hosts.ConnectAsync(1);

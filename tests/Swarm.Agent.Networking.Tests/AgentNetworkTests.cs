@@ -7,7 +7,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests how the agent uses the networks of its node.</summary>
+/// <summary>Tests how the agent uses its node's networks.</summary>
 public sealed class AgentNetworkTests
 {
     private readonly FakeManager _manager = new("a:1");
@@ -204,7 +204,7 @@ public sealed class AgentNetworkTests
         Assert.Equal(TaskState.Shutdown, _manager.Session.Last("t1")!.State);
     }
 
-    // The container of a user belongs to the engine. It keeps running and needs its address.
+    // A user's container belongs to the engine. It keeps running and still needs its address.
     [Fact]
     public void StopAsync_DrainWithTheContainerOfAUser_StopsOnlyTheOtherTasks()
     {

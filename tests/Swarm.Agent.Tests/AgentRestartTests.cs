@@ -8,7 +8,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests an agent that starts again while its tasks continue.</summary>
+/// <summary>Tests an agent that restarts while its tasks keep running.</summary>
 public sealed class AgentRestartTests
 {
     private readonly FakeManager _manager = new("a:1");
@@ -60,7 +60,7 @@ public sealed class AgentRestartTests
         Assert.True(_world.Executor.World["t1"].IsRemoved);
     }
 
-    // The managers can have an old state of the task.
+    // The managers' view of the task can be stale.
     [Theory]
     [InlineData(TaskState.Assigned)]
     [InlineData(TaskState.Running)]
@@ -94,7 +94,7 @@ public sealed class AgentRestartTests
         Assert.Equal("", _manager.Sessions[1].Request.Description.GetProblem());
     }
 
-    // For example after the disk of the machine was restored from a backup.
+    // For example, after the machine's disk is restored from a backup.
     [Theory]
     [InlineData(TaskState.Accepted)]
     [InlineData(TaskState.Preparing)]

@@ -91,7 +91,7 @@ public sealed class AgentShutdownTests
         Assert.False(_world.Executor.World["t1"].IsRunning);
     }
 
-    // Managers of earlier versions and SwarmKit managers return Unimplemented.
+    // Older managers and SwarmKit managers return Unimplemented.
     [Theory]
     [InlineData(StatusCode.OK)]
     [InlineData(StatusCode.Unimplemented)]
@@ -121,8 +121,8 @@ public sealed class AgentShutdownTests
         Assert.False(_world.Executor.World["t1"].IsRunning);
     }
 
-    // While the node still responds, the manager replaces tasks that end, perhaps on this node. If the node accepted them, draining would
-    // never end.
+    // While the node is still responsive, the manager replaces stopped tasks, possibly on this same node. If the node accepted them, the
+    // drain would never finish.
     [Fact]
     public void StopAsync_DrainWhileTasksAreAssigned_TakesNoneOfThemOn()
     {
@@ -140,7 +140,7 @@ public sealed class AgentShutdownTests
         Assert.DoesNotContain("t2", _world.Executor.World.Keys);
     }
 
-    // Perhaps the node is removed from the cluster next. Then nobody else removes the containers.
+    // The node may be removed from the cluster next, and then nothing else would remove the containers.
     [Fact]
     public void StopAsync_DrainWhileServiceIsDeleted_RemovesItsTasksOnly()
     {

@@ -3,7 +3,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests the errors for wrong use of <see cref="SwarmAgent"/>.</summary>
+/// <summary>Tests the errors for misuse of <see cref="SwarmAgent"/>.</summary>
 public sealed class SwarmAgentTests
 {
     private readonly FakeManager _manager = new("a:1");

@@ -6,8 +6,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Api.Tests;
 
 /// <summary>
-/// All descriptors of Swarm.Api and Swarm.Jobs.Client, except the interface of storage plugins, which has its own specification. Reflection finds them, so that
-/// no new file is missed.
+/// Every descriptor in Swarm.Api and Swarm.Jobs.Client, except the storage plugin interface, which has its own specification. They are
+/// found by reflection so that new files are not missed.
 /// </summary>
 internal static class Contracts
 {

@@ -3,7 +3,7 @@ using System.Xml.Linq;
 
 namespace Swarm.Api.Tests;
 
-/// <summary>The comments in the proto files are the documentation of the package.</summary>
+/// <summary>The comments in the proto files serve as the package's documentation.</summary>
 public sealed class DocumentationTests
 {
     [Fact]

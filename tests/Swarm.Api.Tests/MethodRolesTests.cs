@@ -12,7 +12,7 @@ public sealed class MethodRolesTests
     [Fact]
     public void All_AgainstTheServices_CoversEveryMethodAndNoOther()
     {
-        // Manager features declare the roles of these services.
+        // The roles for these services are declared by manager features.
         IEnumerable<string> methods = Contracts
             .Services.Where(static s => s.Name is not ("Claims" or "JobHistory" or "DashboardLinks" or "Sandboxes"))
             .SelectMany(s => s.Methods, (s, m) => $"/{s.FullName}/{m.Name}");

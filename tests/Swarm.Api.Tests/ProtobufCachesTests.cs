@@ -10,8 +10,8 @@ namespace Swarm.Api.Tests;
 public sealed class ProtobufCachesTests
 {
     /// <summary>
-    /// This dictionary breaks when two threads fill it, so it must stay empty. If a new version of Google.Protobuf does not have it, delete
-    /// <c>ProtobufCaches</c>.
+    /// This dictionary is corrupted if two threads populate it, so it must stay empty. If a new version of Google.Protobuf removes it,
+    /// delete <c>ProtobufCaches</c>.
     /// </summary>
     [Fact]
     public void Descriptors_LeaveTheSharedDictionaryEmpty()

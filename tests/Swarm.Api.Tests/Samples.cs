@@ -6,13 +6,13 @@ using Google.Protobuf.Reflection;
 
 namespace Swarm.Api.Tests;
 
-/// <summary>Creates messages with values that differ from the defaults. Different numbers create different values.</summary>
+/// <summary>Creates messages with non-default values. Different numbers produce different values.</summary>
 internal static class Samples
 {
     private const int Depth = 2;
 
     /// <summary>
-    /// Creates a message with all fields set, and an unknown field. Sets the given member of a oneof, or its first member.
+    /// Creates a message with every field set, plus an unknown field. For a oneof, sets the given member or else the first.
     /// </summary>
     public static IMessage Make(MessageDescriptor type, int number, FieldDescriptor? chosen = null, int depth = Depth)
     {
@@ -38,7 +38,7 @@ internal static class Samples
         return message;
     }
 
-    /// <summary>Creates the bytes of the field 100,000, which no message defines.</summary>
+    /// <summary>Encodes field 100,000, which no message defines.</summary>
     public static byte[] UnknownField(int number)
     {
         using var stream = new MemoryStream();
@@ -81,7 +81,7 @@ internal static class Samples
             FieldType.Message when field.MessageType.FullName == "google.protobuf.BoolValue" => number % 2 == 1,
             FieldType.Message when depth == 0 => Activator.CreateInstance(field.MessageType.ClrType),
             FieldType.Message => Make(field.MessageType, number, null, depth - 1),
-            // Enums of proto3 are open: they keep any number. Enums of proto2 are closed, but their fields know whether they were set.
+            // proto3 enums are open and preserve any number. proto2 enums are closed, but their fields track presence.
             FieldType.Enum => Enum.ToObject(field.EnumType.ClrType, field.HasPresence ? number % field.EnumType.Values.Count : number),
             FieldType.String => text,
             FieldType.Bytes => ByteString.CopyFromUtf8(text),

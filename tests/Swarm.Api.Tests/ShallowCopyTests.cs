@@ -7,7 +7,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Api.Tests;
 
-/// <summary>Tests all fields of all messages, by reflection.</summary>
+/// <summary>Uses reflection to test every field of every message.</summary>
 public sealed class ShallowCopyTests
 {
     public static IEnumerable<TheoryDataRow<string>> Messages() => Contracts.Messages.Select(m => new TheoryDataRow<string>(m.FullName));
@@ -36,7 +36,7 @@ public sealed class ShallowCopyTests
         MessageDescriptor type = Find(name);
         foreach (FieldDescriptor field in type.Fields.InDeclarationOrder())
         {
-            // If the field belongs to a oneof, the original has another member of the oneof.
+            // If the field belongs to a oneof, the original has a different member set.
             IMessage original = Samples.Make(type, 1, field.RealContainingOneof?.Fields.LastOrDefault(f => f != field));
             object? value = field.Accessor.GetValue(Samples.Make(type, 2, field));
             AssertWith(type, field, original, value);
@@ -160,7 +160,7 @@ public sealed class ShallowCopyTests
         }
     }
 
-    // Only one property of one message has an underscore, because its name would be the name of its class.
+    // Exactly one property has a trailing underscore, because its name would otherwise match that of its class.
     private static string WithName(FieldDescriptor field) => "With" + field.PropertyName.TrimEnd('_');
 
     private static MessageDescriptor Find(string name) => Contracts.Messages.Single(m => m.FullName == name);

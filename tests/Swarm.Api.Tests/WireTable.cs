@@ -4,12 +4,12 @@ using Google.Protobuf.Reflection;
 
 namespace Swarm.Api.Tests;
 
-/// <summary>Writes the table of message fields and the generated descriptors as lines of the same format.</summary>
+/// <summary>Renders the message field table and the generated descriptors in the same line format.</summary>
 internal static partial class WireTable
 {
     private static readonly string[] Packages = ["docker.swarmkit.v1.", "raftpb.", "google.protobuf."];
 
-    // .NET uses SwarmKit's names of these messages. The wire does not contain them.
+    // Maps the .NET names of these messages to SwarmKit's. Message names do not appear on the wire.
     private static readonly Dictionary<string, string> OtherNames = new()
     {
         ["ClusterTask"] = "Task",
@@ -17,7 +17,7 @@ internal static partial class WireTable
         ["ObjectVersion"] = "Version",
     };
 
-    /// <summary>Gets the lines of the stored table, with the declaration to which they belong.</summary>
+    /// <summary>Gets the lines of the stored table, each with the declaration it belongs to.</summary>
     public static IEnumerable<string> Expected()
     {
         using var reader = new StreamReader(typeof(WireTable).Assembly.GetManifestResourceStream("wire-table.txt")!);
@@ -40,7 +40,7 @@ internal static partial class WireTable
         }
     }
 
-    /// <summary>Gets the same lines from the code that protoc generated.</summary>
+    /// <summary>Gets the same lines from the protoc-generated code.</summary>
     public static IEnumerable<string> Actual()
     {
         foreach (MessageDescriptor message in Contracts.Messages.Where(m => Listed(m.File)))

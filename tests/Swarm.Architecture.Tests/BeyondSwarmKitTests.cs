@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks that each label and each kind of resources that SwarmKit does not have is documented: in the README of Swarm.Api, or in that of its feature.
+/// Checks that every label and resource kind that SwarmKit lacks is documented in the Swarm.Api README or in its feature's README.
 /// </summary>
 public sealed partial class BeyondSwarmKitTests
 {
@@ -31,7 +31,7 @@ public sealed partial class BeyondSwarmKitTests
         Assert.Empty(documented.Except(used).Order(StringComparer.Ordinal));
     }
 
-    // A name that ends with a dot is the start of several names. The page has a placeholder in capital letters there.
+    // A name that ends with a dot is a prefix, which the README follows with an uppercase placeholder.
     [GeneratedRegex(@"const string \w+ = ""(swarm\.ext\.v1\.[a-z.-]+)""")]
     private static partial Regex Constant();
 

@@ -3,7 +3,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Runs the formatter and ShellCheck. <c>dotnet csharpier format .</c> corrects the format.</summary>
+/// <summary>Runs the formatter and ShellCheck. Fix formatting with <c>dotnet csharpier format .</c></summary>
 [Level(TestLevel.Smoke)]
 public sealed class CodeStyleTests
 {

@@ -12,7 +12,7 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Checks that packages depend on each other only as docs/reference/packages.md shows.</summary>
 public sealed class DependencyTests
 {
-    // Package → its direct references. A package can also use the references of these packages.
+    // Package → its direct references. A package may also use its transitive references.
     private static readonly Dictionary<string, string[]> Dependencies = new(StringComparer.Ordinal)
     {
         [Unix] = [],
@@ -49,7 +49,7 @@ public sealed class DependencyTests
         ["Swarm.Testing"] = ["Swarm.Hosting"],
     };
 
-    // Every package can use it.
+    // Any package may use it.
     private const string Unix = "Swarm.Unix";
 
     public static TheoryData<string> Packages => [.. Dependencies.Keys];
@@ -129,7 +129,7 @@ public sealed class DependencyTests
             References(package).Where(r => r.StartsWith("Swarm.", StringComparison.Ordinal)).Except(["Swarm.Core", "Swarm.Api", Unix])
         );
 
-    // Other assemblies cannot implement such a member. DispatchProxy and libraries for mocks also fail if the member has a body.
+    // Other assemblies cannot implement such a member. DispatchProxy and mocking libraries fail even if the member has a body.
     [Theory]
     [MemberData(nameof(Packages))]
     public void PublicInterfaces_HaveNoInternalMembersToImplement(string package) =>

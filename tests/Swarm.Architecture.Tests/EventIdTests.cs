@@ -5,11 +5,12 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that each log event has its own id, in a block of 100 ids of its package, and that a README in the
-/// package lists the id.</summary>
+/// <summary>
+/// Checks that every log event has a unique ID within one of its package's blocks of 100, and that a README in the package lists it.
+/// </summary>
 public sealed partial class EventIdTests
 {
-    // Package → the first ids of its blocks.
+    // Package → the first ID of each of its blocks.
     private static readonly SortedDictionary<string, int[]> Blocks = new(StringComparer.Ordinal)
     {
         ["Swarm.Node"] = [0],

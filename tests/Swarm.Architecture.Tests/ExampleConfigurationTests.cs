@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks the keys that examples read from the configuration. The configuration of a host contains all environment variables, and ignores
-/// case. So with the key "home", a program never uses its default value.
+/// Checks the configuration keys that the examples read. Host configuration is case-insensitive and includes all environment variables, so
+/// a key such as "home" would never fall back to its default.
 /// </summary>
 public sealed partial class ExampleConfigurationTests
 {

@@ -6,9 +6,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks the top-level folders of all packages. A folder is a topic, unless this class lists it. Two topics never use
-/// each other. All folders can use the shared folders, which use no topic and have no cycle. The files in the root of a
-/// package connect the topics and contain the options, so the rule does not apply to them.
+/// Checks the top-level folders of every package. A folder is a topic unless it is listed here, and two topics never use each other. Any
+/// folder may use the shared folders, which use no topic and have no cycles. Files in a package's root wire the topics together and hold
+/// the options, so they are exempt.
 /// </summary>
 public sealed class FolderTests
 {
@@ -38,7 +38,7 @@ public sealed class FolderTests
         ["Swarm.Testing"] = new(Shared: ["Checks", "Workload"], Connecting: []),
     };
 
-    // Each of these packages is one thing, and its folders are layers. So all its folders are shared.
+    // Each of these packages is a single component whose folders are layers, so all its folders are shared.
     private static readonly string[] Layered =
     [
         "Swarm.Aspire",
@@ -49,10 +49,10 @@ public sealed class FolderTests
         "Swarm.Store",
     ];
 
-    // Each of these packages is one topic. Its folders use each other freely, like the folders inside a topic of another package.
+    // Each of these packages is a single topic. Its folders use each other freely, like the subfolders of any other topic.
     private static readonly string[] SingleTopics = ["Swarm.Agent.Networking", "Swarm.Compose", "Swarm.Runtime.Process"];
 
-    // All compilations use the same objects, so that each assembly is read once.
+    // Shared by all compilations, so that each assembly is read only once.
     internal static readonly PortableExecutableReference[] Assemblies =
     [
         .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
@@ -164,7 +164,7 @@ public sealed class FolderTests
         Assert.Equal(expected, string.Join(" | ", FindViolations("Small", files, new(Shared: ["A", "B", "C", "D"], Connecting: []))));
     }
 
-    // Gets the folders with code in a folder of src.
+    // Gets the subfolders of a src folder that contain code.
     private static string[] FoldersIn(string folder) =>
         [
             .. Directory
@@ -219,7 +219,7 @@ public sealed class FolderTests
         }
     }
 
-    // Finds the types of other folders that a folder names, or whose extension methods it calls. Nested types belong to their outer type.
+    // Finds the types in other folders that a folder names or whose extension methods it calls. Nested types count as their outer type.
     private static IEnumerable<(string From, string To, string Type)> FindUses(
         string package,
         IEnumerable<(string Path, string Text)> files,
@@ -236,7 +236,7 @@ public sealed class FolderTests
             .Where(t => FolderOf(t) != Root)
             .ToDictionary(t => t, t => compilation.GetSemanticModel(t));
 
-        // It is slow to resolve a name. So only the names that another folder declares are resolved, and only until its types are found.
+        // Binding is slow, so only names declared in another folder are bound, and only until that folder's types have been found.
         ILookup<string, string> declaringFolders = (
             from tree in models.Keys
             from node in tree.GetRoot().DescendantNodes(node => node is not MethodDeclarationSyntax)
@@ -260,7 +260,7 @@ public sealed class FolderTests
             select (names.Key.From, names.Key.To, type);
     }
 
-    // Gets the type that a name means, if a folder declares it. A partial type belongs to the root if one of its parts is there.
+    // Gets the type that a name refers to, if a folder declares it. A partial type belongs to the root if any of its parts is there.
     private static string? FindType(SemanticModel model, SimpleNameSyntax name, string folder)
     {
         SymbolInfo info = model.GetSymbolInfo(name);
@@ -289,8 +289,8 @@ public sealed class FolderTests
     private static string FolderOf(SyntaxTree tree) => tree.FilePath.Split('/', '\\') is [var first, _, ..] ? first : Root;
 
     /// <summary>The folders of a package that are not topics.</summary>
-    /// <param name="Shared">All folders can use them.</param>
-    /// <param name="Connecting">They can use all types of the topics. No other folder uses them.</param>
+    /// <param name="Shared">Folders that any other folder may use.</param>
+    /// <param name="Connecting">Folders that may use any topic's types, and that no other folder uses.</param>
     private sealed record Layout(string[] Shared, string[] Connecting)
     {
         public bool IsAlwaysAllowed(string from, string to) =>

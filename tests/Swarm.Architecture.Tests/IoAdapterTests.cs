@@ -4,7 +4,7 @@ using System.Xml.Linq;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks that the analyzer for <c>src/BannedSymbols.txt</c> stays on. Only I/O adapters can use clocks, threads and random numbers.
+/// Checks that the analyzer for <c>src/BannedSymbols.txt</c> stays enabled. Only I/O adapters may use clocks, threads and random numbers.
 /// </summary>
 public sealed class IoAdapterTests
 {

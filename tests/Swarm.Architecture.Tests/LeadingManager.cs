@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>A manager as in swarmd, which is the leader of a cluster with one member. It does not listen on any address.</summary>
+/// <summary>A manager set up as in swarmd, leading a single-member cluster. It does not listen on any address.</summary>
 internal sealed class LeadingManager : IAsyncDisposable
 {
     private readonly string _directory;
@@ -43,7 +43,7 @@ internal sealed class LeadingManager : IAsyncDisposable
         return started;
     }
 
-    /// <summary>Creates the context of a call from the manager's own node. Its short deadline ends streams.</summary>
+    /// <summary>Creates the context for a call from the manager's own node. Its short deadline terminates streaming calls.</summary>
     public static ServerCallContext Call()
     {
         var call = new ShortCall();

@@ -17,7 +17,7 @@ internal static partial class ObservabilityDocument
     public static IReadOnlyList<(string Name, string Source)> Activities { get; } =
     [.. ActivityRow().Matches(Text).Select(static m => (m.Groups[1].Value, m.Groups[2].Value))];
 
-    /// <summary>Gets the names of Prometheus that the alerts use.</summary>
+    /// <summary>Gets the Prometheus metric names that the alerts use.</summary>
     public static IReadOnlyList<string> AlertMetrics { get; } =
     [.. PrometheusMetric().Matches(Alerts).Select(static m => m.Value).Distinct()];
 
@@ -59,7 +59,7 @@ internal static partial class ObservabilityDocument
     [GeneratedRegex("`([^`]+)`")]
     private static partial Regex QuotedName();
 
-    // Labels also start with this word.
+    // Label names have the same prefix, so exclude them.
     [GeneratedRegex(@"(?<!on \(|labels\.)\bswarm(_[a-z]+)+\b")]
     private static partial Regex PrometheusMetric();
 }

@@ -85,7 +85,7 @@ public sealed partial class ObservabilityTests
         listener.RecordObservableInstruments();
     }
 
-    // Most metrics and activity sources are static. They exist only after their type was used.
+    // Most metrics and activity sources are static, so they do not exist until their type has been initialized.
     private static void CreateStaticFields(Type field)
     {
         const BindingFlags any = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;

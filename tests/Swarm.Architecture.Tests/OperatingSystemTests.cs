@@ -5,7 +5,7 @@ using System.Runtime.Versioning;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that the analyzer CA1416 can find each call that needs one operating system.</summary>
+/// <summary>Checks that the CA1416 analyzer can detect every platform-specific call.</summary>
 public sealed class OperatingSystemTests
 {
     [Fact]

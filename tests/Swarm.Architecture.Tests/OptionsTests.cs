@@ -24,7 +24,7 @@ using Swarm.Runtime.Process;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Tests that a configuration can set the options of all packages.</summary>
+/// <summary>Tests that every package's options can be set from configuration.</summary>
 [SupportedOSPlatform("linux")]
 public sealed class OptionsTests : IDisposable
 {

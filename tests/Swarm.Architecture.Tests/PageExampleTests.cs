@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that tests run the C# examples of the pages in docs/. <see cref="ReadmeTests"/> compiles them.</summary>
+/// <summary>Checks that every C# example in docs/ is run by a test. <see cref="ReadmeTests"/> compiles them.</summary>
 public sealed partial class PageExampleTests
 {
     private static readonly string[] TestsThatRunExamples =
@@ -18,7 +18,7 @@ public sealed partial class PageExampleTests
         [
             .. TextFiles
                 .All.Where(static f => f.StartsWith("docs/", StringComparison.Ordinal))
-                .Where(static f => !f.StartsWith("docs/tutorials/", StringComparison.Ordinal)) // TutorialTests follows them from start to end.
+                .Where(static f => !f.StartsWith("docs/tutorials/", StringComparison.Ordinal)) // TutorialTests runs these end to end.
                 .Where(static f => CodeBlock().IsMatch(Read(f))),
         ];
 
@@ -28,7 +28,7 @@ public sealed partial class PageExampleTests
     {
         string[] examples = [.. CodeBlock().Matches(Read(page)).Select(static m => m.Value)];
 
-        // DocumentedCode.RunAsync selects an example by the name of the page and a text that only this example contains.
+        // DocumentedCode.RunAsync selects an example by document name and a string unique to that example.
         string[] texts =
         [
             .. TestsThatRunExamples
@@ -38,7 +38,7 @@ public sealed partial class PageExampleTests
                 .Where(text => examples.Count(e => e.Contains(text, StringComparison.Ordinal)) == 1),
         ];
 
-        // An example that needs a project of its own is built and run by a test of the packages.
+        // An example that needs its own project is built and run by a package installation test.
         bool isFirstBuilt = TextFiles.All.Any(f =>
             f.StartsWith("tests/Swarm.Install.Tests/", StringComparison.Ordinal)
             && Read(f).Contains($"DocumentedCode.First(\"{page}\")", StringComparison.Ordinal)

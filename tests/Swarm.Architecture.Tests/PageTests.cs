@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that readers can find each document, and that its links work.</summary>
+/// <summary>Checks that every document is discoverable and that its links work.</summary>
 public sealed partial class PageTests
 {
     private const string Index = "docs/README.md";
@@ -52,7 +52,7 @@ public sealed partial class PageTests
                 .SelectMany(static path => path.Length > 3 ? [path[1], $"{path[1]}/{path[2]}"] : new[] { path[1] }),
         ];
 
-        // SwarmManager lists the features, so the page does not.
+        // SwarmManager lists the features, so the document does not have to.
         IEnumerable<string> features =
             from file in TextFiles.All
             let path = file.Split('/')
@@ -71,7 +71,7 @@ public sealed partial class PageTests
         let path = Path.GetFullPath(Path.Combine(RepositoryRoot.Path, Path.GetDirectoryName(document)!, file))
         select (file.Length == 0 ? document : RepositoryRoot.Relative(path), link.Groups["anchor"].Value);
 
-    // GitHub makes the anchor of a heading in this way.
+    // Mirrors how GitHub generates heading anchors.
     private static IEnumerable<string> Anchors(string document) =>
         Heading()
             .Matches(CodeBlock().Replace(Read(document), ""))

@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Rejects forms of C# that readers must read twice or that depend on the checkout, and for which no analyzer exists.</summary>
+/// <summary>Rejects C# constructs that are hard to read or depend on the checkout, where no analyzer does so.</summary>
 public sealed class PlainStatementTests
 {
     [Theory]

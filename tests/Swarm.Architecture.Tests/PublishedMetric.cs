@@ -9,7 +9,7 @@ internal sealed record PublishedMetric(string Meter, string Name, string Type, s
     public static PublishedMetric From(Instrument instrument) =>
         new(instrument.Meter.Name, instrument.Name, TypeOf(instrument), instrument.Unit ?? "", instrument.Description ?? "");
 
-    /// <summary>Gets the name in Prometheus.</summary>
+    /// <summary>Gets the metric's Prometheus name.</summary>
     public string PrometheusName =>
         Name.Replace('.', '_')
         + Unit switch

@@ -4,7 +4,7 @@ namespace Swarm.Architecture.Tests;
 /// <summary>Finds the repository that contains these tests.</summary>
 internal static class RepositoryRoot
 {
-    // Folders of git, of editors, and with the results of builds.
+    // Git, editor and build output folders.
     private static readonly string[] Ignored =
     [
         ".git",
@@ -20,11 +20,11 @@ internal static class RepositoryRoot
 
     public static string Path => TestMachine.Repository;
 
-    /// <summary>Gets the complete paths of the files in a folder and below it, in order.</summary>
+    /// <summary>Gets the sorted full paths of the files in a folder and its subfolders.</summary>
     public static IEnumerable<string> Files(string folder, string pattern) =>
         FilesBelow(System.IO.Path.Combine(Path, folder), pattern).Order(StringComparer.Ordinal);
 
-    /// <summary>Gets a path relative to the root. It has forward slashes on all systems.</summary>
+    /// <summary>Gets a path relative to the root, with forward slashes on every platform.</summary>
     public static string Relative(string path) => System.IO.Path.GetRelativePath(Path, path).Replace('\\', '/');
 
     private static IEnumerable<string> FilesBelow(string folder, string pattern) =>

@@ -5,8 +5,8 @@ using Swarm.Core;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Calls each method of a service with an empty request, and collects the messages of <c>Unimplemented</c> errors. The message is empty if the
-/// method returns something else.
+/// Calls each method of a service with an empty request, and collects the messages of <c>Unimplemented</c> errors. The message is empty
+/// for any other outcome.
 /// </summary>
 internal sealed class ResponseBinder(Func<ServerCallContext> call) : ServiceBinderBase
 {
@@ -43,13 +43,13 @@ internal sealed class ResponseBinder(Func<ServerCallContext> call) : ServiceBind
         {
             Task response = ask();
 
-            // The manager forwards some calls to the leader, and these complete later. Each call has a deadline, so the wait is short.
+            // Calls that the manager forwards to the leader complete asynchronously. Every call has a deadline, so the wait is short.
             Task.WaitAny([response], Limit);
             message = MessageOf(response.Exception?.InnerException);
         }
         catch (Exception e) when (e is SwarmException or RpcException or NullReferenceException or ArgumentException)
         {
-            // The call has no streams, so it fails when it uses them. Only an earlier error counts.
+            // No streams are supplied, so a method fails as soon as it uses one. Only an error before that point counts.
             message = MessageOf(e);
         }
 

@@ -6,18 +6,18 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Rejects code that compares or searches several words: a literal, or a constant with this value.</summary>
+/// <summary>Rejects code that compares with or searches for a multiword string, whether a literal or a constant.</summary>
 public sealed partial class SentenceTests
 {
-    // The files that read the texts of other software, or names that have several words.
+    // Files that parse third-party messages or multiword names.
     private static readonly string[] Readers =
     [
         "SwarmKitTexts.cs",
-        "EngineMessages.cs", // a Docker Engine, for its node
-        "ImagePull.cs", // the progress of a Docker Engine, which the Engine API forwards
+        "EngineMessages.cs", // Docker Engine messages, on the engine's node
+        "ImagePull.cs", // Docker Engine progress messages, which the Engine API forwards
         "NftClient.cs", // nft
         "FileDescriptorBudget.cs", // Linux
-        "CommandPosition.cs", // the names of the arguments of swarmctl
+        "CommandPosition.cs", // swarmctl argument names
         "ObjectNames.cs",
         "EngineTls.cs", // .NET
         "ServerLoggerFactory.cs", // Kestrel

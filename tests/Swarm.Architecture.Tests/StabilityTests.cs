@@ -5,7 +5,7 @@ using System.Reflection;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks what docs/reference/packages.md promises about the API of each package.</summary>
+/// <summary>Checks the API stability promises that docs/reference/packages.md makes for each package.</summary>
 public sealed class StabilityTests
 {
     private const BindingFlags AllDeclared =
@@ -32,7 +32,7 @@ public sealed class StabilityTests
         Assert.StartsWith(IsExperimental(package) ? "Experimental" : "Stable", section, StringComparison.Ordinal);
     }
 
-    // With this mark, the analyzer would accept that a shipped symbol is removed.
+    // This marker would make the analyzer accept the removal of a shipped symbol.
     [Fact]
     public void ShippedSymbols_AreNeverRemoved() =>
         Assert.DoesNotContain(RepositoryRoot.Files("src", "PublicAPI.*.txt"), static f =>
@@ -74,8 +74,8 @@ public sealed class StabilityTests
         member.GetCustomAttribute<EditorBrowsableAttribute>(inherit: false)?.State == EditorBrowsableState.Never
         || (member.DeclaringType is { } outer && IsHidden(outer));
 
-    // Gets the types that a user of a member sees. Accessors count as their property or event, which can be hidden. A class can
-    // implement a hidden interface explicitly, because this adds no visible member.
+    // Gets the types that a member exposes to its callers. Accessors count as their property or event, which may be hidden. A class may
+    // implement a hidden interface explicitly, because that adds no visible member.
     private static IEnumerable<Type?> GetSignature(MemberInfo member) =>
         member switch
         {

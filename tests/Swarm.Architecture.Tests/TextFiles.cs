@@ -22,11 +22,11 @@ internal static class TextFiles
         "/run",
     ];
 
-    // Copies of libraries.
+    // Vendored libraries.
     private const string Cronstrue = "src/Swarm.Dashboard/Page/cronstrue/";
     private const string Xterm = "src/Swarm.Dashboard/Page/xterm/";
 
-    /// <summary>Gets the ordered paths, relative to the root of the repository.</summary>
+    /// <summary>Gets the sorted paths, relative to the repository root.</summary>
     public static IReadOnlyList<string> All { get; } =
     [
         .. RepositoryRoot

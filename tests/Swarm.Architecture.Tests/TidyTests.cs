@@ -4,7 +4,7 @@ using System.Xml.Linq;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks the files of the repository: headers, scripts and links.</summary>
+/// <summary>Checks the repository's files: headers, scripts and links.</summary>
 public sealed partial class TidyTests
 {
     private static readonly string[] CodeFolders = ["src", "samples", "tests", "benchmarks"];
@@ -103,7 +103,7 @@ public sealed partial class TidyTests
                 )
         );
 
-    // Scripts need LF, and many tests compare texts with their own source or with files.
+    // Scripts require LF, and many tests compare output with multiline literals or files.
     [Fact]
     public void TextFiles_HaveLineFeedsOnEachSystem()
     {
@@ -115,7 +115,7 @@ public sealed partial class TidyTests
         );
     }
 
-    // With a wrong name, a script runs no test, or a test that it must leave out.
+    // A wrong name would make a script run no tests, or run one that it should exclude.
     [Fact]
     public void Scripts_SelectTestsThatExist() =>
         AssertNone(
@@ -204,7 +204,7 @@ public sealed partial class TidyTests
 
     private static IEnumerable<string> CSharp() => CodeFolders.SelectMany(f => RepositoryRoot.Files(f, "*.cs"));
 
-    // Prints all findings. Assert.Empty would print only the first ones.
+    // Prints every finding, whereas Assert.Empty would print only the first few.
     private static void AssertNone(IEnumerable<string> found)
     {
         string all = string.Join('\n', found.Select(f => Path.IsPathRooted(f) ? RepositoryRoot.Relative(f) : f));

@@ -8,7 +8,7 @@ using Swarm.Manager;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that the tables in the README of Swarm.Api match the contracts and the responses of a manager.</summary>
+/// <summary>Checks that the tables in the Swarm.Api README match the contracts and a manager's responses.</summary>
 public sealed partial class WireCompatTests
 {
     private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", "Swarm.Api", "README.md"));

@@ -5,7 +5,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Aspire.Tests;
 
-/// <summary>Starts the programs of the cluster for development, with the arguments that Aspire would use.</summary>
+/// <summary>Starts the development cluster's processes with the arguments that Aspire would use.</summary>
 public sealed class ClusterResourceTests
 {
     [Fact]

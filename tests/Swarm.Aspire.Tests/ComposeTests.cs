@@ -74,7 +74,7 @@ public sealed class ComposeTests : IDisposable
         Assert.Contains("http://127.0.0.1:$0$1", web.Task.Container.Healthcheck.Test[3], StringComparison.Ordinal);
     }
 
-    /// <summary>Templates of .NET add a profile with an endpoint to each project.</summary>
+    /// <summary>The .NET templates add a launch profile with an endpoint to every project.</summary>
     [Fact]
     public async Task Publish_ProjectWithALaunchProfile_PublishesOnePort()
     {
@@ -198,7 +198,7 @@ public sealed class ComposeTests : IDisposable
         Assert.Equal(["$1", "{{x}}"], app.Args);
     }
 
-    // Without quotes or escapes, these texts have another meaning in the Compose file or in the file with the variables.
+    // Without quoting or escaping, these strings would mean something else in the Compose file or the environment file.
     [Fact]
     public async Task Publish_TextsWithAnotherMeaning_ArriveUnchanged()
     {

@@ -13,7 +13,7 @@ using Swarm.Testing;
 
 namespace Swarm.Aspire.Tests;
 
-/// <summary>Deploys an application to a complete cluster. The images are small, and the containers do nothing.</summary>
+/// <summary>Deploys an application to a full cluster. The images are small, and the containers do nothing.</summary>
 [Level(TestLevel.Long)]
 public sealed class DeploymentTests : IAsyncLifetime
 {
@@ -54,7 +54,9 @@ public sealed class DeploymentTests : IAsyncLifetime
         Assert.Empty(_application.Images.Pushed);
     }
 
-    /// <summary>Aspire stores generated passwords for one folder on one computer. A cache must not lose its data because of another one.</summary>
+    /// <summary>
+    /// Aspire stores generated passwords per directory and machine. Deploying from somewhere else must not cost a cache its data.
+    /// </summary>
     [Fact]
     public async Task Deploy_FromAnotherPlace_KeepsTheGeneratedPassword()
     {
@@ -68,7 +70,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         Assert.Equal(secrets, ListSecrets());
         Assert.Equal(cache.SpecVersion, FindService("shop_cache").SpecVersion);
 
-        // Aspire has stored a password for this place.
+        // Aspire has stored a password for this location.
         await _application.RunAsync("deploy", builder =>
         {
             AddResources(builder);
@@ -110,7 +112,7 @@ public sealed class DeploymentTests : IAsyncLifetime
             web.Annotations.Add(
                 new PipelineConfigurationAnnotation(context =>
                 {
-                    // The test writes no real image, so it needs no container runtime.
+                    // The test doesn't build a real image, so it needs no container runtime.
                     foreach (PipelineStep step in context.GetSteps(web, WellKnownPipelineTags.BuildCompute))
                     {
                         step.DependsOnSteps.Remove(WellKnownPipelineSteps.CheckContainerRuntime);

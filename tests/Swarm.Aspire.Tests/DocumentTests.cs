@@ -5,7 +5,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Aspire.Tests;
 
-/// <summary>Runs the programs of docs/guides/aspire.md and of the README. They publish their applications instead of deploying them.</summary>
+/// <summary>Runs the examples in docs/guides/aspire.md and the README. They publish their applications instead of deploying them.</summary>
 [Level(TestLevel.Long)]
 public sealed class DocumentTests : IDisposable
 {
@@ -15,7 +15,7 @@ public sealed class DocumentTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    // The package works only with the version of Aspire for which it was compiled.
+    // The package only works with the Aspire version that it was compiled against.
     [Fact]
     public void Page_NamesTheVersionOfAspire()
     {

@@ -5,7 +5,7 @@ namespace Swarm.Aspire.Tests;
 
 public sealed class EnvironmentOptionsTests
 {
-    // Otherwise the error would come only after the deployment has changed the cluster.
+    // Otherwise the error would only surface after the deployment had changed the cluster.
     [Theory]
     [InlineData(0)]
     [InlineData(-1)]

@@ -7,7 +7,7 @@ using Swarm.Manager;
 
 namespace Swarm.Client.Tests;
 
-/// <summary>Tests the client with a real control service, over the in-memory transport.</summary>
+/// <summary>Tests the client against a real control service, over the in-memory transport.</summary>
 public sealed class SwarmClientTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -108,7 +108,7 @@ public sealed class SwarmClientTests
             {
                 if (tries++ == 0)
                 {
-                    // Another client writes the service between the read and the write of this client.
+                    // Another client updates the service between this client's read and write.
                     Service seen = manager.Writer.Committed.Get<Service>(service.Id)!;
                     manager
                         .WriteAsync(tx =>
@@ -163,7 +163,7 @@ public sealed class SwarmClientTests
         Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
         var seen = new List<string>();
 
-        // Each report starts the next task. So each check except the last one finds one more running task.
+        // Each report starts the next task, so every check but the last finds one more task running.
         var progress = new Reporter(p =>
         {
             seen.Add($"{p.Running}/{p.Desired} {p.Phase}");
@@ -309,7 +309,7 @@ public sealed class SwarmClientTests
         Assert.Equal(["s"], lines.LastRequest!.Selector.ServiceIds);
     }
 
-    // The tasks themselves do not have the reason. It is reported during the wait, and is a part of the error.
+    // The reason is not on the tasks themselves. It is reported during the wait and included in the error.
     private static async Task AssertExplainedAsync(TestManager manager, Service service, string before, string reason, string after)
     {
         var reasons = new List<string>();

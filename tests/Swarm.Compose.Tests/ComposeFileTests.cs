@@ -69,7 +69,7 @@ public sealed class ComposeFileTests
         Assert.Equal(["B=2"], stack.Services[0].Task.Container.Env);
     }
 
-    // The long form has these values at other places.
+    // The long form stores these values under different keys.
     [Theory]
     [InlineData("scale: !reset\n    mem_limit: !reset", "1 replicas, 0 MiB: A=1 B=1: /cache /run")]
     [InlineData("deploy: !reset\n    mem_limit: 32m", "1 replicas, 32 MiB: A=1 B=1: /cache /run")]
@@ -128,7 +128,7 @@ public sealed class ComposeFileTests
         );
     }
 
-    // Values below x- keys have no long form.
+    // Values under x- keys have no long form.
     [Theory]
     [InlineData("{ db: { condition: service_healthy } }", "[db]")]
     [InlineData("[db]", "{ db: { condition: service_healthy } }")]
@@ -429,7 +429,7 @@ public sealed class ComposeFileTests
         Assert.Equal("team/app:1.27", stack.Services[0].Task.Container.Image);
     }
 
-    // The same results as in Docker Compose.
+    // The results match Docker Compose.
     [Theory]
     [InlineData("'a $B \\n \"c\" '", "a $B \\n \"c\" ")]
     [InlineData("\"a\\nb\\r\\n\\tc\"", "a\nb\r\n\tc")]

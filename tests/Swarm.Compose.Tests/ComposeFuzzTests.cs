@@ -59,7 +59,7 @@ public sealed class ComposeFuzzTests
                 """,
         ];
 
-        // After this key, the parser of YAML ends the mapping without a value.
+        // After this key, the YAML parser closes the mapping without a value.
         private const string MissingValue = "-\0: &\ufffdaba\ufffd\0: &\ufffdzs";
 
         public IEnumerable<byte[]> Examples => Texts.Append(MissingValue).Select(Encoding.UTF8.GetBytes);

@@ -7,7 +7,7 @@ using Swarm.Api;
 namespace Swarm.Compose.Tests;
 
 /// <summary>
-/// Checks the tables of <c>KEYS.md</c>: each row is correct, and no key and no form of a value in <c>specification.txt</c> is missing.
+/// Checks that every row in <c>KEYS.md</c> is correct, and that it covers every key and value form in <c>specification.txt</c>.
 /// </summary>
 public sealed class ComposeKeysTests
 {
@@ -130,7 +130,7 @@ public sealed class ComposeKeysTests
         string? added = Array.Find(results, static r => r.StartsWith("Adds the service ", StringComparison.Ordinal))?.Split(' ')[^1];
         Assert.Equal(added is not null, stack.Services.Any(static s => s.Annotations.Name == "st_more"));
 
-        // All other parts are the same as without the example.
+        // Everything else is the same as without the example.
         IMessage expected = GetObject(section, Composed.Read(CreateFile(section, ""), _files));
         Clear(expected, example);
         foreach (string result in results.Where(static r => r[0] == '`'))
@@ -144,7 +144,7 @@ public sealed class ComposeKeysTests
         Assert.Equal(expected, GetObject(section, stack));
     }
 
-    // Lists become longer, and bytes stay if the new value is empty.
+    // Merging appends to lists, and keeps existing bytes if the new value is empty.
     private static void Clear(IMessage expected, string example)
     {
         switch (expected)
@@ -205,7 +205,7 @@ public sealed class ComposeKeysTests
         return null;
     }
 
-    // The permissions of a file are octal with quotes.
+    // Leaves the file mode alone, because a quoted mode is read as octal.
     private static ComposeNode AddQuotes(ComposeNode node, string key) =>
         node switch
         {

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Checks the exact errors for wrong files. Each error has the file, the line, and what to do.</summary>
+/// <summary>Checks the exact errors for invalid files. Each error gives the file, the line, and what to do.</summary>
 public sealed class ComposeRulesTests
 {
     private static readonly string[] _rules =
@@ -12,7 +12,7 @@ public sealed class ComposeRulesTests
         .. typeof(ComposeRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => ((SpecRule)f.GetValue(null)!).Id),
     ];
 
-    // The id of the rule, the file, and the start of the error.
+    // The rule ID, the file, and the start of the error message.
     private static readonly (string Rule, string Text, string Message)[] _files =
     [
         (
@@ -159,7 +159,7 @@ public sealed class ComposeRulesTests
             Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message
         );
 
-    // YamlReaderTests and the test above contain the other two rules.
+    // YamlReaderTests and the test above cover the other two rules.
     [Fact]
     public void Rules_HaveAFileThatViolatesThem() =>
         Assert.Equal(

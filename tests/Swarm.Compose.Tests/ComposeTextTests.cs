@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Tests the formats of single values.</summary>
+/// <summary>Tests the formats of individual values.</summary>
 public sealed class ComposeTextTests
 {
     [Theory]

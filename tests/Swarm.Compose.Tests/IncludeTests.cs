@@ -6,7 +6,6 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Tests files that use other files.</summary>
 public sealed class IncludeTests
 {
     [Fact]
@@ -50,7 +49,7 @@ public sealed class IncludeTests
             ("db/b.env", "HOST=b\n")
         );
 
-        // The variables of the user have priority, then the last file.
+        // The user's variables take precedence, followed by the last file.
         ContainerSpec db = Assert.Single(stack.Services).Task.Container;
         Assert.Equal(("postgres:1.27", "ann", "b"), (db.Image, db.User, db.Hostname));
         Assert.Equal(Composed.PathOf("shared/data"), db.Mounts[0].Source);

@@ -4,7 +4,7 @@ using Swarm.Api;
 namespace Swarm.Compose.Tests;
 
 /// <summary>
-/// Tests the output with the variables of the files. A reader that replaces the variables later must get the same services as from the original
+/// Tests output that preserves the files' variables. A reader that interpolates them later must get the same services as from the original
 /// files.
 /// </summary>
 public sealed class KeptVariablesTests
@@ -59,7 +59,7 @@ public sealed class KeptVariablesTests
             ("prod.yml", "services: { log: { image: busybox } }")
         );
 
-    // The variables of the later service have priority, also if they are from files.
+    // The later service's variables take precedence, even if they come from files.
     [Theory]
     [InlineData("env_file: web.env", "env_file: ['${STAGE}.env']")]
     [InlineData("env_file: ['${STAGE}.env']", "env_file: web.env")]
@@ -86,7 +86,7 @@ public sealed class KeptVariablesTests
         );
     }
 
-    // Bundles have no variables, but their texts can contain dollar signs.
+    // Bundles have no variables, but their strings may contain dollar signs.
     [Fact]
     public void Format_Bundle_KeepsItsDollarSigns() =>
         RequireSameServices(

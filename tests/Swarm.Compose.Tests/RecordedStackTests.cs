@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Compares a complete stack with the objects that <c>docker stack deploy</c> of Docker 28 created from the same file.</summary>
+/// <summary>Compares a complete stack with the objects that Docker 28's <c>docker stack deploy</c> created from the same file.</summary>
 public sealed class RecordedStackTests
 {
     private const string File = """

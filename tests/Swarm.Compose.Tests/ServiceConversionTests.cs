@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Compares each key of a service with the part of the spec that it sets.</summary>
+/// <summary>Checks each service key against the part of the spec that it sets.</summary>
 public sealed class ServiceConversionTests
 {
     [Theory]

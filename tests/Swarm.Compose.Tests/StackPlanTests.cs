@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Tests the comparison of a stack with its objects in a cluster.</summary>
+/// <summary>Tests diffing a stack against its objects in a cluster.</summary>
 public sealed class StackPlanTests
 {
     private const string File = """
@@ -98,7 +98,7 @@ public sealed class StackPlanTests
         );
         var cluster = Cluster.Of(stack);
 
-        // The docker command does not set the family of addresses, and managers add a label. Docker's managers also add a gateway.
+        // The Docker CLI does not set the address family, and managers add a label. Docker's managers also add a gateway.
         Network front = cluster.Networks.Single(static n => n.Id == "st_front-id");
         front.Spec = front.Spec.Clone();
         front.Spec.Ipv6Enabled = false;
@@ -141,7 +141,7 @@ public sealed class StackPlanTests
         Assert.DoesNotContain("Removing network st_front", Plan(stack, Cluster.Of(_stack), prune: true));
     }
 
-    // The object had the label of the stack before the file named it as external.
+    // The object already had the stack's label before the file declared it external.
     [Fact]
     public void Create_PruneOfAnExternalObject_KeepsIt()
     {
@@ -256,7 +256,7 @@ public sealed class StackPlanTests
         Assert.Equal(isSame ? "The service st_web has not changed" : "Updating service st_web (id: st_web-id)", Plan(stack, cluster)[^1]);
     }
 
-    // Docker's managers store a time of 0. Services of the docker command have none.
+    // Docker's managers store a zero duration, whereas the Docker CLI leaves it unset.
     [Fact]
     public void Create_TimesThatAreNotSet_AreNoChange()
     {
@@ -419,7 +419,7 @@ public sealed class StackPlanTests
     private static string[] Plan(Stack stack, Cluster cluster, bool prune = false) =>
         [.. StackPlan.Create(stack, cluster.Deployed, prune).Select(static c => c.ToString())];
 
-    /// <summary>The objects of a cluster. The id of each object is its name with "-id".</summary>
+    /// <summary>The objects in a cluster. Each object's ID is its name plus "-id".</summary>
     private sealed class Cluster
     {
         public List<Service> Services { get; } = [];

@@ -4,12 +4,12 @@ using Swarm.Core;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Tests the variables in texts, with all operators of the Compose specification.</summary>
+/// <summary>Tests variable interpolation with every operator in the Compose specification.</summary>
 public sealed class VariableInterpolationTests
 {
     private static readonly ComposePosition _place = new("compose.yml", 3, "services.web.image");
 
-    // SET has a value, EMPTY has an empty value, and other variables are missing.
+    // SET has a value, EMPTY is empty, and all other variables are unset.
     private static readonly Dictionary<string, string> _variables = new(StringComparer.Ordinal)
     {
         ["SET"] = "v",
@@ -81,7 +81,7 @@ public sealed class VariableInterpolationTests
         Assert.Equal(ComposeRules.Template.Id, Assert.Throws<SwarmException>(() => Expand(text)).Reason);
     }
 
-    // Each generated text knows its value, because it is built from parts with a known value.
+    // Each generated string is built from parts with known values, so its expected value is known too.
     [Fact]
     public void Expand_AnyCombination_HasTheValueOfItsParts() =>
         CreateTexts(depth: 3).Seeded().Sample(static t => Assert.Equal(t.Value, Expand(t.Text)), iter: 5_000);

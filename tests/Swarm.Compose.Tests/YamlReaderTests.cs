@@ -77,7 +77,7 @@ public sealed class YamlReaderTests
         Assert.DoesNotContain('\n', error.Message);
     }
 
-    // Nine levels with ten aliases each describe a billion values.
+    // Nine levels of ten aliases each expand to a billion values.
     [Fact]
     public void Read_SmallFileWithBillionsOfValues_IsRejected()
     {
@@ -90,7 +90,7 @@ public sealed class YamlReaderTests
         Assert.Equal(ComposeRules.Size.Id, error.Reason);
     }
 
-    // Each line adds ten levels to the line before it. The parser itself never has more than 11 levels.
+    // Each line nests ten levels deeper than the previous one, but the parser itself never sees more than 11 levels.
     [Fact]
     public void Read_AliasesWithManyLevels_IsRejectedWithItsLine()
     {

@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the rules for addresses and texts that other machines send.</summary>
+/// <summary>Tests the validation of addresses and strings received from other machines.</summary>
 public sealed class ForeignInputTests
 {
     [Theory]

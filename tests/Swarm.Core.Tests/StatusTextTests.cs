@@ -8,7 +8,7 @@ namespace Swarm.Core.Tests;
 
 public sealed class StatusTextTests
 {
-    // These codes are on the disks of running clusters.
+    // Running clusters have these codes persisted on disk.
     [Theory]
     [InlineData("node-stopping", StatusReason.NodeStopping)]
     [InlineData("node-restarting", StatusReason.NodeRestarting)]

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands for clusters, nodes, networks and data, and the rules for all command lines.</summary>
+/// <summary>Tests the cluster, node, network and data commands, and the rules common to all commands.</summary>
 public sealed class CommandTests
 {
     [Fact]

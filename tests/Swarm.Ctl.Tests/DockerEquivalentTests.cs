@@ -6,7 +6,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Runs commands as somebody types them who knows only docker.</summary>
+/// <summary>Runs commands the way someone who only knows docker would type them.</summary>
 public sealed class DockerEquivalentTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarmctl-").FullName;

@@ -6,7 +6,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Reads the flags of services as swarmctl does.</summary>
+/// <summary>Parses service flags as swarmctl does.</summary>
 internal static class TypedServices
 {
     /// <summary>Creates a spec as <c>service create</c> does.</summary>
@@ -20,7 +20,7 @@ internal static class TypedServices
         return new ServiceSpecMapper(flags, typed).Create();
     }
 
-    /// <summary>Changes a spec as <c>service update</c> does.</summary>
+    /// <summary>Updates a spec as <c>service update</c> does.</summary>
     public static void Update(ServiceSpec spec, string flags) => Update(spec, Words(flags));
 
     public static void Update(ServiceSpec spec, string[] words)

@@ -14,7 +14,7 @@ using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
 
-/// <summary>Uses the API of the dashboard as the page does, with a real cluster.</summary>
+/// <summary>Calls the dashboard API the way the page does, against a real cluster.</summary>
 public sealed class ClusterTests : IAsyncLifetime
 {
     private readonly DashboardCluster _cluster = new();

@@ -9,7 +9,7 @@ using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
 
-/// <summary>Reads real jobs with the API of the page. The user "ana" is an operator, and "bob" may only read.</summary>
+/// <summary>Reads real jobs through the dashboard API. The user "ana" is an operator, and "bob" has read-only access.</summary>
 public sealed class JobTests : IAsyncLifetime
 {
     private static readonly string[] Paths =

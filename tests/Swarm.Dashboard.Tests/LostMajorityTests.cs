@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
 
-/// <summary>Signs in with a client file while most managers are down. This is when people need the page.</summary>
+/// <summary>Signs in with a client file while most managers are down, which is exactly when people need the dashboard.</summary>
 [Level(TestLevel.Long)]
 public sealed class LostMajorityTests
 {

@@ -9,7 +9,7 @@ using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
 
-/// <summary>Shows and changes queues, keyed work, leader-only work and locks with the API of the page.</summary>
+/// <summary>Views and manages queues, keyed work, leader-only work and locks through the dashboard API.</summary>
 public sealed class WorkTests : IAsyncLifetime
 {
     private TestCluster _cluster = null!;

@@ -6,7 +6,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Changes services and nodes with the page. It shows the effects before each change.</summary>
+/// <summary>Changes services and nodes through the dashboard, which previews the effect of each change.</summary>
 [Collection(LargeCluster.Name)]
 public sealed class ActionTests(LargeCluster cluster)
 {

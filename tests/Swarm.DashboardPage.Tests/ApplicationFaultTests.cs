@@ -5,7 +5,7 @@ using Swarm.Jobs;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Uses the pages of an application with bad input, behind a proxy, and without a quorum.</summary>
+/// <summary>Tests an application's dashboard with bad input, behind a proxy, and without a quorum.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class ApplicationFaultTests : IAsyncLifetime
 {

@@ -4,7 +4,9 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Asks what the people of an application ask. Each answer takes at most three clicks, or one search. These tests change nothing.</summary>
+/// <summary>
+/// Checks that common questions about an application take at most three clicks or one search to answer. These tests are read-only.
+/// </summary>
 [Level(TestLevel.Smoke)]
 public sealed class ApplicationPageTests(FaultyShop shop) : IClassFixture<FaultyShop>
 {

@@ -4,7 +4,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Takes the pictures of an application.</summary>
+/// <summary>Takes screenshots of an application's dashboard.</summary>
 public sealed class ApplicationPictureTests(FaultyShop shop) : IClassFixture<FaultyShop>
 {
     [Theory]

@@ -5,7 +5,7 @@ using Xunit.v3;
 
 [assembly: SupportedOSPlatform("linux")]
 
-// A browser needs both CPUs, and draws only the visible page.
+// A browser needs both CPUs, and only renders the visible tab.
 [assembly: Parallelization(Mode = ParallelMode.None)]
 
 [assembly: Level(TestLevel.Long)]

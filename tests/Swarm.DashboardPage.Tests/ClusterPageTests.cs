@@ -6,7 +6,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Looks at the picture of a large cluster.</summary>
+/// <summary>Tests the cluster overview with a large cluster.</summary>
 [Collection(LargeCluster.Name)]
 public sealed class ClusterPageTests(LargeCluster cluster)
 {

@@ -4,7 +4,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Finds in a cluster of six nodes what an operator needs each day.</summary>
+/// <summary>Covers an operator's everyday tasks on a six-node cluster.</summary>
 [Collection(SmallCluster.Name)]
 public sealed class DailyWorkTests(SmallCluster cluster)
 {

@@ -7,7 +7,9 @@ using Swarm.Jobs;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Opens the pages with 500,000 waiting jobs, and with up to 100,000 failed ones whose errors all differ. The output has the times.</summary>
+/// <summary>
+/// Opens the dashboard with 500,000 waiting jobs and up to 100,000 failed jobs, each with a distinct error. Timings go to the test output.
+/// </summary>
 public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int Chunk = 10_000;
@@ -113,8 +115,8 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Empty(tab.Errors);
     }
 
-    // The browser would take the CPUs of the hosts, so its requests are repeated without it. A round is much shorter than the five seconds
-    // between them, so it shows more than their real cost. The speed of a machine drifts, so many short rounds take turns.
+    // The browser would compete with the hosts for CPU, so its requests are replayed without it. A round is much shorter than the
+    // five-second polling interval, so this overstates their cost. Machine speed drifts, so many short rounds alternate.
     private async Task CompareRatesAsync()
     {
         string[] requests = await FindRequestsAsync();
@@ -134,7 +136,7 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
         await RunJobsAsync(20 * JobsInRound);
         for (uint round = 0; round < Rounds; round++)
         {
-            // The sequence of Thue and Morse has no period, so snapshots and garbage collections prefer neither side.
+            // The Thue-Morse sequence is aperiodic, so snapshots and garbage collections favor neither side.
             bool isOpen = uint.PopCount(round) % 2 == 1;
             await using Stream live = isOpen ? await http.GetStreamAsync("api/live") : Stream.Null;
             (isOpen ? open : closed).Add(await MeasureAsync(http, isOpen ? requests : []));
@@ -166,7 +168,7 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
 
     private async Task<double> MeasureAsync(HttpClient http, string[] requests)
     {
-        // The live stream has just begun or ended. That is no cost of an open page.
+        // Warm up first: opening or closing the live stream isn't part of the cost of an open page.
         await RunJobsAsync(JobsInRound / 5);
         long start = Stopwatch.GetTimestamp();
         await Task.WhenAll([RunJobsAsync(JobsInRound), .. requests.Select(request => http.GetStringAsync(request))]);

@@ -10,7 +10,7 @@ using Swarm.DashboardPage.Tests.Browsing;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>A browser, and a web server with the files of the page and their tests.</summary>
+/// <summary>A browser, and a web server that serves the dashboard's modules and their tests.</summary>
 public sealed class ModuleSite : IAsyncLifetime
 {
     private WebApplication _site = null!;

@@ -4,7 +4,7 @@ using Swarm.DashboardPage.Tests.Browsing;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Runs the tests in the folder <c>Modules</c>, which test single modules of the page. They run in the browser, without a cluster.</summary>
+/// <summary>Runs the JavaScript unit tests in the <c>Modules</c> folder. They run in the browser, without a cluster.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class ModuleTests(ModuleSite site) : IClassFixture<ModuleSite>
 {

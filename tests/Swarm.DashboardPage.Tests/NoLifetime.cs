@@ -4,8 +4,8 @@ using Microsoft.Extensions.Hosting;
 namespace Swarm.DashboardPage.Tests;
 
 /// <summary>
-/// The lifetime of the web servers of the tests. The usual lifetime handles SIGTERM. After a timeout, the tests would then continue without
-/// their browser, which ends at the same signal.
+/// A no-op lifetime for the test web servers. The default lifetime handles SIGTERM, so after a timeout the tests would keep running without
+/// their browser, which exits on the same signal.
 /// </summary>
 internal sealed class NoLifetime : IHostLifetime
 {

@@ -6,7 +6,9 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Takes the pictures for the documents. <c>eng/docs/dashboard-pictures.sh</c> copies them to <c>docs/pictures</c>.</summary>
+/// <summary>
+/// Takes the screenshots for the documentation. <c>eng/docs/dashboard-pictures.sh</c> copies them to <c>docs/pictures</c>.
+/// </summary>
 [Collection(LargeCluster.Name)]
 public sealed class PictureTests(LargeCluster cluster)
 {

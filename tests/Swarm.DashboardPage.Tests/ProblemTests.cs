@@ -6,7 +6,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Finds out with the page why services do not work.</summary>
+/// <summary>Uses the dashboard to diagnose failing services.</summary>
 [Collection(LargeCluster.Name)]
 public sealed class ProblemTests(LargeCluster cluster)
 {

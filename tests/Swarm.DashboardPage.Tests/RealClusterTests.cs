@@ -3,7 +3,7 @@ using Swarm.DashboardPage.Tests.Browsing;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Uses the page of <c>swarmd --dashboard</c>, with real processes as tasks.</summary>
+/// <summary>Tests <c>swarmd --dashboard</c>, with real processes as tasks.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class RealClusterTests
 {
@@ -36,7 +36,7 @@ public sealed class RealClusterTests
         await tab.SeeAsync("[role=status]", "The shell exited with code 5.");
         Assert.Empty(tab.Errors);
 
-        // A link on another site leads here, although the user is signed in. The address then contains a part of the page instead of a code.
+        // A signed-in user who follows a link from another site also lands here. The fragment then holds a route instead of a code.
         await using Tab other = await Tab.OpenAsync(browser, $"http://{address}/login#/services");
         await other.SeeAsync("h1", "Services");
     }

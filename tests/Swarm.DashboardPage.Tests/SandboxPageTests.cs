@@ -43,7 +43,7 @@ public sealed class SandboxPageTests
         Assert.True(await tab.RunAsync<bool>("() => document.documentElement.scrollWidth <= innerWidth"));
         Assert.Empty(await tab.FindBarriersAsync());
 
-        // The node and task pages handle a task without a service, and lead back to its sandbox.
+        // The node and task pages handle a task without a service, and link back to its sandbox.
         await tab.ClickAsync("td a", "node-1");
         await tab.ClickAsync("td a", $"sandbox.{lab.TaskId}");
         await tab.SeeAsync(".story", "is running on node-1");

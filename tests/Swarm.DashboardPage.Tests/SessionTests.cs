@@ -15,7 +15,7 @@ namespace Swarm.DashboardPage.Tests;
 /// <summary>Signs in with a link, while other programs listen on other ports of the same machine.</summary>
 public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite>
 {
-    // Everything that a page can send to another port of its machine. Each attack that succeeds adds its name to the result.
+    // Every kind of request that a page can send to another port on the same machine. Each successful attack adds its name to the result.
     private const string Attacks = """
         async (dashboard, task, node) => {
           const port = new URL(dashboard).port;
@@ -84,7 +84,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         Assert.Equal(3, service.Frames.Count());
         Assert.DoesNotContain(site.Address.AbsoluteUri, service.Frames);
 
-        // The service can send what it received, without a browser that protects the user.
+        // The service can replay what it received, bypassing the browser's protections.
         using var http = new HttpClient(new SocketsHttpHandler { UseCookies = false });
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(site.Address, "api/access"));
         foreach ((string name, string value) in received.Where(static h => h.Name != "Host"))
@@ -97,7 +97,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
         node = await site.Client.Nodes.GetAsync(node.Id, cancellation);
         Assert.Equal(NodeSpec.Types.Availability.Active, node.Spec.Availability);
 
-        // The user notices nothing.
+        // The user's session is unaffected.
         await using Tab second = await OpenAsync(site.Address);
         await second.SeeAsync("button", "Sign out");
         await second.SeeNoneAsync(".badge", "read-only");

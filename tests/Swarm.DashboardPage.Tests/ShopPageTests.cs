@@ -3,7 +3,7 @@ using Swarm.DashboardPage.Tests.Browsing;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Opens the page of the sample Shop, which runs in two processes.</summary>
+/// <summary>Opens the dashboard of the Shop sample, which runs as two processes.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class ShopPageTests
 {

@@ -14,7 +14,7 @@ using Swarm.Testing;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>A small cluster whose dashboard needs a link, with a browser.</summary>
+/// <summary>A browser, and a small cluster whose dashboard requires a sign-in link.</summary>
 public sealed class SignedInSite : IAsyncLifetime
 {
     private readonly List<WebApplication> _sites = [];
@@ -24,10 +24,9 @@ public sealed class SignedInSite : IAsyncLifetime
 
     internal SwarmClient Client => _cluster.Client;
 
-    /// <summary>Gets the address of the dashboard.</summary>
     internal Uri Address { get; private set; } = null!;
 
-    /// <summary>Gets the links of the dashboard.</summary>
+    /// <summary>Gets the dashboard's sign-in links.</summary>
     internal SwarmDashboardLinks Links { get; private set; } = null!;
 
     /// <summary>Gets the id of a running task.</summary>

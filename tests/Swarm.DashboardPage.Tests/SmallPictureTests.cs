@@ -4,7 +4,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Takes the pictures of a cluster with six nodes.</summary>
+/// <summary>Takes screenshots of a six-node cluster.</summary>
 [Collection(SmallCluster.Name)]
 public sealed class SmallPictureTests(SmallCluster cluster)
 {

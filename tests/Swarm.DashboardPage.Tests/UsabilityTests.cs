@@ -6,7 +6,7 @@ using Swarm.DashboardPage.Tests.Simulation;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Checks each part of the page for people with disabilities, with light and dark colors, and on a phone.</summary>
+/// <summary>Checks each dashboard page for accessibility, in light and dark mode, and on a phone.</summary>
 [Collection(LargeCluster.Name)]
 public sealed class UsabilityTests(LargeCluster cluster)
 {

@@ -10,7 +10,7 @@ using Swarm.Testing;
 
 namespace Swarm.DashboardPage.Tests;
 
-/// <summary>Finds and corrects problems of the work inside applications.</summary>
+/// <summary>Diagnoses and fixes problems with application work.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class WorkPageTests
 {
@@ -57,7 +57,7 @@ public sealed class WorkPageTests
         await tab.ClickAsync(Confirm, "Pause");
         await tab.SeeAsync("[aria-label='Job kinds']", "queue paused");
 
-        // A cluster of containers keeps its pages.
+        // A cluster that runs containers still shows the container pages.
         await tab.SeeNoneAsync("nav a", "Stacks");
         await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("web", 0).Image("web").Build());
         await tab.ClickAsync("nav a", "Cluster");

@@ -17,7 +17,7 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// A manager and agents that share one real engine, and registries in the engine's network. The nodes use the engine in different ways:
+/// A manager and agents that share one real engine, plus registries on the engine's network. Each node connects differently:
 /// <list type="bullet">
 /// <item>node-1 uses the newest API.</item>
 /// <item>node-2 uses API 1.24, and node-3 uses API 1.39.</item>
@@ -36,8 +36,8 @@ public sealed class BadInputCluster : IAsyncLifetime
     public const string TooOld = "node-6";
 
     /// <summary>
-    /// The node for registries that never respond: it waits only a short time for them. Other nodes wait longer, because a busy machine can
-    /// need some seconds for a response.
+    /// The node with a short registry timeout, for testing unresponsive registries. The other nodes wait longer, because a response can
+    /// take several seconds on a busy machine.
     /// </summary>
     public const string Impatient = Middle;
 
@@ -59,7 +59,7 @@ public sealed class BadInputCluster : IAsyncLifetime
     /// <summary>The address of a registry that accepts connections and never responds.</summary>
     internal static string Hanging => "127.0.0.1:5003";
 
-    /// <summary>An address without a registry.</summary>
+    /// <summary>An address where nothing is listening.</summary>
     internal static string Absent => "127.0.0.1:5004";
 
     internal SwarmClient Client => _cluster.Client;
@@ -82,7 +82,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         _cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 5, Executors = MakeExecutor });
     }
 
-    /// <summary>Creates the specification of a container service for one node. It has one task, which is not replaced.</summary>
+    /// <summary>Creates the spec of a container service that is pinned to one node. Its single task is never replaced.</summary>
     internal static ServiceSpec Spec(string name, string node, Action<Api.ContainerSpec>? change = null)
     {
         var container = new Api.ContainerSpec { Image = PrivateEngine.Image };
@@ -122,7 +122,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         UntilTaskAsync(service, $"a task of {service} runs", static t => t.Status.State == TaskState.Running);
 
     /// <summary>
-    /// Waits until a task of a service has failed. Checks that every command that shows the task prints the complete reason.
+    /// Waits until one of the service's tasks fails, then checks that every command that shows the task prints the full reason.
     /// </summary>
     internal async Task<string> FailsAsync(string service, TaskState state, params string[] words)
     {
@@ -196,7 +196,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         return [executor];
     }
 
-    // Such an old engine is no longer available. Only its first response is needed here.
+    // Engines this old are no longer available, so fake the first response, which is all that's needed.
     private static async Task<WebApplication> StartTooOldAsync()
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
@@ -210,7 +210,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         return engine;
     }
 
-    // Forwards a local TCP port to the engine's socket, like an engine on another machine.
+    // Forwards a local TCP port to the engine's socket, to simulate a remote engine.
     private async Task ForwardAsync()
     {
         try
@@ -222,7 +222,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         }
         catch (OperationCanceledException)
         {
-            // The test has ended.
+            // The test is over.
         }
     }
 

@@ -18,9 +18,9 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// A registry with one image, in the network of an engine. Implements the HTTP API of the OCI distribution specification. The repository
-/// name selects the response: app is served, denied/… is forbidden, and broken/… has content that does not match its digest. Other
-/// repositories do not exist, unless the registry serves its image under all names and tags.
+/// A single-image registry on an engine's network that implements the OCI distribution API. The repository name selects the response: app
+/// is served, denied/… is forbidden, and broken/… has content that does not match its digest. Other repositories do not exist, unless the
+/// registry serves its image under all names and tags.
 /// </summary>
 internal sealed partial class BadInputRegistry : IAsyncDisposable
 {
@@ -149,8 +149,7 @@ internal sealed partial class BadInputRegistry : IAsyncDisposable
     {
         using var tar = new MemoryStream();
 
-        // This format contains no times of access. So several registries on this machine have the same image, and nodes find its digest in
-        // each of them.
+        // Ustar doesn't store access times, so every registry on this machine builds an identical image with the same digest.
         using (var writer = new TarWriter(tar, TarEntryFormat.Ustar, leaveOpen: true))
         {
             writer.WriteEntry("/bin/busybox", "bin/busybox");

@@ -5,7 +5,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <content>Tests with ports that are published on the task's own node.</content>
+/// <content>Tests for ports published in host mode.</content>
 public sealed partial class BadInputTests
 {
     [Fact]

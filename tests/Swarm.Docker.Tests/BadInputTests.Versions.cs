@@ -8,7 +8,7 @@ using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Docker.Tests;
 
-/// <content>Tests with engines that are too old or on another host.</content>
+/// <content>Tests for old and remote engines.</content>
 public sealed partial class BadInputTests
 {
     private static readonly Dictionary<string, Action<ContainerSpec>> _needs = new()

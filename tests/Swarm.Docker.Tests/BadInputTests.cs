@@ -10,7 +10,7 @@ using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests of invalid requests on a real engine. Checks which reason swarmctl prints.</summary>
+/// <summary>Sends invalid requests to a real engine and checks the reason that swarmctl prints.</summary>
 public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<BadInputCluster>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -120,7 +120,7 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     {
         await on.Client.Services.CreateAsync(WithCredentials("wrong-password", "not-the-password", "2"), Cancel);
 
-        // Newer engines write the first letter as a capital letter.
+        // Newer engines capitalize the first letter.
         string reason = await on.FailsAsync("wrong-password", TaskState.Rejected, $"{on.Locked.Address}/app:2", "nauthorized");
         Assert.DoesNotContain("not-the-password", reason, StringComparison.Ordinal);
     }

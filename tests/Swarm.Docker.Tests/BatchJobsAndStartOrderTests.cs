@@ -8,7 +8,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests jobs and the start order of services with containers on three engines.</summary>
+/// <summary>Tests batch jobs and service start order with containers on three engines.</summary>
 [Collection(BehaviorCluster.Name)]
 public sealed class BatchJobsAndStartOrderTests(BehaviorCluster cluster) : IAsyncLifetime
 {

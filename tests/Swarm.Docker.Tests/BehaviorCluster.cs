@@ -12,9 +12,9 @@ using Engines = Docker.DotNet.Models;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Three engines, and one manager and two workers as swarmd processes. Each process uses one engine. Tests identify a node by its engine,
-/// because its process and name can change. Engine 0 belongs to the manager. The cluster uses the default heartbeat period, so a node is
-/// down after 15 s without heartbeats. With a shorter period, nodes could go down because the machine is busy.
+/// One manager and two workers, each a swarmd process with its own engine. Tests identify a node by its engine, because its process and
+/// name can change. Engine 0 belongs to the manager. The cluster keeps the default heartbeat period, so a node is marked down after 15 s of
+/// silence. A shorter period could mark nodes down just because the machine is busy.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyncLifetime
@@ -82,9 +82,7 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
         }
     }
 
-    /// <summary>
-    /// Restores the initial state for the next test. All engines and nodes run, and there are no containers and volumes.
-    /// </summary>
+    /// <summary>Resets the cluster for the next test: all engines and nodes are running, with no containers or volumes.</summary>
     internal async Task RestoreAsync()
     {
         foreach (Service service in await Client.Services.ListAsync())
@@ -111,7 +109,7 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
         }
     }
 
-    /// <summary>Creates a service of idle containers. Creates a global service if there is no number of replicas.</summary>
+    /// <summary>Creates a service of idle containers. The service is global if the replica count is null.</summary>
     internal async Task<Service> CreateAsync(string name, ulong? replicas)
     {
         var spec = new ServiceSpec
@@ -142,14 +140,14 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
     internal Task ScaleAsync(Service service, ulong replicas) =>
         Client.Services.EditAsync(service.Id, s => s.Replicated.Replicas = replicas);
 
-    /// <summary>Kills swarmd on a node with SIGKILL. Its containers continue.</summary>
+    /// <summary>Kills a node's swarmd with SIGKILL. Its containers keep running.</summary>
     internal async Task KillNodeAsync(int node)
     {
         await _nodes[node].Process.KillAsync();
         await UntilStatusAsync(node, $"not {NodeStatus.Types.State.Ready}", static state => state != NodeStatus.Types.State.Ready);
     }
 
-    /// <summary>Kills an engine with SIGKILL. Its containers also end.</summary>
+    /// <summary>Kills an engine with SIGKILL, along with its containers.</summary>
     internal async Task KillEngineAsync(int engine)
     {
         _engineEnded[engine] = true;
@@ -166,7 +164,7 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
     }
 
     /// <summary>
-    /// Starts swarmd on a node if it does not run. It continues with its old state. Waits until the node is READY. After
+    /// Starts a node's swarmd from its existing state, unless it is already running, and waits until the node is READY. After
     /// <see cref="LeaveAsync"/>, a new node joins instead.
     /// </summary>
     internal async Task ReviveAsync(int node)
@@ -189,8 +187,8 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
     }
 
     /// <summary>
-    /// Replaces a node with a new node. The manager regards the new node as down after 3 minutes without heartbeats. So it can be killed
-    /// and started again on a busy machine, and keeps its tasks. This ends with the test.
+    /// Replaces a node, for the rest of the test, with one that is marked down only after 3 minutes without heartbeats. The new node keeps
+    /// its tasks when it is killed and restarted, even on a busy machine.
     /// </summary>
     internal Task UseLongGracePeriodAsync(int node)
     {
@@ -200,9 +198,9 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
 
     internal Task UntilDownAsync(int node) => UntilStatusAsync(node, NodeStatus.Types.State.Down);
 
-    /// <summary>Waits until the tasks of the manager match the containers on the engines, and the condition is true.</summary>
-    /// <param name="what">The text for a timeout error.</param>
-    /// <param name="without">The engines to ignore, because their nodes do not run.</param>
+    /// <summary>Waits until the manager's tasks match the containers on the engines, and the condition is true.</summary>
+    /// <param name="what">A description for the timeout message.</param>
+    /// <param name="without">The engines to ignore because their nodes are not running.</param>
     internal async Task<BehaviorView> WaitUntilAsync(string what, Func<BehaviorView, bool> condition, params int[] without)
     {
         BehaviorView view = await LookAsync(without);
@@ -233,7 +231,7 @@ public sealed class BehaviorCluster : ICollectionFixture<BehaviorCluster>, IAsyn
         return new BehaviorView(tasks, _engineOfId, containers);
     }
 
-    // A new session uses the period at once. An old session uses it only after its next heartbeat.
+    // A new session uses the period immediately, whereas an existing one only picks it up at its next heartbeat.
     private async Task ReplaceNodeAsync(int node, TimeSpan heartbeatPeriod)
     {
         await Client.SetHeartbeatPeriodAsync(heartbeatPeriod);

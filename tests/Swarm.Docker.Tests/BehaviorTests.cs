@@ -3,7 +3,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Scales services and kills workers, with containers on three engines. Checks the containers that really run.</summary>
+/// <summary>Scales services and kills workers across three engines, and checks which containers are actually running.</summary>
 [Collection(BehaviorCluster.Name)]
 public sealed class BehaviorTests(BehaviorCluster cluster) : IAsyncLifetime
 {
@@ -42,7 +42,7 @@ public sealed class BehaviorTests(BehaviorCluster cluster) : IAsyncLifetime
         await cluster.KillNodeAsync(1);
         await cluster.ReviveAsync(1);
 
-        // New containers on the engine show that its node works again.
+        // New containers on the engine prove that its node has recovered.
         await cluster.ScaleAsync(service, 9);
         BehaviorView after = await cluster.WaitUntilAsync("nine run", v => v is { Running.Count: 9, Containers: 9 });
         Assert.Subset(after.Running.ToHashSet(), before.Running.ToHashSet());
@@ -67,7 +67,7 @@ public sealed class BehaviorTests(BehaviorCluster cluster) : IAsyncLifetime
         Assert.Subset(moved.Running.ToHashSet(), before.On(0).ToHashSet());
         Assert.Equal([1, 2, 3, 4, 5, 6], moved.Running.Select(t => (int)t.Slot).Where(s => s != 0).Order());
 
-        // The containers continue, because no agent runs that could stop them.
+        // The containers keep running because there is no agent to stop them.
         Assert.Equal(before.On(1).Select(t => t.ContainerId), (await cluster.LookAsync(2)).On(1).Select(t => t.ContainerId));
 
         await cluster.StartEngineAgainAsync(2);

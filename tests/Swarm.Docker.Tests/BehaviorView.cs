@@ -5,7 +5,7 @@ using ContainerListResponse = Docker.DotNet.Models.ContainerListResponse;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>The tasks of the manager and the containers of all engines at one time. Includes containers that have ended.</summary>
+/// <summary>A snapshot of the manager's tasks and the containers on all engines, including exited containers.</summary>
 internal sealed class BehaviorView
 {
     private readonly IReadOnlyList<ClusterTask> _known;
@@ -39,10 +39,10 @@ internal sealed class BehaviorView
     /// </summary>
     public IReadOnlyList<BehaviorTask> Running { get; }
 
-    /// <summary>The number of containers, including ended ones.</summary>
+    /// <summary>The number of containers, including exited ones.</summary>
     public int Containers => _containers.Count;
 
-    /// <summary>The number of tasks of the manager, including ended ones.</summary>
+    /// <summary>The number of tasks known to the manager, including finished ones.</summary>
     public int Known => _known.Count;
 
     /// <summary>

@@ -62,7 +62,7 @@ public sealed class ClusterVolumeTests : IDisposable
         Assert.NotEqual(node, Assert.Single(await cluster.RunningAsync("notes")).Node);
     }
 
-    // Each start of the container adds a line to the same file.
+    // Each time the container starts, it appends a line to the same file.
     private async Task UntilStartedAsync(ProcessCluster cluster, int starts)
     {
         string file = Path.Combine(_directory, "shared", "volumes", "data", "starts");

@@ -4,7 +4,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs swarmctl commands inside this process, for one cluster.</summary>
+/// <summary>Runs swarmctl commands in-process against one cluster.</summary>
 internal sealed class Ctl(SwarmClient client)
 {
     /// <summary>Runs a command line.</summary>
@@ -13,7 +13,7 @@ internal sealed class Ctl(SwarmClient client)
     /// <summary>Runs a command that must succeed, and returns its output.</summary>
     public async Task<string> SucceedAsync(params string[] arguments) => (await RunAsync(arguments)).Succeeded().Output;
 
-    /// <summary>Checks that both commands that show the tasks of a service print the reason.</summary>
+    /// <summary>Checks that both commands that list a service's tasks print the reason.</summary>
     public async Task ShowsAsync(string service, string reason)
     {
         string listed = await SucceedAsync("task", "ls", "--all");

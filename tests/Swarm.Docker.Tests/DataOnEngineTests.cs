@@ -9,7 +9,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests what a node does with the volumes and the disk of a real engine, and after a new boot.</summary>
+/// <summary>Tests how a node manages a real engine's volumes and disk, and how it handles a reboot.</summary>
 public sealed class DataOnEngineTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -7,7 +7,7 @@ using Swarm.Runtime.Docker;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Uses a real engine like Docker Desktop on Windows: through a named pipe, and without shared files.</summary>
+/// <summary>Uses a real engine as if it were Docker Desktop on Windows: through a named pipe, with no shared file system.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class DesktopEngineTests
 {
@@ -18,7 +18,7 @@ public sealed class DesktopEngineTests
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();
 
-        // On Linux, a named pipe of .NET is a socket with this path.
+        // On Linux, .NET implements a named pipe as a Unix socket at this path.
         string pipe = $"swarm-desktop-{Environment.ProcessId}";
         string link = Path.Combine(Path.GetTempPath(), "CoreFxPipe_" + pipe);
         File.CreateSymbolicLink(link, on.Engine.Endpoint.LocalPath);

@@ -14,16 +14,16 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// A cluster in this process. Node-1 is the manager, and each other node has a real engine. Also contains a client for each engine, to
-/// change containers directly.
+/// An in-process cluster in which node-1 is the manager and every other node has a real engine. A client for each engine lets tests
+/// manipulate containers directly.
 /// </summary>
 internal sealed class EngineFailureCluster : IAsyncDisposable
 {
-    // On a busy machine, heartbeats can be many seconds late. Three periods are still shorter than the minute without engines of
-    // EngineFailureRolloutTests. So this test notices an agent that sends no heartbeats while it waits for its engine.
+    // On a busy machine, heartbeats can be many seconds late. Three periods are still shorter than the one-minute engine outage in
+    // EngineFailureRolloutTests, so that test catches an agent that stops sending heartbeats while waiting for its engine.
     private static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(15);
 
-    // The executor of a killed node is not disposed, because a killed process does not do that either.
+    // A killed node's executor isn't disposed, just as it wouldn't be in a killed process.
     private readonly Dictionary<string, DockerExecutor> _executors = new(StringComparer.Ordinal);
     private readonly List<PrivateEngine> _engines = [];
     private readonly List<DockerClient> _others = [];
@@ -66,7 +66,7 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates the specification of a service whose containers are replaced quickly.</summary>
+    /// <summary>Creates the spec of a service whose containers are replaced quickly.</summary>
     public static ServiceSpec Spec(string name, ulong replicas) =>
         new()
         {
@@ -108,7 +108,7 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         return found!;
     }
 
-    /// <summary>Waits until the state matches the condition. Default for the timeout: <see cref="TestLimits.Hang"/>.</summary>
+    /// <summary>Waits until the state matches the condition. The timeout defaults to <see cref="TestLimits.Hang"/>.</summary>
     public async Task WaitUntilAsync(string what, Func<StoreView, bool> condition, TimeSpan? timeout = null)
     {
         TimeSpan limit = timeout ?? TestLimits.Hang;
@@ -123,7 +123,7 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
     }
 
     /// <summary>
-    /// Waits until each task that must run has exactly one running container. All other containers must belong to known tasks.
+    /// Waits until every task that should be running has exactly one running container. All other containers must belong to known tasks.
     /// </summary>
     public async Task UntilContainersMatchAsync()
     {
@@ -135,7 +135,7 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         );
     }
 
-    /// <summary>Checks repeatedly that a condition stays true. The time must be long enough for a failure to appear.</summary>
+    /// <summary>Checks that a condition keeps holding. The duration must be long enough for a failure to show up.</summary>
     public static async Task HoldsAsync(TimeSpan time, Action check)
     {
         var watch = Stopwatch.StartNew();
@@ -197,8 +197,8 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
                     return $"container {container.Names[0]} belongs to no task";
                 }
 
-                // If the disk was full when a container ended, the engine still lists it as running. The detailed state of the container is
-                // correct.
+                // If a container exits while the disk is full, the engine keeps listing it as running. Inspecting it returns the correct
+                // state.
                 if (container.State == "running" && (await engine.Containers.InspectContainerAsync(container.ID, Cancel)).State!.Running)
                 {
                     seen.Add(taskId);

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests with many containers at the same time on one engine.</summary>
+/// <summary>Runs many containers concurrently on one engine.</summary>
 public sealed class EngineFailureCrowdTests
 {
     private const int Count = 200;

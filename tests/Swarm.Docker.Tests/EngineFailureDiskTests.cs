@@ -7,7 +7,7 @@ using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests with a full disk of the engine.</summary>
+/// <summary>Tests what happens when the engine's disk is full.</summary>
 public sealed class EngineFailureDiskTests
 {
     private const string Full = "no space left on device";
@@ -33,7 +33,7 @@ public sealed class EngineFailureDiskTests
         Assert.Contains(Full, rejected.Status.Err, StringComparison.OrdinalIgnoreCase);
         await on.Ctl.ShowsAsync("during", Full);
 
-        // A rollout pauses at the first task that fails. The other tasks continue.
+        // A rollout pauses at the first failed task. The other tasks keep running.
         await on.Client.Services.EditAsync(before.Id, s => s.Task.Container.Env.Add("VERSION=2"), cancellationToken: Cancel);
         await on.WaitUntilAsync("the rollout is paused", state => State(state) == UpdateState.Paused);
         Assert.Contains("paused", on.Cluster.State.Get<Service>(before.Id)!.UpdateStatus.Message, StringComparison.Ordinal);

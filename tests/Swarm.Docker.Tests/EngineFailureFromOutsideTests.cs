@@ -160,7 +160,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
 
     private string[] Ids(Service service) => [.. EngineFailureCluster.Running(Cluster.Cluster.State, service).Select(t => t.Id)];
 
-    // The tasks of the other slots do not change.
+    // Tasks in the other slots must be unaffected.
     private async Task<ClusterTask> IsReplacedAsync(Service service, ClusterTask hit)
     {
         Dictionary<ulong, string> others = Cluster

@@ -35,7 +35,7 @@ public sealed class EngineFailureRolloutTests
         var stopped = Stopwatch.StartNew();
         Assert.NotEqual(UpdateState.Completed, State(on.Cluster.State));
 
-        // The waiting tasks contain the reason.
+        // The waiting tasks report the reason.
         ClusterTask waiting = await on.UntilTaskAsync(service, "a task reports that its engine is not reachable", t =>
             t.Status.Err.Contains("cannot be reached", StringComparison.Ordinal)
         );
@@ -43,7 +43,7 @@ public sealed class EngineFailureRolloutTests
         Uri gone = on.Engines[waiting.NodeId == keeps ? 0 : 1].Endpoint;
         Assert.StartsWith($"the Docker Engine at {gone.OriginalString} cannot be reached: ", waiting.Status.Err, StringComparison.Ordinal);
 
-        // The agents still run, so no node is DOWN. On a busy machine, a session can end and start again.
+        // The agents are still running, so no node is DOWN. On a busy machine, a session may drop and reconnect.
         await EngineFailureCluster.HoldsAsync(Minute - stopped.Elapsed, () =>
             Assert.All(on.Cluster.State.All<Node>(), n => Assert.NotEqual(NodeStatus.Types.State.Down, n.Status.State))
         );

@@ -7,7 +7,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>The swarm mode of an engine. Its managers use SwarmKit.</summary>
+/// <summary>An engine's built-in swarm mode, whose managers run SwarmKit.</summary>
 internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
 {
     /// <summary>The address of the engine's manager in the engine's network.</summary>
@@ -33,7 +33,7 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
         BaseAddress = new Uri("http://engine/v1.41/"),
     };
 
-    /// <summary>The control socket of the engine's manager. It has SwarmKit's control API.</summary>
+    /// <summary>The control socket of the engine's manager, which serves SwarmKit's control API.</summary>
     public string ControlSocket => Path.Combine(engine.Root, "exec", "swarm", "control.sock");
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -55,7 +55,7 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
         }
         catch (HttpRequestException e) when (e.Message.Contains("continue in the background", StringComparison.Ordinal))
         {
-            // Docker ends the request after 20 s, but the engine continues to join. This happens on a busy machine.
+            // Docker times out the request after 20 s, which can happen on a busy machine, but the engine keeps joining in the background.
             await Eventually.TrueAsync("the engine joins the cluster", async () =>
                 (string?)(await GetAsync("info"))["Swarm"]?["LocalNodeState"] == "active"
             );
@@ -85,9 +85,7 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
         );
     }
 
-    /// <summary>
-    /// Configures the leader to create snapshots often and to keep almost no log entries. So a new member receives a snapshot.
-    /// </summary>
+    /// <summary>Configures the leader to snapshot often and keep almost no log entries, so that a new member is sent a snapshot.</summary>
     public async Task KeepSnapshotsOnlyAsync()
     {
         JsonNode swarm = await GetAsync("swarm");
@@ -106,7 +104,7 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
             (await GetAsync("secrets")).AsArray().Select(static s => (string)s!["Spec"]!["Name"]!).Order(StringComparer.Ordinal)
         );
 
-    /// <summary>Waits until the engine reports these managers. If the text names no leader, each of them can lead.</summary>
+    /// <summary>Waits until the engine reports these managers. If the string names no leader, any of them may lead.</summary>
     public Task ManagersAreAsync(string managers, Func<string> state) =>
         Eventually.TrueAsync(
             $"managers are {managers}",
@@ -120,7 +118,7 @@ internal sealed class EngineSwarm(PrivateEngine engine) : IDisposable
                 }
                 catch (HttpRequestException)
                 {
-                    // The engine has no leader now, or is not yet part of the cluster.
+                    // The engine currently has no leader, or hasn't joined the cluster yet.
                     return false;
                 }
             },

@@ -29,7 +29,7 @@ internal sealed class EngineUnderTest : IAsyncDisposable
 
     public DockerExecutor Executor { get; private set; }
 
-    /// <summary>Gets or sets the boot that the next executor sees. Null: the real one.</summary>
+    /// <summary>Gets or sets the boot ID that the next executor sees, or null for the real one.</summary>
     public string? BootId { get; set; }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -37,12 +37,10 @@ internal sealed class EngineUnderTest : IAsyncDisposable
     public static async Task<EngineUnderTest> StartAsync(PrivateEngineOptions? options = null) =>
         await MakeAsync(await PrivateEngine.StartAsync(options, Cancel), isShared: false);
 
-    /// <summary>
-    /// Uses an engine that several tests share, one after the other. There must be no containers at the start and at the end.
-    /// </summary>
+    /// <summary>Uses an engine that several tests share sequentially. It must have no containers before and after each test.</summary>
     public static Task<EngineUnderTest> OnAsync(PrivateEngine engine) => MakeAsync(engine, isShared: true);
 
-    /// <summary>Creates a new executor, like a restart of the node's process.</summary>
+    /// <summary>Creates a new executor, to simulate a node restart.</summary>
     public async Task RestartExecutorAsync()
     {
         await Executor.DisposeAsync();
@@ -75,7 +73,7 @@ internal sealed class EngineUnderTest : IAsyncDisposable
         return controller;
     }
 
-    /// <summary>Gets the ids of all containers on the engine, including ended ones.</summary>
+    /// <summary>Gets the IDs of all containers on the engine, including exited ones.</summary>
     public async Task<string[]> ContainersAsync() =>
         [.. (await Others.Containers.ListContainersAsync(new ContainersListParameters { All = true }, Cancel)).Select(c => c.ID)];
 

@@ -4,8 +4,7 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Switches a cluster of real processes off until all its certificates have expired. The library of Debian's package faketime changes the
-/// date of the nodes.
+/// Shuts down a cluster of real processes until all its certificates have expired. The nodes' date is set with Debian's faketime.
 /// </summary>
 [Needs("faketime")]
 public sealed class ExpiredCertificatesTests

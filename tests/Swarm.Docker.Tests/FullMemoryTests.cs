@@ -8,7 +8,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests with a full memory file system for secrets.</summary>
+/// <summary>Tests what happens when the tmpfs for secrets is full.</summary>
 public sealed class FullMemoryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -6,7 +6,9 @@ using Swarm.Tests.Gossip;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>A member of this project and real Docker Engines in one gossip, and histories with the messages of these engines.</summary>
+/// <summary>
+/// Records the gossip between a Swarm member and real Docker Engines, and replays the engines' messages in random histories.
+/// </summary>
 public sealed class GossipHistoryTests
 {
     private const int Histories = 500;
@@ -44,7 +46,7 @@ public sealed class GossipHistoryTests
         await cluster.KnowsAsync(1, cluster.ManagerAddress);
         await Eventually.TrueAsync("the engines have sent messages of several kinds", () => Task.FromResult(member.RecordedCount >= 60));
 
-        // The member understands all messages. On a busy machine, engines can suspect it for a moment.
+        // The member understands every message. On a busy machine, engines may briefly suspect it.
         Assert.Equal(0, member.Statistics.IgnoredMessages);
         return member.Recorded;
     }

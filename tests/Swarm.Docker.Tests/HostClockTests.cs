@@ -12,8 +12,8 @@ using Engines = Docker.DotNet.Models;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Tests in which the clock of a host changes while the cluster runs. The library of Debian's package faketime gives each swarmd its own
-/// clock, which a file controls. Timers, heartbeats and delays must not be affected. Timestamps must not go back.
+/// Changes a host's clock while the cluster is running. Debian's faketime gives each swarmd its own clock, controlled by a file. Timers,
+/// heartbeats and delays must not be affected, and timestamps must not go backward.
 /// </summary>
 [Needs("faketime")]
 public sealed class HostClockTests : IAsyncLifetime
@@ -21,7 +21,7 @@ public sealed class HostClockTests : IAsyncLifetime
     private const string Manager = "node-1";
     private const string Worker = "node-2";
 
-    // A node is DOWN after three missing heartbeats. The period varies by a tenth.
+    // A node is DOWN after three missed heartbeats. The period has 10% jitter.
     private static readonly TimeSpan UntilDown = 3.3 * SwarmDefaults.HeartbeatPeriod;
 
     private readonly DirectoryInfo _clocks = Directory.CreateTempSubdirectory("swarm-clocks-");
@@ -101,8 +101,7 @@ public sealed class HostClockTests : IAsyncLifetime
             Set(Manager, manager);
             await StaysUpAsync(watched, $"the clock of the worker is {worker} off and the manager's {manager}");
 
-            // Running containers continue, and requests are executed. A killed container is replaced after the normal delay and not after
-            // an hour.
+            // Containers keep running and requests still succeed. A killed container is replaced after the normal delay, not after an hour.
             Assert.Equal(before.OrderBy(static c => c.Key), (await ContainersAsync()).OrderBy(static c => c.Key));
             await Client.Services.EditAsync(web.Id, s => s.Replicated.Replicas = ++replicas, cancellationToken: Cancel);
             await UntilRunningAsync(web, (int)replicas);
@@ -148,7 +147,7 @@ public sealed class HostClockTests : IAsyncLifetime
             },
         };
 
-    // Monotonic clocks and file times stay correct, as on a real machine. Only requests for the date return the changed time.
+    // As on a real machine, only the wall clock changes. Monotonic clocks and file times are unaffected.
     private Dictionary<string, string> Clock(string node) =>
         new()
         {
@@ -157,13 +156,13 @@ public sealed class HostClockTests : IAsyncLifetime
             ["FAKETIME_CACHE_DURATION"] = "1",
             ["FAKETIME_DONT_FAKE_MONOTONIC"] = "1",
 
-            // Without this setting, every timed wait with the monotonic clock ends immediately.
+            // Without this setting, every timed wait on the monotonic clock returns immediately.
             ["FAKETIME_FORCE_MONOTONIC_FIX"] = "0",
             ["NO_FAKE_STAT"] = "1",
         };
 
-    // Debian installs the library in a directory for the architecture, for example /usr/lib/x86_64-linux-gnu. A recursive search below
-    // /usr/lib would follow circular links.
+    // Debian installs the library in an architecture-specific directory, such as /usr/lib/x86_64-linux-gnu. A recursive search of /usr/lib
+    // would follow circular symlinks.
     internal static string Library() =>
         Directory
             .GetDirectories("/usr/lib")
@@ -214,7 +213,7 @@ public sealed class HostClockTests : IAsyncLifetime
 
     private Task WaitUntilAsync(string what, Func<Task<bool>> so) => _cluster!.WaitUntilAsync(what, so);
 
-    // On a busy machine, a session can end and start again. Then the node is DISCONNECTED for a moment.
+    // On a busy machine, a session may drop and reconnect, leaving the node briefly DISCONNECTED.
     private async Task StaysUpAsync(TimeSpan time, string when)
     {
         DateTimeOffset end = TimeProvider.System.GetUtcNow() + time;

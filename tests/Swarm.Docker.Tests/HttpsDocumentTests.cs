@@ -4,7 +4,10 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs the commands of docs/guides/https.md on one node with a private engine. In its network, the gateway has the ports 80 and 443.</summary>
+/// <summary>
+/// Runs the commands in docs/guides/https.md on one node with a private engine. The gateway listens on ports 80 and 443 in the engine's
+/// network namespace.
+/// </summary>
 [Needs("pebble")]
 public sealed class HttpsDocumentTests : IDisposable
 {

@@ -41,7 +41,7 @@ public sealed class ImageLayersTests
         await task.RemoveAsync(Cancel);
     }
 
-    // Adds a small layer to the image of the engine, saves the result, and removes it from the engine.
+    // Adds a small layer to the engine's image, saves the result, and removes it from the engine.
     private static async Task SaveChangedImageAsync(EngineUnderTest on, string archive)
     {
         CreateContainerResponse container = await on.Others.Containers.CreateContainerAsync(

@@ -3,7 +3,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs some tests with the older Docker Engine of this machine. All other tests use a current engine.</summary>
+/// <summary>Runs a few tests against the older Docker Engine installed on this machine. All other tests use a current engine.</summary>
 public sealed class InstalledEngineTests
 {
     [Theory]

@@ -3,7 +3,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs the demonstration of three connected hosts, as run.sh does.</summary>
+/// <summary>Runs the demo with three connected hosts, the way run.sh does.</summary>
 public sealed class MeshTourTests
 {
     [Fact]

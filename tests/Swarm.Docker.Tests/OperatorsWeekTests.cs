@@ -4,8 +4,8 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Runs the short form of eng/checks/week.sh: a shop on four machines that are drained, restarted, and replaced. It checks that no request fails, so
-/// it runs alone.
+/// Runs the short version of eng/checks/week.sh: a shop on four machines that are drained, restarted and replaced. No request may fail, so
+/// this test runs alone.
 /// </summary>
 [CollectionDefinition(nameof(OperatorsWeekTests), DisableParallelization = true)]
 [Collection(nameof(OperatorsWeekTests))]
@@ -16,7 +16,7 @@ public sealed class OperatorsWeekTests
     {
         Tool.RequireBuilt("Load");
 
-        // On a slow machine, the replacement of lost tasks takes longer.
+        // Replacing lost tasks takes longer on a slow machine.
         var environment = new Dictionary<string, string> { ["SWARM_WEEK_RATE"] = "10", ["SWARM_WEEK_GRACE"] = "60" };
 
         ToolResult week = await Tool.RunLongProgramAsync(

@@ -5,8 +5,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Runs the commands of the pages that need a cluster with containers, on one node with a private engine. <see cref="DocumentedPage"/>
-/// explains how to add a page. The engine has only one image, which replaces the images of the pages.
+/// Runs the commands in the guides that need containers, on one node with a private engine. <see cref="DocumentedPage"/> explains how to
+/// add a guide. The engine's only image stands in for the images in the guides.
 /// </summary>
 public sealed class PageCommandTests : IAsyncLifetime
 {

@@ -133,7 +133,7 @@ public sealed class PrivateEngineTests
     [Fact]
     public async Task EndOfTheProcessThatStartedIt_KilledEvenSo_NothingIsLeft()
     {
-        // This shell represents a test run. It starts an engine in the same way as the library, and is then killed.
+        // This shell stands in for a test run. It starts an engine the same way the library does, and is then killed.
         var script = Path.Combine(TestMachine.Repository, "eng", "labs", "engine.sh");
         using var run = Process.Start(
             new ProcessStartInfo("bash", ["-c", $"(echo start; sleep 1d) | '{script}' --commanded & exec sleep 1d"])
@@ -147,7 +147,7 @@ public sealed class PrivateEngineTests
         run.Kill(entireProcessTree: true);
         await run.StandardOutput.ReadToEndAsync(Cancel);
 
-        // The script was also killed. The next start of an engine removes the files that it left on disk.
+        // The script was killed too. The next engine to start removes the files that it left behind.
         await using (await PrivateEngine.StartAsync(cancellationToken: Cancel))
         {
             Assert.False(Directory.Exists(root));

@@ -6,7 +6,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs the commands of README.md and other documents that need a Docker Engine.</summary>
+/// <summary>Runs the commands in README.md and other documents that need a Docker Engine.</summary>
 public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassFixture<ReadmeStepsTests.SharedEngine>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -56,7 +56,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     {
         string home = Directory.CreateTempSubdirectory("swarm-doc-").FullName;
 
-        // Tasks run as the user nobody, who must be able to enter their directories.
+        // Tasks run as nobody, and that user must be able to enter their directories.
         File.SetUnixFileMode(home, File.GetUnixFileMode(home) | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute);
         const string Endpoint = "unix:///var/run/docker.sock";
         string engine = Environment["DOCKER_HOST"];
@@ -117,10 +117,10 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
         Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("my-node"));
     }
 
-    // The engines of tests contain only one image and cannot reach a registry.
+    // Test engines contain only one image and cannot reach a registry.
     private static string WithOwnImage(string commands) => commands.Replace("nginx:alpine", PrivateEngine.Image, StringComparison.Ordinal);
 
-    /// <summary>The engine that these tests share, one after the other.</summary>
+    /// <summary>The engine that these tests share sequentially.</summary>
     public sealed class SharedEngine : IAsyncLifetime
     {
         internal PrivateEngine Engine { get; private set; } = null!;

@@ -6,7 +6,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs the demonstration with containers, as run.sh does.</summary>
+/// <summary>Runs the container demo the way run.sh does.</summary>
 public sealed class ReadmeTourTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

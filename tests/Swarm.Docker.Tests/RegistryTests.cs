@@ -5,7 +5,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Runs services with images from a private registry. Manager, engine, registry and swarmctl are real programs.</summary>
+/// <summary>Runs services with images from a private registry, using a real manager, engine, registry and swarmctl.</summary>
 public sealed class RegistryTests : IAsyncLifetime
 {
     private const int Port = 5002;
@@ -67,7 +67,7 @@ public sealed class RegistryTests : IAsyncLifetime
     [Fact]
     public async Task Service_WithRegistryAuth_HasTheDigest_AndAMissingImageDoesNotStopIt()
     {
-        // The arguments of docker. The update below has the flag of SwarmKit's tool.
+        // This uses Docker's arguments. The update below uses the flag from SwarmKit's CLI.
         ToolResult created = await RunAsync("service", "create", "--name", "api", "--with-registry-auth", _registry!.Address + "/app:1");
         Assert.True(created.ExitCode == 0 && created.Error.Length == 0, created.Error);
         string running = await UntilAsync("service inspect api", " 1/1");
@@ -87,7 +87,7 @@ public sealed class RegistryTests : IAsyncLifetime
         Assert.Contains(" 1/1", paused, StringComparison.Ordinal);
     }
 
-    // The registry is in the network of the engine.
+    // The registry is in the engine's network namespace.
     private Task<ToolResult> RunAsync(params string[] arguments)
     {
         string[] command = _engine!.CommandInNetwork([Tool.Path("swarmctl"), .. arguments]);

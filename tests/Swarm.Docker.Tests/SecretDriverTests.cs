@@ -8,7 +8,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests a secret whose data comes from a plugin with the protocol of Docker. Manager, worker and swarmctl are real programs.</summary>
+/// <summary>Tests a secret whose data comes from a Docker secret driver plugin, using a real manager, worker and swarmctl.</summary>
 public sealed class SecretDriverTests : IDisposable
 {
     // Only root can write to this directory.
@@ -61,7 +61,7 @@ public sealed class SecretDriverTests : IDisposable
         });
     }
 
-    // The names of tasks are SERVICE.SLOT.ID. As in SwarmKit, the slot 0 is replaced by the id of the node.
+    // Task names are SERVICE.SLOT.ID. As in SwarmKit, slot 0 is replaced by the node ID.
     private static string GetSecret(string body)
     {
         JsonElement request = JsonDocument.Parse(body).RootElement;

@@ -14,8 +14,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// A cluster whose nodes are .NET hosts with different executors. The running work is checked without the cluster: containers with their
-/// engine, processes with the operating system, and delegates with a counter.
+/// A cluster of .NET hosts with different executors. Running work is observed independently of the cluster: containers through their
+/// engine, processes through the operating system, and delegates through a counter.
 /// </summary>
 internal sealed class SeveralExecutorsCluster : IAsyncDisposable
 {
@@ -83,7 +83,7 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
         return string.Join(' ', nodes.CountBy(n => n).OrderBy(n => n.Key, StringComparer.Ordinal).Select(n => $"{n.Key}:{n.Value}"));
     }
 
-    /// <summary>Waits until <see cref="RunningAsync"/> returns the given text.</summary>
+    /// <summary>Waits until <see cref="RunningAsync"/> returns the given string.</summary>
     public async Task UntilRunsAsync(string service, string where) =>
         await Eventually.TrueAsync(
             $"{service} runs on {where}",

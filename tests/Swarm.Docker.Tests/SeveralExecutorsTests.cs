@@ -10,9 +10,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>
-/// Tests with containers, processes and delegates on the same nodes. Each task must run on a node with a matching executor.
-/// </summary>
+/// <summary>Runs containers, processes and delegates on the same nodes. Each task must land on a node with a matching executor.</summary>
 public sealed class SeveralExecutorsTests
 {
     private static readonly TaskSpec Containers = new() { Container = new ContainerSpec { Image = PrivateEngine.Image } };
@@ -37,7 +35,7 @@ public sealed class SeveralExecutorsTests
         );
         Assert.Equal(["one: docker inproc process", "three: inproc process", "two: docker inproc process"], await RuntimesAsync(cluster));
 
-        // The node without an engine gets no containers. All nodes get the other tasks.
+        // The node without an engine gets no containers. The other tasks go to all nodes.
         await CreateAsync(cluster, "containers", Containers, 4);
         await CreateAsync(cluster, "processes", Processes, 3);
         await CreateAsync(cluster, "inprocess", InProcess, 6);
@@ -47,7 +45,7 @@ public sealed class SeveralExecutorsTests
         await cluster.UntilRunsAsync("inprocess", "one:2 three:2 two:2");
         await cluster.UntilRunsAsync("everywhere", "one:1 two:1");
 
-        // A task that no node can run waits and reports the reason. It starts automatically after a suitable node has joined.
+        // A task that no node can run waits and reports why. It starts automatically once a suitable node joins.
         var copy = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(new StringValue { Value = cluster.MakeFolder() }) };
         Service folders = await CreateAsync(cluster, "folders", new TaskSpec { Generic = copy }, 1);
         ClusterTask waiting = await WaitingAsync(cluster, folders);
@@ -61,7 +59,7 @@ public sealed class SeveralExecutorsTests
         await cluster.StartNodeAsync("four", "folder");
         await cluster.UntilRunsAsync("folders", "four:1");
 
-        // The tasks of a drained node move to nodes with a matching executor.
+        // A drained node's tasks move to nodes with a matching executor.
         Node two = await cluster.Client.Nodes.ResolveAsync("two");
         await cluster.Client.Nodes.UpdateAsync(two.Id, n => n.Availability = NodeSpec.Types.Availability.Drain);
         await cluster.UntilRunsAsync("containers", "one:4");

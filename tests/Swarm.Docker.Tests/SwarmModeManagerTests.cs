@@ -9,12 +9,11 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests;
 
 /// <summary>
-/// Tests in which managers of this project and of an engine (SwarmKit) share one Raft log. Either side can create the cluster, and either
-/// side can be the leader.
+/// Tests a Raft group shared by Swarm managers and an engine's SwarmKit manager. Either side can create the cluster or be the leader.
 /// </summary>
 /// <remarks>
-/// On a busy machine, there can be an election at any time, and each manager can win it. So a test that needs a certain leader demotes or
-/// kills the others, or runs this step before they join.
+/// On a busy machine, an election can happen at any time and any manager can win it. A test that needs a specific leader therefore demotes
+/// or kills the others, or runs that step before they join.
 /// </remarks>
 public sealed class SwarmModeManagerTests : IAsyncLifetime
 {
@@ -68,12 +67,12 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         await Theirs.CreateSecretAsync("a");
         await JoinAsync();
 
-        // The new manager has the existing secret. The engine gets a secret that the new manager creates.
+        // The new manager receives the existing secret, and the engine receives a secret that the new manager creates.
         await HasAsync("a");
         await CreateAsync("b");
         Assert.Equal("a b", await Theirs.SecretsAsync());
 
-        // If the engine leads, it first transfers its leadership to our manager. Then our manager removes the engine from the Raft group.
+        // If the engine is the leader, it first transfers leadership to our manager, which then removes it from the Raft group.
         await Theirs.SetRoleAsync("theirs", "worker");
         await Eventually.TrueAsync(
             "ours leads alone",
@@ -130,8 +129,8 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         await Theirs.CreateSecretAsync("t");
         await HasAsync(string.Join(' ', [.. names, "t"]));
 
-        // If our manager leads, it first transfers its leadership to the engine. Then the engine removes our manager and continues with the
-        // complete state.
+        // If our manager is the leader, it first transfers leadership to the engine, which then removes it and carries on with the full
+        // state.
         await Theirs.SetRoleAsync("ours", "worker");
         await Theirs.ManagersAreAsync("theirs reachable leads", Log);
         Assert.Equal(string.Join(' ', [.. names, "t"]), await Theirs.SecretsAsync());
@@ -143,8 +142,8 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
         await Theirs.InitAsync();
 
-        // SwarmKit stores the labels of the service and of the versions, but does not know them. The engine certainly leads, because it is
-        // still the only manager.
+        // SwarmKit stores the labels on the service and the versions without interpreting them. The engine must be the leader, because it
+        // is still the only manager.
         await using (var client = new SwarmClient(Theirs.ControlSocket))
         {
             await CreateAsync(client, "password");
@@ -213,7 +212,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         }
         catch (Core.SwarmException)
         {
-            return ""; // There is no leader now.
+            return ""; // There is currently no leader.
         }
     }
 
@@ -253,8 +252,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
 
     private string SocketOf(string name) => Path.Combine(StateOf(name), "control.sock");
 
-    // Our manager logs this line after the other manager has confirmed the snapshot. This can be later than the first result of the other
-    // manager.
+    // Our manager logs this line once the other manager has acknowledged the snapshot, which can be after that manager's first response.
     private Task SaysAsync(string text) =>
         Eventually.TrueAsync(
             $"ours says '{text}'",
@@ -301,7 +299,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         }
         catch (Core.SwarmException)
         {
-            // The manager does not listen yet, or there is no leader now.
+            // The manager isn't listening yet, or there is currently no leader.
             return "";
         }
     }

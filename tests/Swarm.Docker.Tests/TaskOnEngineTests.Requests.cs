@@ -5,7 +5,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Docker.Tests;
 
-/// <content>Tests of programs that clients start in a container, and of its measurements.</content>
+/// <content>Tests for running commands in a container and measuring its resource usage.</content>
 public sealed partial class TaskOnEngineTests
 {
     [Fact]
@@ -37,7 +37,7 @@ public sealed partial class TaskOnEngineTests
         Assert.Equal(0, await exec.WaitAsync(Cancel));
     }
 
-    // An engine itself continues the program.
+    // Left to itself, the engine would keep the program running.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -10,7 +10,7 @@ using Secret = Swarm.Api.Objects.Secret;
 
 namespace Swarm.Docker.Tests;
 
-/// <content>Tests of names, rights, limits and devices, as the program in the container sees them.</content>
+/// <content>Tests for names, privileges, limits and devices, as seen from inside the container.</content>
 public sealed partial class TaskOnEngineTests
 {
     [Fact]
@@ -78,7 +78,7 @@ public sealed partial class TaskOnEngineTests
         );
     }
 
-    // Without AppArmor in the kernel, the engine stores the profile and ignores it. With AppArmor, it needs the profile only at the start.
+    // If the kernel lacks AppArmor, the engine stores the profile and ignores it. Otherwise, the profile is only needed at startup.
     [Fact]
     public async Task PrepareAsync_AppArmorProfile_ReachesTheEngine()
     {
@@ -128,7 +128,7 @@ public sealed partial class TaskOnEngineTests
         Assert.Equal(["reserved", "volume"], await RunToEndAsync(on.Executor.CreateController(specified, new Disk())));
     }
 
-    // Returns the lines that the program has written.
+    // Returns the program's output lines.
     private static async Task<List<string>> RunToEndAsync(ITaskController task)
     {
         await task.PrepareAsync(Cancel);
@@ -144,7 +144,7 @@ public sealed partial class TaskOnEngineTests
         return lines;
     }
 
-    /// <summary>A cluster volume of the type block. Each device shows that the container gets access to it.</summary>
+    /// <summary>A block cluster volume. Any device will do to show that the container gets access.</summary>
     private sealed class Disk : ITaskDependencies
     {
         public Secret? GetSecret(string id) => null;

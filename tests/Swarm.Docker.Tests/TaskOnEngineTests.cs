@@ -14,7 +14,7 @@ using Secret = Swarm.Api.Objects.Secret;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests of one task from prepare to remove, while other programs change its container and its engine.</summary>
+/// <summary>Tests one task's lifecycle, from prepare to remove, while other programs interfere with its container and engine.</summary>
 public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine shared) : IClassFixture<TaskOnEngineTests.SharedEngine>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -51,8 +51,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
         string folder = Directory.CreateDirectory(Path.Combine(on.Engine.Root, "shared")).FullName;
         await File.WriteAllTextAsync(Path.Combine(folder, "file"), "of the host\n", Cancel);
-        // If /tmp of the image becomes a new volume, all users can write to it. Depending on the cgroup version, one of two files contains
-        // the memory limit.
+        // A new volume created from the image's /tmp is world-writable. Which file holds the memory limit depends on the cgroup version.
         const string Program = """
             trap 'echo heard USR1; exit 0' USR1
             id -u
@@ -174,7 +173,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
 
         Assert.Equal("container web.1.task1 was removed externally", (await Assert.ThrowsAsync<TaskExitException>(() => wait)).Message);
 
-        // A user who follows the output of a service also follows its old tasks. The output of this one has ended.
+        // Following a service's logs also follows its old tasks. This task has no more output.
         await foreach (TaskLogLine line in ((ITaskLogSource)task).ReadLogsAsync(new LogSubscriptionOptions { Follow = true }, Cancel))
         {
             Assert.Fail($"unexpected line: {Encoding.UTF8.GetString(line.Data.Span)}");
@@ -237,7 +236,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         await on.Engine.StopAsync(Cancel);
         await on.Engine.RestartAsync(Cancel);
 
-        // Calls share an attempt to connect. So the first call can get the error of an attempt that began before the engine listened.
+        // Calls share a connection attempt, so the first call may fail because of an attempt that began before the engine was listening.
         await Record.ExceptionAsync(async () => await ((IContainerStatusSource)task).GetContainerStatusAsync(Cancel));
         Assert.Equal(id, (await ((IContainerStatusSource)task).GetContainerStatusAsync(Cancel))?.ContainerId);
         Assert.False(wait.IsCompleted);
@@ -285,7 +284,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
         await on.RunAsync(EngineUnderTest.TaskOf("task1"));
         string plain = await ForeignAsync(on, "plain", []);
-        // These containers have the labels of Docker's own swarm mode, and of another node of this project on the same engine.
+        // These containers are labeled as belonging to Docker's own swarm mode, and to another Swarm node on the same engine.
         string swarm = await ForeignAsync(
             on,
             "swarm",
@@ -350,7 +349,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
             };
     }
 
-    /// <summary>The engine of the tests that do not stop it.</summary>
+    /// <summary>The engine shared by the tests that don't stop it.</summary>
     public sealed class SharedEngine : IAsyncLifetime
     {
         internal PrivateEngine Engine { get; private set; } = null!;

@@ -5,10 +5,10 @@ using Swarm.Docker.Tests.Gossip;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Docker Engines as workers of our manager find each other through the manager.</summary>
+/// <summary>Tests that Docker Engines that join as workers discover each other through our manager.</summary>
 public sealed class WorkerIntroductionTests
 {
-    /// <summary>The engines need much time to start, so this test also replaces their keys.</summary>
+    /// <summary>Engines are slow to start, so this test covers key rotation as well.</summary>
     [Fact]
     public async Task Engines_ThatJoinOneAfterTheOther_FindEachOther_AndUseNewKeys()
     {
@@ -20,7 +20,7 @@ public sealed class WorkerIntroductionTests
         await cluster.KnowsAsync(1, cluster.AddressOf(0));
         await cluster.KnowsAsync(0, cluster.AddressOf(1));
 
-        // After the second change, the engines encrypt with a key that they received in the first change.
+        // After the second rotation, the engines encrypt with a key that they received in the first.
         for (int change = 0; change < 2; change++)
         {
             await cluster.ReplaceOldestKeysAsync();
@@ -28,7 +28,7 @@ public sealed class WorkerIntroductionTests
         }
     }
 
-    // The oldest of the current keys was the key with which the engines encrypted before the change.
+    // Before the rotation, the engines encrypted with what is now the oldest key.
     private static async Task UsesNewKeysAsync(EngineCluster cluster, int engine)
     {
         var address = new IPEndPoint(IPAddress.Parse(cluster.ManagerAddress), TestPorts.Take());

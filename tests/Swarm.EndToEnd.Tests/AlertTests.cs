@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the alerts of docs/prometheus-alerts.yml with a real Prometheus.</summary>
+/// <summary>Tests the alerts in docs/prometheus-alerts.yml with a real Prometheus.</summary>
 [Needs("prometheus", "promtool")]
 public sealed partial class AlertTests
 {
@@ -20,7 +20,7 @@ public sealed partial class AlertTests
             heartbeatPeriod: TimeSpan.FromSeconds(1)
         );
 
-        // Without the waiting time of the alerts, the test can be short. Faults that the cluster repairs by itself would then fire, too.
+        // Removing the alerts' pending period keeps the test short, but also lets faults that heal by themselves fire an alert.
         string rules = WaitingTime().Replace(await File.ReadAllTextAsync(s_file, TestContext.Current.CancellationToken), "");
         await using Prometheus prometheus = await Prometheus.StartAsync(cluster.Directory, metrics.Values, rules);
         NodeProcess lost = cluster.StartWorker("node-3");
@@ -50,7 +50,7 @@ public sealed partial class AlertTests
         await ExpectAsync("SwarmUpdatePaused", "updated");
         await ExpectAsync("SwarmNodeDown", "node-3");
 
-        // The task that paused the update fails again after each restart. So the last check does not depend on the speed of the machine.
+        // The task that paused the update fails again after every restart, so the last check doesn't depend on machine speed.
         await ExpectAsync("SwarmTasksCrashing", "updated");
 
         await third.KillAsync();
@@ -59,7 +59,7 @@ public sealed partial class AlertTests
         await ExpectAsync("SwarmWithoutLeader", "No manager");
         await cluster.ManagerProcess.KillAsync();
 
-        // A crash loop stays an alert for some minutes, because its tasks run between two failures.
+        // A crash loop alert keeps firing for a few minutes, because its tasks do run between failures.
         await WaitAsync("only the missing leader is a new alert", static alerts =>
             alerts.Select(static a => a.Name).Order().SequenceEqual(["SwarmTasksCrashing", "SwarmTasksCrashing", "SwarmWithoutLeader"])
         );
@@ -93,7 +93,7 @@ public sealed partial class AlertTests
         }
     }
 
-    // These faults take days, or damage the machine. So this test has their metrics instead of a cluster.
+    // These faults take days or would harm the machine, so this test supplies their metrics instead of running a cluster.
     [Theory]
     [InlineData(
         "SwarmCertificateExpires",

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs each benchmark once with a small size, so that it still works when somebody needs it. No test reads its figures.</summary>
+/// <summary>Runs a small version of each benchmark once, to make sure that it still works. The numbers aren't checked.</summary>
 public sealed class BenchmarkTests
 {
-    // Without these variables, servers of the compiler would continue to run, and keep the output open.
+    // Without these variables, build servers would keep running and hold the output pipe open.
     private static readonly Dictionary<string, string> NoServers = new()
     {
         ["MSBUILDDISABLENODEREUSE"] = "1",

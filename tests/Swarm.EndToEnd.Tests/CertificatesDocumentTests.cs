@@ -4,7 +4,7 @@ using Swarm.Rpc;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the certificate commands in docs/guides/security.md with a cluster of real processes.</summary>
+/// <summary>Runs the certificate commands in docs/guides/security.md against a cluster of real processes.</summary>
 public sealed class CertificatesDocumentTests : IDisposable
 {
     private const string Document = "docs/guides/security.md";
@@ -21,7 +21,7 @@ public sealed class CertificatesDocumentTests : IDisposable
         Assert.StartsWith("-----BEGIN CERTIFICATE-----", first, StringComparison.Ordinal);
         await RunScriptAsync(cluster, "swarmctl client create alice");
 
-        // One node is off. It only delays the change.
+        // An offline node only delays the rotation.
         NodeProcess worker = cluster.StartWorker("node-4");
         await cluster.WaitForNodesAsync(4);
         Assert.Equal(0, await worker.StopAsync());
@@ -29,7 +29,7 @@ public sealed class CertificatesDocumentTests : IDisposable
         Assert.Contains("new certificates: 3/4 nodes, not available: node-4\n", replaced.Error, StringComparison.Ordinal);
         Assert.NotEqual(first, replaced.Output);
 
-        // The node returns, and a new node joins with the new token.
+        // The node comes back, and a new node joins with the new token.
         cluster.Start("node-4");
         await cluster.WaitForNodesAsync(4);
         await cluster.ReadTokenAsync();
@@ -53,7 +53,7 @@ public sealed class CertificatesDocumentTests : IDisposable
         await cluster.WaitForNodesAsync(6);
         Assert.InRange(server.Signed.Count, 6, 100);
 
-        // All changes were invisible for the service and for the client.
+        // None of the changes affected the service or the client.
         Assert.Contains("node-6", (await RunAsync(cluster, "Renew expired certificates")).Output, StringComparison.Ordinal);
         Assert.Contains(
             "node-6",

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/guides/client.md with three nodes. The tasks are processes, not containers.</summary>
+/// <summary>Runs the examples in docs/guides/client.md on three nodes. The tasks are processes, not containers.</summary>
 public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) : IClassFixture<ClientDocumentTests.ThreeNodes>
 {
     private const string Document = "docs/guides/client.md";
@@ -66,7 +66,7 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
 
     private static string[] Lines(string printed) => printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
-    /// <summary>A manager and two workers. All tests of this class share them.</summary>
+    /// <summary>A manager and two workers, shared by all tests in this class.</summary>
     public sealed class ThreeNodes : IAsyncLifetime
     {
         internal ProcessCluster Cluster { get; private set; } = null!;

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs common commands with our swarmctl. If SWARM_REFERENCE_SWARMCTL is set, it runs them with SwarmKit's swarmctl,
-/// too.</summary>
+/// <summary>Runs common commands with our swarmctl, and also with SwarmKit's if SWARM_REFERENCE_SWARMCTL is set.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class CommandLineTests(OneWorkerCluster fixture)
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the C# of docs/guides/swarmctl.md and of the README of Swarm.Client. The tasks are processes, not containers.</summary>
+/// <summary>Runs the C# examples in docs/guides/swarmctl.md and the Swarm.Client README. The tasks are processes, not containers.</summary>
 public sealed class ComposeDocumentTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-compose-").FullName;

@@ -12,8 +12,7 @@ public sealed class ControlConnectionTests(OneWorkerCluster fixture)
 {
     private readonly ProcessCluster _cluster = fixture.Cluster;
 
-    /// <summary>gRPC for Go sends the path of the socket as :authority. Older versions send it as it is, newer versions encode
-    /// it.</summary>
+    /// <summary>gRPC for Go sends the socket path as :authority. Older versions send it verbatim, and newer versions encode it.</summary>
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the errors of swarmctl for impossible requests.</summary>
+/// <summary>Tests the errors that swarmctl prints for invalid requests.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ControlErrorTests(OneWorkerCluster fixture)
 {

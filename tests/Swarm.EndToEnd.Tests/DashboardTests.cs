@@ -8,7 +8,7 @@ using Swarm.Client;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the dashboard of swarmd, and the links of swarmctl.</summary>
+/// <summary>Tests swarmd's dashboard and swarmctl's sign-in links.</summary>
 public sealed class DashboardTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
@@ -155,7 +155,7 @@ public sealed class DashboardTests : IDisposable
         return http;
     }
 
-    // The first events can be keep-alives.
+    // The first events may be keep-alives.
     private static async Task<string> ReadFirstStateAsync(HttpClient http)
     {
         await using Stream stream = await http.GetStreamAsync("api/live", Cancellation);

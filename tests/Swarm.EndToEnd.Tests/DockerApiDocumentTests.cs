@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the program of docs/guides/docker-cli.md.</summary>
+/// <summary>Runs the program in docs/guides/docker-cli.md.</summary>
 public sealed class DockerApiDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("docker-api-").FullName;

@@ -4,11 +4,11 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-#pragma warning disable CA5359 // These tests check only the certificates of clients.
+#pragma warning disable CA5359 // These tests only check client certificates.
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the options of swarmd for the <c>docker</c> command.</summary>
+/// <summary>Tests swarmd's Docker API options.</summary>
 public sealed class DockerApiTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
@@ -31,7 +31,7 @@ public sealed class DockerApiTests : IDisposable
             await node.KillAsync();
         }
 
-        // The socket of the killed process still exists.
+        // The killed process left its socket behind.
         await using NodeProcess again = Start(options);
         Assert.Equal("active/manager", await ReadStateAsync(http, again));
         await DockerSocket.PostAsync(http, "/v1.50/swarm/leave?force=1", "");
@@ -107,7 +107,7 @@ public sealed class DockerApiTests : IDisposable
         );
     }
 
-    /// <summary>A page in a browser on the same machine can connect, too.</summary>
+    /// <summary>A web page in a browser on the same machine can also connect.</summary>
     [Fact]
     public async Task Insecure_RejectsWebPages()
     {
@@ -116,7 +116,7 @@ public sealed class DockerApiTests : IDisposable
         using var http = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{port}"), Timeout = TestLimits.Hang };
         Assert.Equal("inactive", await ReadStateAsync(http, node));
 
-        // The page of another site, the page of a domain that leads to this machine, and two tools: one has a page of its own.
+        // A cross-site page, a page on a domain that resolves to this machine, and two tools, one of which has its own web UI.
         Assert.Equal(403, await SendAsync(("Origin", "https://other.example")));
         Assert.Equal(403, await SendAsync(("Host", $"other.example:{port}"), ("Accept-Language", "en"), ("X-Forwarded-For", "127.0.0.1")));
         Assert.Equal(200, await SendAsync(("Host", $"manager.example:{port}")));
@@ -191,7 +191,7 @@ public sealed class DockerApiTests : IDisposable
         Assert.Equal(1, node.ExitCode);
     }
 
-    // 'swarmd leave' has the options of the node, but does not serve the API.
+    // 'swarmd leave' takes the node's options, but does not serve the API.
     [Theory]
     [InlineData("unix:///var/run/docker.sock", "--docker-api unix:///var/run/docker.sock")]
     [InlineData("", "--docker-api unix:///tmp/a.sock --engine-addr unix:///tmp/a.sock")]

@@ -6,13 +6,10 @@ using Microsoft.AspNetCore.Builder;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>
-/// Sends requests of the <c>docker</c> command to a unix socket. It is public, because the example of a document uses it.
-/// </summary>
+/// <summary>Sends Docker API requests to a Unix socket. Public because a documentation example uses it.</summary>
 public static class DockerSocket
 {
-    /// <summary>Creates a client.</summary>
-    /// <param name="path">The path of the socket.</param>
+    /// <summary>Creates a client for the socket at the given path.</summary>
     public static HttpClient Connect(string path) =>
         new(
             new SocketsHttpHandler
@@ -53,17 +50,15 @@ public static class DockerSocket
         }
     }
 
-    /// <summary>Gets the state of the node.</summary>
+    /// <summary>Gets the node's state.</summary>
     public static async Task<string> ReadStateAsync(HttpClient http)
     {
         using HttpResponseMessage response = await http.GetAsync("/_ping");
         return response.Headers.GetValues("Swarm").Single();
     }
 
-    /// <summary>Starts the program of an example, and creates its cluster through the socket.</summary>
-    /// <param name="app">The program.</param>
-    /// <param name="path">The path of the socket.</param>
-    /// <returns>The states before and after that.</returns>
+    /// <summary>Starts an example program and creates its cluster through the socket.</summary>
+    /// <returns>The node's state before and after.</returns>
     public static async Task<string> StartAndInitAsync(WebApplication app, string path)
     {
         app.Urls.Add($"http://unix:{path}");

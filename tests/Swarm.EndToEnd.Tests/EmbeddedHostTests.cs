@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the sample EmbeddedHost with the commands from its README.</summary>
+/// <summary>Runs the EmbeddedHost sample with the commands in its README.</summary>
 [Needs("curl")]
 public sealed partial class EmbeddedHostTests : IDisposable
 {
@@ -125,12 +125,12 @@ public sealed partial class EmbeddedHostTests : IDisposable
         }
         catch (Exception e) when (e is HttpRequestException or SocketException or TaskCanceledException)
         {
-            // The program does not listen yet, or the machine is busy.
+            // The program isn't listening yet, or the machine is busy.
             return e.Message;
         }
     }
 
-    // Replaces the ports in the document by free ports.
+    // Replaces the document's ports with free ports.
     private string Localize(string text) =>
         Port()
             .Replace(text, m =>
@@ -143,7 +143,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
                 return port;
             });
 
-    // The answer can follow an introduction. The id of the node is different in each cluster.
+    // The answer may be preceded by a label. The node ID differs in every cluster.
     [GeneratedRegex(@"^curl (?<url>\S+)\s+# (.*: )?(?<answer>.+?)( NODE-ID)?$")]
     private static partial Regex Ask();
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the program that joins with a token, and the controller, of the guides for embedding.</summary>
+/// <summary>Runs two examples from the embedding guides: the program that joins with a token, and the controller.</summary>
 public sealed class EmbeddingDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("embedding-").FullName;

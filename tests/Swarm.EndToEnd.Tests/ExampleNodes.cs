@@ -7,18 +7,16 @@ using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>
-/// Contains objects that tests pass to the examples of documents. It is public, because each example is compiled to its own assembly.
-/// </summary>
+/// <summary>Objects that tests pass to documentation examples. Public because each example is compiled into its own assembly.</summary>
 public static class ExampleNodes
 {
     /// <summary>The name of the service in <see cref="CreateBuilder"/>.</summary>
     public const string ServiceName = "idle";
 
-    /// <summary>Gets or sets the client of an example. Only the tests of one class use it.</summary>
+    /// <summary>Gets or sets an example's client. Only one test class uses it.</summary>
     public static SwarmClient? Client { get; set; }
 
-    /// <summary>Creates a program that is a cluster with one service.</summary>
+    /// <summary>Creates an application that forms a cluster with one service.</summary>
     /// <param name="directory">The state directory.</param>
     /// <param name="address">The listen address.</param>
     public static HostApplicationBuilder CreateBuilder(string directory, string address)

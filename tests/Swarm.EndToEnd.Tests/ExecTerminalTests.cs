@@ -5,9 +5,7 @@ using Swarm.Client;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>
-/// Tests <c>swarmctl task exec</c> in a terminal. The cluster itself provides this terminal: it runs swarmctl in a task.
-/// </summary>
+/// <summary>Tests <c>swarmctl task exec</c> in a terminal. The cluster provides the terminal by running swarmctl in a task.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ExecTerminalTests(OneWorkerCluster fixture)
 {
@@ -16,7 +14,7 @@ public sealed class ExecTerminalTests(OneWorkerCluster fixture)
 
     private readonly ProcessCluster _cluster = fixture.Cluster;
 
-    // Without -i, swarmctl itself ends. With -i, the program in the task receives the key.
+    // Without -i, swarmctl itself exits. With -i, the keystroke goes to the program in the task.
     [Theory]
     [InlineData("-t", 130)]
     [InlineData("-it", 7)]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/reference/executors.md that need no Docker Engine. Swarm.Docker.Tests runs the others.</summary>
+/// <summary>Runs the examples in docs/reference/executors.md that don't need a Docker Engine. Swarm.Docker.Tests runs the rest.</summary>
 public sealed class ExecutorsDocumentTests
 {
     private const string Document = "docs/reference/executors.md";

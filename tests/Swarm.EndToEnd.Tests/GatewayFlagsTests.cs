@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the errors of <c>swarmd --gateway</c>. Each of them ends the program before it serves clients.</summary>
+/// <summary>Tests <c>swarmd --gateway</c> errors, all of which make the process exit before it serves any clients.</summary>
 public sealed class GatewayFlagsTests
 {
     [Theory]

@@ -4,8 +4,7 @@ using System.Net.Sockets;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Clients that send requests to a gateway all the time. They record each request that fails. Thread-safe.</summary>
-/// <param name="address">The address of the gateway.</param>
+/// <summary>Clients that continuously send requests to a gateway and record every failure. Thread-safe.</summary>
 internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
 {
     private const string TaskLine = "task ";
@@ -19,8 +18,7 @@ internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
     /// <summary>Gets the requests that failed, with their reasons.</summary>
     public IReadOnlyCollection<string> Failures => _failures;
 
-    /// <summary>Gets whether all these tasks have responded, and no other task since the last call.</summary>
-    /// <param name="taskIds">The ids of the tasks.</param>
+    /// <summary>Gets whether exactly these tasks, and no others, have responded since the last call.</summary>
     public bool HaveResponded(IReadOnlyCollection<string> taskIds)
     {
         string[] seen = [.. Volatile.Read(ref _tasks).Keys];
@@ -42,7 +40,7 @@ internal sealed class GatewayLoad(Uri address) : IAsyncDisposable
 
     public void Start(int clients) => _clients = [.. Enumerable.Range(0, clients).Select(_ => Task.Run(RunAsync))];
 
-    /// <summary>Waits for the responses of the last requests.</summary>
+    /// <summary>Waits for in-flight requests to complete.</summary>
     public async Task StopAsync()
     {
         await _stop.CancelAsync();

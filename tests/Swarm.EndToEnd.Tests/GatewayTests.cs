@@ -15,14 +15,14 @@ public sealed class GatewayTests
 {
     private const int Clients = 4;
 
-    // The gateway learns of a stop within milliseconds, but on a busy machine it can need seconds.
+    // The gateway normally learns of a stop within milliseconds, but it can take seconds on a busy machine.
     private static readonly TimeSpan StopDelay = TimeSpan.FromSeconds(10);
 
     private static readonly ServiceWaitOptions Wait = new() { Timeout = TestLimits.Hang };
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    // The gateway never repeats a request, so each task that stops too early is visible here.
+    // The gateway never retries a request, so any task that stops too early shows up as a failure.
     [Fact]
     public async Task Service_ScaledAndUpdated_NoRequestFails()
     {
@@ -56,7 +56,7 @@ public sealed class GatewayTests
 
         Assert.Empty(load.Failures);
 
-        // Waits until the former tasks have ended, and all current tasks respond.
+        // Waits until the old tasks have exited and all current tasks respond.
         async Task SeeTasksAsync(int count)
         {
             await web.WaitAsync(Wait, cancellationToken: Cancellation);

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs each query of docs/grafana-dashboard.json with a real Prometheus that collects the metrics of a cluster.</summary>
+/// <summary>Runs every query in docs/grafana-dashboard.json against a real Prometheus that scrapes a cluster.</summary>
 [Needs("prometheus")]
 public sealed partial class GrafanaDashboardTests
 {
@@ -24,7 +24,7 @@ public sealed partial class GrafanaDashboardTests
         await cluster.WaitForReplicasAsync("runs", "2/2");
         await using Prometheus prometheus = await Prometheus.StartAsync(cluster.Directory, metrics.Values);
 
-        // Each query of a rate needs a task that started while Prometheus was running.
+        // Rate queries need a task that started while Prometheus was running.
         await Eventually.TrueAsync(
             "Prometheus collects all nodes",
             () => prometheus.HasDataAsync("sum(up) == 2"),

@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs gateways in swarmd, and gets their certificates from pebble.</summary>
+/// <summary>Runs gateways in swarmd, with certificates from Pebble.</summary>
 [Needs("pebble")]
 public sealed class HttpsTests
 {
@@ -20,7 +20,7 @@ public sealed class HttpsTests
     [Fact]
     public async Task Certificate_GatewayDiesDuringTheChallenge_ComesThroughAnotherGateway_AndIsRenewed()
     {
-        // The worker has the second gateway, and only the manager runs tasks.
+        // The worker hosts the second gateway, and only the manager runs tasks.
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0, name =>
             [
                 "--executor",
@@ -159,7 +159,7 @@ public sealed class HttpsTests
         DirectoryInfo home = Directory.CreateTempSubdirectory("swarm-https-");
         try
         {
-            // Let's Encrypt has no certificates for this name. So the cluster sends no request, and the gateway serves HTTP.
+            // Let's Encrypt doesn't issue certificates for this name, so the cluster doesn't request one and the gateway serves HTTP.
             string printed = await DocumentedCode.RunAsync(
                 "docs/guides/https.md",
                 "AddSwarmGateway()",
@@ -191,7 +191,7 @@ public sealed class HttpsTests
         }
     }
 
-    // Returns the certificate with which the service responds. On a slow machine, it can have expired already.
+    // Returns the certificate that the service presents. On a slow machine, it may already have expired.
     private async Task<string?> FindCertificateAsync(Pebble pebble, string gateway, string host)
     {
         var policy = new X509ChainPolicy

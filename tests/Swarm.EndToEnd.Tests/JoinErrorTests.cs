@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests nodes that cannot join or start. They print one line, return an exit code and leave no files.</summary>
+/// <summary>Tests nodes that cannot join or start. They must print one line, return an exit code and leave no files behind.</summary>
 public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<ManagerOnlyCluster>
 {
     private readonly ProcessCluster _cluster = fixture.Cluster;
@@ -233,7 +233,7 @@ public sealed class JoinErrorTests(ManagerOnlyCluster fixture) : IClassFixture<M
         string certificates = Path.Combine(state, "certificates");
         Assert.Empty(Directory.Exists(certificates) ? Directory.GetFileSystemEntries(certificates) : []);
 
-        // The manager must not know the node, either.
+        // The manager must not have registered the node either.
         string[] known = Assert.Single((await _cluster.CtlAsync("node", "ls")).Succeeded().Rows);
         Assert.Contains("node-1", known);
     }

@@ -100,7 +100,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         return leader;
     }
 
-    /// <summary>Writes a value. Retries the write until the group acknowledges it.</summary>
+    /// <summary>Writes a value, retrying until the group acknowledges it.</summary>
     public Task PutAsync(int id, string key, string value) =>
         Eventually.TrueAsync($"member {id} acknowledges the write of {key}", () => TryPutAsync(id, key, value), StateAsync);
 
@@ -118,10 +118,10 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         }
     }
 
-    /// <summary>Reads a value. Retries the request while the member is unavailable.</summary>
+    /// <summary>Reads a value, retrying while the member is unavailable.</summary>
     public async Task<string> GetAsync(int id, string key) => (await SendUntilAvailableAsync(HttpMethod.Get, id, $"kv/{key}")).Body;
 
-    /// <summary>Sends a request. Retries it while the member is unavailable, for example because it knows no leader.</summary>
+    /// <summary>Sends a request, retrying while the member is unavailable, for example because it has no leader.</summary>
     public async Task<(HttpStatusCode Status, string Body)> SendUntilAvailableAsync(
         HttpMethod method,
         int id,
@@ -184,7 +184,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until a field of a member's status has a value.</summary>
+    /// <summary>Waits until a field of a member's status has the given value.</summary>
     public async Task IsAsync(int id, string name, string value) =>
         await Eventually.TrueAsync($"{name} of member {id} is {value}", async () => await FieldAsync(id, name) == value, state: StateAsync);
 

@@ -3,14 +3,14 @@ using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests clusters whose nodes are killed and started again.</summary>
+/// <summary>Tests clusters whose nodes are killed and restarted.</summary>
 public sealed class KilledNodeTests
 {
     [Fact]
     [Level(TestLevel.Smoke)]
     public async Task KilledAgent_ComesBack_ItsTasksGoOnAndAreNotStartedTwice()
     {
-        // The node keeps its tasks for three heartbeat periods. So the agent has time to start again on a busy machine.
+        // The node keeps its tasks for three heartbeat periods, which gives the agent time to restart on a busy machine.
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         NodeProcess worker = cluster.StartWorker("node-2");
         await cluster.WaitForNodesAsync(2);
@@ -80,7 +80,7 @@ public sealed class KilledNodeTests
         await cluster.WaitForReplicasAsync("sleep", "4/4");
         await cluster.WaitForNodesAsync(2);
 
-        // The update has replaced at most one task. It waits 10 minutes before it replaces the second one.
+        // The update has replaced at most one task, because it waits 10 minutes before replacing the next.
         Assert.True(before.Intersect(Sleepers(cluster)).Count() >= 3, "healthy tasks were restarted");
     }
 

@@ -4,7 +4,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>The first of three managers loses its state directory, or is silent.</summary>
+/// <summary>Tests what happens when the first of three managers loses its state directory or stops responding.</summary>
 public sealed class LostManagerTests
 {
     [Fact]
@@ -23,7 +23,7 @@ public sealed class LostManagerTests
         await cluster.WaitUntilAsync("it serves requests", async () => (await cluster.CtlAsync("service", "ls")).ExitCode == 0);
     }
 
-    // A busy machine is silent for a second or two. A slow machine makes this election only later.
+    // A busy machine can go silent for a second or two. A slow test machine only delays this election.
     [Fact]
     public async Task Leader_IsSilent_TheOthersWaitAtLeastThreeSeconds()
     {
@@ -38,7 +38,7 @@ public sealed class LostManagerTests
         );
         cluster.ManagerProcess.Resume();
 
-        // The last heartbeat can be one tick older than the pause.
+        // The last heartbeat may have been sent one tick before the pause.
         Assert.True(silence.Elapsed > TimeSpan.FromSeconds(2.4), $"The election began after {silence.Elapsed}.");
     }
 

@@ -57,7 +57,7 @@ public sealed class ManagerLifecycleTests : IAsyncDisposable
         await _cluster.WaitForNodesAsync(3);
         await StopAsync("node-3");
 
-        // As the Debian package does. The file is missing until somebody creates it.
+        // Like the Debian package, name a key file that doesn't exist until someone creates it.
         string keyFile = _cluster.StateOf("node-3") + ".key";
         NodeProcess withoutFile = Start("node-3", "--unlock-key-file", keyFile);
         Assert.Contains(
@@ -174,7 +174,7 @@ public sealed class ManagerLifecycleTests : IAsyncDisposable
 
     private async Task JoinAsync(string name, string token)
     {
-        // A worker uses these addresses only after its promotion.
+        // A worker only uses these addresses once it is promoted.
         _flags[name] = ["--listen-control-api", SocketOf(name), "--listen-remote-api", $"127.0.0.1:{ProcessCluster.FreePort()}"];
         Start(name, "--join-addr", _cluster.Address, "--join-token", token);
         if (token == _cluster.ManagerToken)

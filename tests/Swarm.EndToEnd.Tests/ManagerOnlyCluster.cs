@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>A manager without workers. All tests of a class share it.</summary>
+/// <summary>A manager without workers, shared by all tests in a class.</summary>
 public sealed class ManagerOnlyCluster : IAsyncLifetime
 {
     internal ProcessCluster Cluster { get; private set; } = null!;

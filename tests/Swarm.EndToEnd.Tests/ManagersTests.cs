@@ -3,7 +3,7 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests several managers as real processes. All have the same state, and any one of them can fail.</summary>
+/// <summary>Tests several managers as real processes. They must all have the same state, and tolerate the failure of any one.</summary>
 public sealed class ManagersTests
 {
     [Fact]

@@ -3,13 +3,13 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the demonstration of several managers, as run.sh does.</summary>
+/// <summary>Runs the multi-manager demo the way run.sh does.</summary>
 public sealed class ManagersTourTests
 {
     [Fact]
     public async Task Tour_OfThreeManagersOnce_LeaderIsKilled_RolloutCompletes()
     {
-        // The managers need three consecutive ports. On this loopback address, no other test uses them.
+        // The managers need three consecutive ports. No other test uses them on this loopback address.
         var environment = new Dictionary<string, string> { ["SWARM_WALKTHROUGH_ADDRESS"] = $"127.77.{Environment.ProcessId % 250}.1:4242" };
 
         ToolResult tour = await Tool.RunLongProgramAsync(

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the option --listen-metrics of swarmd.</summary>
+/// <summary>Tests <c>swarmd --listen-metrics</c>.</summary>
 public sealed class MetricsListenerTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-e2e-").FullName;
@@ -72,7 +72,7 @@ public sealed class MetricsListenerTests : IDisposable
                     );
                     ready = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
-                    // On a slow machine, the node is degraded until its networks have started. This response has the status 200, too.
+                    // On a slow machine, the node is degraded until its networks have started, and that also returns status 200.
                     return response.IsSuccessStatusCode && ready.StartsWith("healthy", StringComparison.Ordinal);
                 }
                 catch (Exception e) when (e is HttpRequestException or SocketException)

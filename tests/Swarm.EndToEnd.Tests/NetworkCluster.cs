@@ -10,9 +10,9 @@ using Swarm.Networking.Links;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>
-/// Three hosts as network namespaces on one switch. Each host runs swarmd, and tasks are processes. Clients are connected to the same
-/// switch. Traffic between tasks has other addresses and another port than the managers. Several test classes share the cluster, and must
-/// remove everything that they create.
+/// Three hosts, as network namespaces on one switch that the clients also connect to. Each host runs swarmd, and tasks are processes. Task
+/// traffic uses different addresses and a different port than the managers. Several test classes share the cluster, so each must remove
+/// everything that it creates.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncLifetime
@@ -20,7 +20,7 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
     /// <summary>The name of the test collection.</summary>
     public const string Name = "three hosts";
 
-    /// <summary>The address of the clients.</summary>
+    /// <summary>The clients' address.</summary>
     public const string ClientAddress = "192.168.77.254";
 
     internal const int Hosts = 3;
@@ -33,7 +33,7 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
 
     internal SwarmClient Client { get; private set; } = null!;
 
-    /// <summary>Gets a client for HTTP requests from outside of the hosts. Each request uses a new connection.</summary>
+    /// <summary>Gets a client for HTTP requests from outside the hosts. Each request uses a new connection.</summary>
     internal HttpClient Http { get; private set; } = null!;
 
     internal string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("swarm-net-").FullName;
@@ -89,13 +89,13 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
         System.IO.Directory.Delete(Directory, recursive: true);
     }
 
-    /// <summary>Runs swarmctl inside this process.</summary>
+    /// <summary>Runs swarmctl in-process.</summary>
     internal Task<ToolResult> CtlAsync(params string[] args) => Swarmctl.RunAsync(ControlSocket, args);
 
-    /// <summary>Runs swarmctl as a program next to the clients, so that it reaches the hosts.</summary>
+    /// <summary>Runs swarmctl as a process on the clients' network, so that it can reach the hosts.</summary>
     internal Task<ToolResult> CtlFromOutsideAsync(params string[] args) => RunFromOutsideAsync(Tool.Path("swarmctl"), args);
 
-    /// <summary>Runs a program next to the clients.</summary>
+    /// <summary>Runs a program on the clients' network.</summary>
     internal async Task<ToolResult> RunFromOutsideAsync(string path, params string[] args)
     {
         var environment = new Dictionary<string, string> { ["SWARM_SOCKET"] = ControlSocket };
@@ -104,11 +104,11 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
         return new ToolResult(program.ExitCode, output, "");
     }
 
-    /// <summary>Requests the page of a published port from one host.</summary>
+    /// <summary>Requests the page that one host serves on a published port.</summary>
     internal Task<string> GetPageAsync(int host, int port) =>
         Http.GetStringAsync($"http://192.168.77.{host}:{port}/", TestContext.Current.CancellationToken);
 
-    /// <summary>Listens on a port of a host, as another program there does.</summary>
+    /// <summary>Listens on a host's port, as an unrelated program might.</summary>
     internal TcpListener Listen(int host, int port) =>
         _hosts[host - 1]
             .Run(() =>
@@ -118,22 +118,24 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
                 return listener;
             });
 
-    /// <summary>Gets the address of a host for traffic between tasks.</summary>
+    /// <summary>Gets the address that a host uses for task traffic.</summary>
     internal static string GetTunnelAddress(int host) => $"192.168.78.{host}";
 
-    /// <summary>Gets whether a host receives traffic between tasks on the port that the cluster has set.</summary>
+    /// <summary>Gets whether a host receives task traffic on the port configured for the cluster.</summary>
     internal bool HasTunnel(int host) =>
         _hosts[host - 1]
             .Run(static () => File.ReadAllText("/proc/thread-self/net/udp").Contains($":{TunnelPort:X4} ", StringComparison.Ordinal));
 
-    /// <summary>Changes the largest packet that the switch sends to a host.</summary>
+    /// <summary>Sets the MTU of the switch's link to a host.</summary>
     internal void SetMtu(int host, int bytes)
     {
         using LinkClient cables = _switch.Run(static () => new LinkClient());
         cables.Apply(b => b.SetLink(cables.FindLink($"host{host}")!.Index, new LinkSettings { Mtu = bytes }));
     }
 
-    /// <summary>Creates a service of web servers that listen on port 8080 of all addresses. Waits until all its tasks respond.</summary>
+    /// <summary>
+    /// Creates a service of web servers that listen on port 8080 on all addresses, and waits until all its tasks respond.
+    /// </summary>
     internal async Task CreateWebAsync(ServiceBuilder service)
     {
         ServiceHandle created = await Client.Services.CreateAsync(
@@ -144,7 +146,7 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
         await created.WaitAsync();
     }
 
-    /// <summary>Removes services and waits until their tasks have ended.</summary>
+    /// <summary>Removes services and waits until their tasks have exited.</summary>
     internal async Task RemoveAsync(params string[] services)
     {
         foreach (string service in services)

@@ -15,7 +15,7 @@ public sealed class NetworkDoctorTests(NetworkCluster cluster)
         (await cluster.CtlAsync("network", "create", "checked")).Succeeded();
         await cluster.CreateWebAsync(ServiceBuilder.Global("shop").Network("checked").Publish(30083, 8080));
 
-        // A new port and new names need a moment until all hosts have them.
+        // A new port and new names take a moment to reach all hosts.
         ToolResult healthy = new(1, "", "");
         await Eventually.TrueAsync(
             "everything works",
@@ -25,7 +25,7 @@ public sealed class NetworkDoctorTests(NetworkCluster cluster)
         Assert.Contains("No problems found.", healthy.Output, StringComparison.Ordinal);
         Assert.Matches(@"Checked 1 name, \d+ addresses and 1 published port from 3 nodes\.", healthy.Output);
 
-        // On a busy machine, packets between the other hosts can be late, too.
+        // On a busy machine, packets between the other hosts can be delayed too.
         cluster.SetMtu(host: 3, 1300);
         ToolResult broken = new(0, "", "");
         await Eventually.TrueAsync(

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests that wrong input for networks gives one clear line, and changes nothing.</summary>
+/// <summary>Tests that invalid network input produces a clear one-line error and changes nothing.</summary>
 [Collection(NetworkCluster.Name)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetworkErrorTests(NetworkCluster cluster)
@@ -67,7 +67,7 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
                 .Any(static l => l.Contains("network small has no free addresses", StringComparison.Ordinal))
         );
 
-        // A full network does not prevent the check of others.
+        // A network with no free addresses doesn't prevent the others from being checked.
         (await cluster.CtlAsync("network", "create", "large")).Succeeded();
         ToolResult doctor = await cluster.CtlFromOutsideAsync("network", "doctor", "--network", "small", "--network", "large");
         Assert.Contains("from 3 nodes.", doctor.Output, StringComparison.Ordinal);

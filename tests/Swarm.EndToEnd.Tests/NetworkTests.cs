@@ -120,7 +120,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
         (await cluster.CtlAsync("service", "update", "rolling", "--env", "VERSION=2", "--wait")).Succeeded();
         await end.CancelAsync();
 
-        // Each client fails with its first request that fails. Together, they have seen tasks of both versions.
+        // A client fails as soon as one of its requests does. Between them, the clients must have seen tasks of both versions.
         HashSet<string>[] tasks = await Task.WhenAll(clients);
         Assert.True(tasks.SelectMany(static t => t).Distinct().Count() > 3, string.Join(' ', tasks.SelectMany(static t => t)));
         await cluster.RemoveAsync("rolling");

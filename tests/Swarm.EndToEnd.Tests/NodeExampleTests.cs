@@ -7,7 +7,7 @@ using InProcessCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of several pages that configure a node or use its client.</summary>
+/// <summary>Runs the examples from several guides that configure a node or use its client.</summary>
 public sealed class NodeExampleTests : IDisposable
 {
     private const string Support = "Swarm.EndToEnd.Tests." + nameof(ExampleNodes);

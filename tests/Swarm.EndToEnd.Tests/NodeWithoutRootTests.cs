@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs a node as another user than root.</summary>
+/// <summary>Runs a node as a non-root user.</summary>
 [Needs(TestMachine.Root, "setpriv")]
 public sealed class NodeWithoutRootTests
 {
     [Fact]
     public async Task Worker_BesideANodeOfRoot_RunsProcesses()
     {
-        // The manager creates the directory for the cgroups of tasks. Only root can write to it.
+        // The manager creates the parent directory of the task cgroups, which only root can write to.
         await using ProcessCluster cluster = await ProcessCluster.StartAsync(workers: 0);
         string home = Directory.CreateDirectory(cluster.StateOf("nobody")).FullName;
         (await Tool.RunProgramAsync("chmod", null, "o+x", cluster.Directory)).Succeeded();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the program of docs/guides/monitoring.md.</summary>
+/// <summary>Runs the program in docs/guides/monitoring.md.</summary>
 public sealed class ObservabilityDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("observability-").FullName;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>A manager and one worker. Several test classes share them, and must remove everything that they create.</summary>
+/// <summary>A manager and one worker. Several test classes share the cluster, so each must remove everything that it creates.</summary>
 [CollectionDefinition(Name)]
 public sealed class OneWorkerCluster : ICollectionFixture<OneWorkerCluster>, IAsyncLifetime
 {

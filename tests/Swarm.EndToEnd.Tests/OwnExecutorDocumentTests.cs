@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the programs of docs/guides/custom-executor.md.</summary>
+/// <summary>Runs the programs in docs/guides/custom-executor.md.</summary>
 public sealed class OwnExecutorDocumentTests : IDisposable
 {
     private const string Document = "docs/guides/custom-executor.md";

@@ -6,7 +6,7 @@ using Swarm.Jobs;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the first example in the README of each package, and the other examples that need no cluster.</summary>
+/// <summary>Runs the first example in each package's README, and any other examples that don't need a cluster.</summary>
 public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster shop)
     : IClassFixture<PackageReadmeTests.ShopCluster>,
         IDisposable
@@ -45,8 +45,8 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.Unix"] = "^$",
     };
 
-    // Swarm.Aspire.Tests runs the example that needs Aspire, and Swarm.Docker.Tests the example that needs an engine.
-    // The example of Swarm.Agent.Networking would change the network of this machine, so it is only compiled.
+    // Swarm.Aspire.Tests runs the example that needs Aspire, and Swarm.Docker.Tests runs the one that needs an engine. The
+    // Swarm.Agent.Networking example would change this machine's network, so it is only compiled.
     private static readonly string[] NotHere = ["Swarm.Agent.Networking", "Swarm.Api.Generators", "Swarm.Aspire", "Swarm.Runtime.Docker"];
 
     private readonly string _home = Directory.CreateTempSubdirectory("readme-").FullName;
@@ -106,7 +106,7 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
 
     private static async Task<string> IdAsync(string flag) => (await Tool.RunProgramAsync("id", null, flag)).Succeeded().Output.Trim();
 
-    // The examples get the paths and the cluster of this test. Programs that run until someone stops them end after their start.
+    // Points the examples at this test's paths and cluster. Programs that would run until stopped exit once they have started.
     private async Task<(string From, string To)[]> ReplacementsAsync(string example) =>
         [
             ("/var/lib/", _home + "/"),
@@ -148,7 +148,9 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
     [GeneratedRegex(@"await app\.RunAsync\(.*\);")]
     private static partial Regex RunWebApplication();
 
-    /// <summary>A manager with a client, the web server <c>shop</c>, and the service <c>hello</c>, which waits for a suitable node.</summary>
+    /// <summary>
+    /// A manager with a client, the <c>shop</c> web server, and the <c>hello</c> service, which is waiting for a suitable node.
+    /// </summary>
     public sealed class ShopCluster : IAsyncLifetime
     {
         internal ProcessCluster Cluster { get; private set; } = null!;

@@ -3,7 +3,9 @@ using Swarm.Client;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands of the pages that need a cluster with processes. <see cref="DocumentedPage"/> explains how to add a page.</summary>
+/// <summary>
+/// Runs the commands in the guides that need a cluster that runs processes. <see cref="DocumentedPage"/> explains how to add a guide.
+/// </summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class PageCommandTests(OneWorkerCluster shared) : IAsyncLifetime
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the example of docs/guides/placement.md.</summary>
+/// <summary>Runs the example in docs/guides/placement.md.</summary>
 public sealed class PlacementDocumentTests
 {
     private const string Document = "docs/guides/placement.md";

@@ -4,7 +4,7 @@ using System.Text.Json;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>A real Prometheus that collects the metrics of nodes each second.</summary>
+/// <summary>A real Prometheus that scrapes the nodes every second.</summary>
 internal sealed class Prometheus : IAsyncDisposable
 {
     private readonly NodeProcess _process;
@@ -18,13 +18,13 @@ internal sealed class Prometheus : IAsyncDisposable
 
     public string Output => _process.Output;
 
-    /// <summary>Gets the path of a program of Prometheus. test.sh downloads them.</summary>
+    /// <summary>Gets the path of a Prometheus executable. test.sh downloads them.</summary>
     public static string Find(string program) => TestMachine.FindProgram(program) ?? program;
 
     /// <summary>Starts Prometheus.</summary>
     /// <param name="directory">A directory for its files.</param>
-    /// <param name="targets">The addresses with metrics, as HOST:PORT.</param>
-    /// <param name="rules">The content of the file with alerts. Null: none.</param>
+    /// <param name="targets">The scrape targets, as HOST:PORT.</param>
+    /// <param name="rules">The contents of the alerting rules file, or null for none.</param>
     public static async Task<Prometheus> StartAsync(string directory, IEnumerable<string> targets, string? rules = null)
     {
         string address = $"127.0.0.1:{ProcessCluster.FreePort()}";
@@ -56,12 +56,12 @@ internal sealed class Prometheus : IAsyncDisposable
         );
     }
 
-    /// <summary>Gets whether a query returns data. A value that is not a number is no data: Grafana shows nothing.</summary>
+    /// <summary>Gets whether a query returns data. NaN doesn't count, because Grafana shows nothing for it.</summary>
     public async Task<bool> HasDataAsync(string query) =>
         await GetAsync($"/api/v1/query?query={Uri.EscapeDataString(query)}") is { } data
         && data.GetProperty("result").EnumerateArray().Any(static series => series.GetProperty("value")[1].GetString() != "NaN");
 
-    /// <summary>Gets the firing alerts, each with its name and its text.</summary>
+    /// <summary>Gets the name and text of each firing alert.</summary>
     public async Task<IReadOnlyList<(string Name, string Text)>> ReadAlertsAsync() =>
         await GetAsync("/api/v1/alerts") is { } data
             ?
@@ -84,7 +84,7 @@ internal sealed class Prometheus : IAsyncDisposable
         return _process.DisposeAsync();
     }
 
-    // Null while Prometheus starts.
+    // Returns null while Prometheus is starting.
     private async Task<JsonElement?> GetAsync(string path)
     {
         try

@@ -3,7 +3,7 @@ using Swarm.Raft;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of the READMEs of Swarm.Raft and Swarm.Raft.Hosting. ReadmeTests checks that all of them compile.</summary>
+/// <summary>Runs the examples in the Swarm.Raft and Swarm.Raft.Hosting READMEs. ReadmeTests checks that they all compile.</summary>
 public sealed class RaftDocumentTests
 {
     private const string Document = "src/Swarm.Raft/README.md";
@@ -108,7 +108,7 @@ public sealed class RaftDocumentTests
         await using var group = new RaftMembers(first: [1, 2, 3], added: [4, 5]);
         await Eventually.TrueAsync("member 2 leads", () =>
         {
-            // A member ignores this call until it has applied the list of members.
+            // A member ignores this call until it has applied the membership.
             group[2].Campaign();
             return Task.FromResult(group[2].LeadingTerm != 0);
         });
@@ -123,7 +123,7 @@ public sealed class RaftDocumentTests
         await Eventually.TrueAsync("the change is complete", () => Task.FromResult(group[5].Members.Equals(new ConfState([2, 3, 4, 5]))));
         await Eventually.TrueAsync("member 5 leads", () =>
         {
-            // The transfer of the example ends without a new leader if member 5 has not applied all changes yet.
+            // The example's transfer fails to produce a new leader if member 5 hasn't applied all changes yet.
             group[2].TransferLeadership(5);
             return Task.FromResult(group[5].LeadingTerm != 0);
         });

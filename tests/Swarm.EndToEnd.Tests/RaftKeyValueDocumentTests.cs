@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands from the README of the sample RaftKeyValue.</summary>
+/// <summary>Runs the commands in the RaftKeyValue sample's README.</summary>
 [Needs("curl")]
 public sealed partial class RaftKeyValueDocumentTests
 {
@@ -66,7 +66,7 @@ public sealed partial class RaftKeyValueDocumentTests
                     string[] args = [.. Localize(line).Split(' ').Skip(1)];
                     members.Add(NodeProcess.StartProgram(Tool.Path("RaftKeyValue"), [], args));
 
-                    // Wait until the program has started, as a reader would. Before that, a signal would end the program without a clean
+                    // Wait until the program has started, as a reader would. Any earlier, and a signal would kill it without a clean
                     // shutdown.
                     await Eventually.TrueAsync(
                         $"{args[^1]} answers",
@@ -76,7 +76,7 @@ public sealed partial class RaftKeyValueDocumentTests
                 }
             }
 
-            // The removed member may still run, because it does not always receive its removal.
+            // The removed member may still be running, because it doesn't always learn of its removal.
             Assert.Equal((4, 11), (members.Count, asked));
         }
         finally

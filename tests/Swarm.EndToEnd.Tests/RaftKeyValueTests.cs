@@ -37,7 +37,7 @@ public sealed partial class RaftKeyValueTests
         var acknowledged = new ConcurrentDictionary<string, string>();
         using var enough = new CancellationTokenSource();
 
-        // Four writers continue while a member is killed. After a failed write, a writer uses the next member.
+        // Four writers keep going while a member is killed. After a failed write, a writer moves on to the next member.
         Task[] writers =
         [
             .. Enumerable
@@ -177,7 +177,7 @@ public sealed partial class RaftKeyValueTests
 
         try
         {
-            // The leader may wait for the paused members, so the client stops waiting first.
+            // The leader may wait for the paused members, so the client gives up first.
             using var impatient = new CancellationTokenSource(5000);
             acknowledged = await group.TryPutAsync(leader, "color", "green", impatient.Token);
         }
@@ -191,7 +191,7 @@ public sealed partial class RaftKeyValueTests
 
         Assert.False(acknowledged);
 
-        // The write may have succeeded or failed. All members must return the same value.
+        // The write may have succeeded or failed, but all members must return the same value.
         await group.LeaderAsync([1, 2, 3]);
         string now = await group.GetAsync(leader, "color");
         Assert.Contains(now, (string[])["red", "green"]);

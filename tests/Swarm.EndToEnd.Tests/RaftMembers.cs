@@ -5,15 +5,15 @@ using Swarm.Raft.Storage;
 namespace Swarm.EndToEnd.Tests;
 
 /// <summary>
-/// Raft members in this process, with disks in memory. They pass messages directly to each other. Their election timeout is 10 s, so a slow
-/// machine does not change the leader.
+/// In-process Raft members with in-memory storage that pass messages directly to each other. The election timeout is 10 s, so that a slow
+/// machine doesn't cause a leader change.
 /// </summary>
 internal sealed class RaftMembers : IAsyncDisposable
 {
     private readonly SortedDictionary<ulong, (RaftNode Node, RaftDisk Disk)> _members = [];
 
     /// <summary>Starts all members.</summary>
-    /// <param name="first">The first members of the group.</param>
+    /// <param name="first">The group's initial members.</param>
     /// <param name="added">Members that the group adds later.</param>
     public RaftMembers(ulong[] first, ulong[] added)
     {
@@ -72,8 +72,7 @@ internal sealed class RaftMembers : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets a member.</summary>
-    /// <param name="id">The id of the member.</param>
+    /// <summary>Gets a member by ID.</summary>
     public RaftNode this[ulong id] => _members[id].Node;
 
     public async ValueTask DisposeAsync()

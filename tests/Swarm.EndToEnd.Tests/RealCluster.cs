@@ -8,8 +8,9 @@ using Swarm.Testing;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Nodes inside the test process, each with its own process executor. They run real tasks, but start faster than separate
-/// programs.</summary>
+/// <summary>
+/// In-process nodes, each with its own process executor. They run real tasks, but start faster than separate node processes.
+/// </summary>
 internal sealed class RealCluster : IAsyncDisposable
 {
     private readonly List<ProcessExecutor> _executors = [];
@@ -21,7 +22,7 @@ internal sealed class RealCluster : IAsyncDisposable
 
     public TestCluster Nodes => _nodes!;
 
-    /// <summary>Gets the running processes of tasks: task id → node.</summary>
+    /// <summary>Gets the running task processes, as task ID → node.</summary>
     public SortedDictionary<string, string> Running =>
         new(
             TaskProcess.AllUnder(Directory).ToDictionary(p => p.TaskId, p => p.TaskDirectory[(Directory.Length + 1)..].Split('/')[0]),
@@ -44,7 +45,7 @@ internal sealed class RealCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates a service whose tasks run "sleep". Without a number of replicas, the service is global.</summary>
+    /// <summary>Creates a service whose tasks run "sleep". The service is global if the replica count is null.</summary>
     public async Task<Service> CreateAsync(string name, ulong? replicas, params string[] constraints)
     {
         var spec = new ServiceSpec

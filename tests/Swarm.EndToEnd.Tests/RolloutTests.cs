@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.SignalR.Client;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Replaces the processes of the sample Shop as a Deployment of Kubernetes does: with a readiness probe, and with SIGTERM.</summary>
+/// <summary>Replaces the Shop sample's processes the way a Kubernetes Deployment does, with a readiness probe and SIGTERM.</summary>
 public sealed class RolloutTests(ITestOutputHelper output) : IAsyncDisposable
 {
     private const int Replicas = 3;
@@ -92,7 +92,7 @@ public sealed class RolloutTests(ITestOutputHelper output) : IAsyncDisposable
         await Eventually.TrueAsync("the jobs of all hosts were heard", () => Task.FromResult(CountMails() == Replicas * 20));
         int beforeKill = heard.Count;
 
-        // A worker publishes through the relay to which it has its oldest call.
+        // A worker publishes through the relay with which it has its oldest open call.
         await _hosts[first.Length].KillAsync();
         await Eventually.TrueAsync("messages flow again", () => Task.FromResult(heard.Count > beforeKill + 100));
         timer.Dispose();

@@ -5,12 +5,12 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Creates the files for an HTTPS server whose certificate an intermediate CA signed.</summary>
+/// <summary>Creates the files for an HTTPS server whose certificate is signed by an intermediate CA.</summary>
 internal static class ServerCertificates
 {
     private const string ServerUsage = "1.3.6.1.5.5.7.3.1";
 
-    /// <summary>Writes <c>cert.pem</c>, with the certificate of the intermediate CA at its end, and <c>key.pem</c>.</summary>
+    /// <summary>Writes <c>key.pem</c>, and <c>cert.pem</c> with the intermediate CA's certificate appended.</summary>
     /// <param name="directory">An existing directory.</param>
     /// <returns>The root certificate, which is not in the files. The caller disposes it.</returns>
     public static X509Certificate2 Write(string directory)

@@ -3,7 +3,7 @@ using Swarm.Client;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/guides/service-discovery.md, with tasks that are processes.</summary>
+/// <summary>Runs the examples in docs/guides/service-discovery.md, with processes as tasks.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ServiceDiscoveryDocumentTests(OneWorkerCluster fixture) : IDisposable
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests secrets, updates and logs of services.</summary>
+/// <summary>Tests service secrets, updates and logs.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ServiceTests(OneWorkerCluster fixture)
 {
@@ -81,7 +81,7 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
                 "--update-delay",
                 "1s"
             )
-        ).Succeeded(); // A process needs some time until it writes its first line.
+        ).Succeeded(); // A process takes a moment to write its first line.
         await _cluster.WaitUntilAsync("the update is COMPLETED", async () =>
             (await _cluster.CtlAsync("service", "inspect", "rolling")).Output.Contains("COMPLETED", StringComparison.Ordinal)
         );
@@ -97,7 +97,7 @@ public sealed class ServiceTests(OneWorkerCluster fixture)
             )
         );
 
-        // The update stops a task only when the previous replacement runs.
+        // The update only stops a task once the previous replacement is running.
         Assert.Equal(["stop", "start", "stop", "start", "stop", "start"], lines[3..].Select(l => l.Split(' ')[1]));
         (await _cluster.CtlAsync("service", "rm", "rolling")).Succeeded();
     }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the samples that use one package, and need no other program.</summary>
+/// <summary>Runs the samples that use a single package and have no external dependencies.</summary>
 [Level(TestLevel.Smoke)]
 public sealed class SmallSampleTests
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Tests the state directory of swarmd.</summary>
+/// <summary>Tests swarmd's state directory.</summary>
 [System.Runtime.Versioning.SupportedOSPlatform("linux")]
 public sealed class StateDirectoryTests
 {
@@ -63,7 +63,7 @@ public sealed class StateDirectoryTests
         Assert.True(File.Exists(ended), "swarmd ended before its task");
     }
 
-    // The test replaces the program with which swarmd asks systemd.
+    // The test fakes systemctl, which swarmd uses to query systemd.
     [Theory]
     [InlineData("running", "the node is restarting", 1)]
     [InlineData("stopping", "the host is stopping", 0)]
@@ -101,7 +101,7 @@ public sealed class StateDirectoryTests
         Assert.Contains(status, (await cluster.CtlAsync("node", "inspect", "node-2")).Succeeded().Output, StringComparison.Ordinal);
     }
 
-    // The cluster replaces the tasks, because the node cannot control them any longer.
+    // The cluster replaces the tasks, because the node can no longer control them.
     [Fact]
     public async Task Start_WithoutTheExecutorOfEarlierProcesses_EndsThem()
     {
@@ -185,7 +185,7 @@ public sealed class StateDirectoryTests
         }
     }
 
-    /// <summary>The options of this node are those of the Debian package and of the container image.</summary>
+    /// <summary>This node uses the same options as the Debian package and the container image.</summary>
     [Fact]
     public async Task StateDirectory_Lost_LeadsToOneErrorAndNoSecondCluster()
     {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of the README of Swarm.Testing.</summary>
+/// <summary>Runs the examples in the Swarm.Testing README.</summary>
 public sealed class TestingDocumentTests
 {
     private const string Readme = "src/Swarm.Testing/README.md";

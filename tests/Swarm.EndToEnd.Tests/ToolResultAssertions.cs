@@ -4,7 +4,7 @@ namespace Swarm.EndToEnd.Tests;
 /// <summary>Assertions for failed commands.</summary>
 internal static class ToolResultAssertions
 {
-    /// <summary>Checks that a command failed and printed exactly one line, with all given words.</summary>
+    /// <summary>Checks that a command failed and printed exactly one line, containing all the given words.</summary>
     public static void FailedWith(this ToolResult result, params string[] words)
     {
         Assert.True(result.ExitCode != 0, $"The command succeeded but should fail. It printed: {result.Output}");

@@ -52,14 +52,14 @@ public sealed class TraceTests
         );
     }
 
-    // Returns the names of all spans in the trace of a call.
+    // Returns the names of all spans in a call's trace.
     private static HashSet<string> FindNames(IReadOnlyCollection<Span> spans, string method)
     {
         string? trace = spans.FirstOrDefault(s => s.Name == "swarm.rpc.call" && s.Text.Contains(method, StringComparison.Ordinal))?.TraceId;
         return [.. spans.Where(s => s.TraceId == trace).Select(static s => s.Name)];
     }
 
-    /// <summary>A span, from the Protobuf messages of OpenTelemetry.</summary>
+    /// <summary>A span parsed from OpenTelemetry's Protobuf messages.</summary>
     private sealed record Span(string TraceId, string Name, string Text)
     {
         // ExportTraceServiceRequest.resource_spans = 1, ResourceSpans.scope_spans = 2, ScopeSpans.spans = 2.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands of docs/guides/volumes.md on three nodes with a real storage plugin.</summary>
+/// <summary>Runs the commands in docs/guides/volumes.md on three nodes with a real storage plugin.</summary>
 public sealed class VolumesDocumentTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-volumes-").FullName;

@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the steps of the demonstration of run.sh.</summary>
+/// <summary>Runs the steps of the run.sh demo.</summary>
 [Level(TestLevel.Smoke)]
 public sealed partial class WalkthroughTests
 {
@@ -56,7 +56,7 @@ public sealed partial class WalkthroughTests
 
     private static async Task<int> PortAsync(ProcessCluster cluster, string task)
     {
-        // A node reports the ports of a task shortly after the task starts.
+        // A node reports a task's ports shortly after the task starts.
         Match port = Match.Empty;
         await cluster.WaitUntilAsync($"task {task} shows its port", async () =>
             (port = PortOfTask().Match((await cluster.CtlAsync("task", "inspect", task)).Succeeded().Output)).Success

@@ -3,7 +3,7 @@ using Microsoft.Data.Sqlite;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of the pages about work in the cluster.</summary>
+/// <summary>Runs the examples in the guides about cluster work.</summary>
 public sealed class WorkDocumentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("work-").FullName;
@@ -318,7 +318,7 @@ public sealed class WorkDocumentTests : IDisposable
         Execute(database, page.Split("```sql")[1].Split("```")[0]);
         Execute(database, "BEGIN; INSERT INTO outbox VALUES (1), (2); COMMIT; BEGIN; INSERT INTO outbox VALUES (3); ROLLBACK;");
 
-        // The first relay cannot write, so it ends after its first request.
+        // The first relay cannot write, so it stops after its first request.
         string program = $$"""
             var builder = Host.CreateApplicationBuilder();
             builder.Services.AddSwarmNode(node => node.StateDirectory = "{{_home}}/node").AddJob<SendMail, Handler>();
@@ -357,7 +357,7 @@ public sealed class WorkDocumentTests : IDisposable
     {
         string[] expected = ["Mailed 7", "Importing with fencing token "];
 
-        // The program runs alone here. The tests of Swarm.Hosting start several peers.
+        // The program runs alone here. The Swarm.Hosting tests start several peers.
         string printed = await DocumentedCode.RunAsync(
             "README.md",
             "AddJob<SendMail, MailHandler>",
@@ -373,7 +373,7 @@ public sealed class WorkDocumentTests : IDisposable
     {
         string[] expected = ["mailer 1 runs", "mailer 2 runs", "mailer 3 runs", "invoices run in term "];
 
-        // The program runs alone here. The tests of Swarm.Hosting start several peers.
+        // The program runs alone here. The Swarm.Hosting tests start several peers.
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/embedding.md",
             "AddLeaderOnly<NightlyInvoices>",
@@ -448,7 +448,7 @@ public sealed class WorkDocumentTests : IDisposable
         return command.ExecuteNonQuery();
     }
 
-    // The programs run until someone stops them.
+    // The programs would otherwise run until stopped.
     private static string RunUntil(params string[] outputs) =>
         "using IHost host = builder.Build(); await host.StartAsync();" + StopAfter(outputs);
 

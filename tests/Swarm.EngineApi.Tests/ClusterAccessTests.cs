@@ -8,7 +8,7 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests;
 
-/// <summary>Tests how the routes call the manager in their process.</summary>
+/// <summary>Tests how the routes call the in-process manager.</summary>
 public sealed class ClusterAccessTests : IAsyncLifetime
 {
     private readonly EngineCluster _cluster = new();
@@ -19,7 +19,6 @@ public sealed class ClusterAccessTests : IAsyncLifetime
 
     private Node Stored => App.Node.Manager!.Writer.Committed.Get<Node>(App.Node.NodeId)!;
 
-    // A parser would create another string object.
     public ValueTask InitializeAsync() => _cluster.InitializeAsync();
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
@@ -27,6 +26,7 @@ public sealed class ClusterAccessTests : IAsyncLifetime
     [Fact]
     public async Task Changes_WithEachClient_AreNotSerialized()
     {
+        // Deserializing would create a different string instance.
         const string Text = "the same object";
         var access = new ClusterAccess(App.Node, TimeProvider.System);
         SwarmClient client = access.GetClient(new EngineRequest(new DefaultHttpContext(), ApiVersions.Newest, maxBodyBytes: 0));
@@ -43,7 +43,7 @@ public sealed class ClusterAccessTests : IAsyncLifetime
         Assert.Same(Text, created.Config.Spec.Annotations.Labels["text"]);
     }
 
-    // The leader would store this text, but the other managers would parse a replacement character.
+    // The leader would store this string as is, but the other managers would parse a replacement character.
     [Theory]
     [InlineData("""{"Labels":{"cut":"a\ud83d"},"Role":"manager","Availability":"active"}""")]
     [InlineData("""{"Labels":{"a\ud83d":"cut"},"Role":"manager","Availability":"active"}""")]

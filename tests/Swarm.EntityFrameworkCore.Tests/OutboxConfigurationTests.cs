@@ -16,7 +16,7 @@ using Swarm.Runtime;
 
 namespace Swarm.EntityFrameworkCore.Tests;
 
-/// <summary>Tests the outbox with the ways in which applications configure EF Core.</summary>
+/// <summary>Tests the outbox with the various ways that applications configure EF Core.</summary>
 public sealed class OutboxConfigurationTests : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("outbox");

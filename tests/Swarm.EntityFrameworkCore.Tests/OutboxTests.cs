@@ -9,7 +9,7 @@ using Swarm.Jobs;
 
 namespace Swarm.EntityFrameworkCore.Tests;
 
-/// <summary>The tests for each database, with a real host.</summary>
+/// <summary>Tests that run against every database, with a real host.</summary>
 public abstract class OutboxTests : IAsyncLifetime
 {
     private readonly ConcurrentQueue<string> _sent = new();

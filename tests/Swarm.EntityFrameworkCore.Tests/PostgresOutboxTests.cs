@@ -6,7 +6,7 @@ using Microsoft.EntityFrameworkCore;
 
 namespace Swarm.EntityFrameworkCore.Tests;
 
-/// <summary>Each test has its own server, which listens only on a socket in its folder.</summary>
+/// <summary>Each test has its own server, which listens only on a socket in the test's directory.</summary>
 [Level(TestLevel.Smoke)]
 [Needs(Programs)]
 [SupportedOSPlatform("linux")]

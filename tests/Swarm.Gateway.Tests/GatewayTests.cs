@@ -8,7 +8,7 @@ using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests;
 
-/// <summary>Sends requests through a gateway with YARP.</summary>
+/// <summary>Sends requests through a YARP gateway.</summary>
 public sealed class GatewayTests
 {
     [Fact]
@@ -55,7 +55,7 @@ public sealed class GatewayTests
         Assert.Equal(HttpStatusCode.NotFound, (await gateway.GetAsync("b.example", "/")).Status);
     }
 
-    /// <summary>With 1,000 host names, ASP.NET Core needs almost a second for each change of its routes.</summary>
+    /// <summary>With 1,000 host names, each route change takes ASP.NET Core almost a second.</summary>
     [Fact]
     public async Task NewService_AmongAThousandOthers_DoesNotChangeTheRoutesOfAspNetCore()
     {

@@ -18,7 +18,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests a node inside an application.</summary>
+/// <summary>Tests a node hosted in an application.</summary>
 public sealed class AddSwarmNodeTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -112,7 +112,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         await host.StopAsync(TestContext.Current.CancellationToken);
     }
 
-    // The agent rejects a relative path, because storage plugins have another working directory.
+    // The agent rejects relative paths because storage plugins run in a different working directory.
     [Fact]
     public async Task Start_RelativeStateDirectory_VolumesHaveAnAbsolutePath()
     {
@@ -128,7 +128,9 @@ public sealed class AddSwarmNodeTests : IDisposable
         await host.StopAsync(TestContext.Current.CancellationToken);
     }
 
-    /// <summary>The agent connects to the manager in its own program, and others would look for its tasks on their own machines.</summary>
+    /// <summary>
+    /// The agent connects to its manager locally. With that address, other nodes would look for its tasks on their own machines.
+    /// </summary>
     [Fact]
     public async Task Start_ManagerWithAnAddressForOthers_ItsNodeHasThisAddress()
     {

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Checks what the package adds to a program. A native library comes once for each platform, and needs many megabytes.</summary>
+/// <summary>Checks what the package adds to an application. Native libraries ship once per platform and add many megabytes.</summary>
 public sealed class NativeLibraryTests
 {
     [Fact]

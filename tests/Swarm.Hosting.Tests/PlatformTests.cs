@@ -10,7 +10,7 @@ using Swarm.Jobs;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>
-/// Proves that an operating system can run a cluster: with its TLS, its files and its sockets. Needs no shell, no other program and no root.
+/// Verifies that a cluster runs on this operating system's TLS, files and sockets. Requires no shell, external programs or root access.
 /// </summary>
 [Level(TestLevel.Smoke, IsPortable = true)]
 public sealed class PlatformTests : IDisposable
@@ -63,7 +63,7 @@ public sealed class PlatformTests : IDisposable
             Assert.Equal(nodeIds, hosts.Select(static host => NodeOf(host).NodeId));
             await WaitAsync("the stored key has an owner again", () => _running.Count<Tenant>() == 1);
 
-            // The file knows only the former root.
+            // The client file contains only the previous root certificate.
             await using SwarmClient remote = SwarmClient.FromFile(clientFile);
             Assert.Equal(3, (await remote.Nodes.ListAsync(cancellationToken: Cancel)).Count);
             await using var local = new SwarmClient(_temporary.At("0.sock"));
@@ -73,7 +73,7 @@ public sealed class PlatformTests : IDisposable
 
     private static SwarmNode NodeOf(IHost host) => host.Services.GetRequiredService<SwarmNode>();
 
-    // Starts the hosts, checks each kind of work, runs more steps, and stops the hosts.
+    // Starts the hosts, checks each kind of work, runs the given steps, and stops the hosts.
     private async Task RunAsync(Func<IHost[], Task> steps)
     {
         using IHost first = Build(0);

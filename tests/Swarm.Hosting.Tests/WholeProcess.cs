@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Tests;
 
-/// <summary>The tests that observe or change the whole process. No other test runs beside them.</summary>
+/// <summary>Tests that observe or change process-wide state. They never run in parallel with other tests.</summary>
 [CollectionDefinition(nameof(WholeProcess), DisableParallelization = true)]
 public sealed class WholeProcess;

@@ -6,7 +6,7 @@ using System.Text.RegularExpressions;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Runs the playbooks of samples/ansible over SSH, with the inventory of the sample. Its machines have other addresses, and run processes.
+/// Runs the playbooks in samples/ansible over SSH with the sample's inventory, adapted to use other addresses and to run processes.
 /// </summary>
 [Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh", "dockerd", "openssl", "ansible-playbook")]
 public sealed partial class AnsibleTests : IAsyncLifetime
@@ -58,10 +58,10 @@ public sealed partial class AnsibleTests : IAsyncLifetime
 
         await CheckMistakesAsync();
 
-        // A busy machine can need more time for a restart than the default allows.
+        // On a busy machine, a restart can take longer than the default allows.
         await ControlAsync("cluster update default --heartbeatperiod 1m");
 
-        // Three managers, one node less, and a new version. The tasks of the remaining nodes do not restart.
+        // Three managers, one node fewer, and a new version. Tasks on the remaining nodes must not restart.
         string[] before = await FindTasksAsync("node-1", "node-2", "node-3");
         Move("node-2", "managers");
         Move("node-3", "managers");
@@ -77,7 +77,7 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         const string left = "/usr/bin/swarmd /var/lib/swarmd/certificates/swarm-node.crt";
         Assert.Equal("", await _machines.SucceedAsync("node-4", $"ls {left} 2>/dev/null || true"));
 
-        // The removed node returns, and all certificates change.
+        // The removed node rejoins, and all certificates are rotated.
         Move("node-4", "workers");
         await PlayAsync("site.yml");
         string root = await ControlAsync("cluster ca default");
@@ -90,7 +90,7 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         );
     }
 
-    // Each mistake is explained, and the nodes continue to run.
+    // Each mistake produces an explanation, and the nodes keep running.
     private async Task CheckMistakesAsync()
     {
         string correct = _inventory;
@@ -170,7 +170,7 @@ public sealed partial class AnsibleTests : IAsyncLifetime
         _inventory = Regex.Replace(others, $@"^{group}:.*\n  hosts:\n", heading => heading.Value + line, RegexOptions.Multiline);
     }
 
-    // The same files as a package with a higher version.
+    // Repackages the same files with a higher version.
     private async Task<string> CreateNextVersionAsync()
     {
         const string script = """

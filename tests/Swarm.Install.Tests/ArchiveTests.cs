@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>Runs the commands of the page for the archive on machines on which nothing else is installed.</summary>
+/// <summary>Runs the install guide's commands for the archive on clean machines.</summary>
 [Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh", "dockerd", "openssl")]
 public sealed class ArchiveTests
 {

@@ -3,11 +3,11 @@ using System.Buffers.Binary;
 
 namespace Swarm.Install.Tests;
 
-/// <summary>Creates the files for machines with an Arm CPU. This machine cannot start their programs.</summary>
+/// <summary>Builds the Arm release files. This machine cannot run their executables.</summary>
 [Needs(TestMachine.Root)]
 public sealed class ArmReleaseTests
 {
-    // The field e_machine of an ELF file, and its value for arm64.
+    // The offset of the ELF header's e_machine field, and its value for arm64.
     private const int MachineOffset = 18;
     private const ushort Arm64 = 183;
 

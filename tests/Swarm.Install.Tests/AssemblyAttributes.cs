@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.Versioning;
 
-// The machines of these tests use Linux namespaces.
+// The test machines use Linux namespaces.
 [assembly: SupportedOSPlatform("linux")]
 
 [assembly: Level(TestLevel.Long)]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>Runs the commands of the page for the container image on three machines, each with its own Docker Engine.</summary>
+/// <summary>Runs the install guide's commands for the container image on three machines, each with its own Docker Engine.</summary>
 [Needs(TestMachine.Root, "dockerd", "openssl")]
 public sealed class ContainerImageTests
 {
@@ -21,7 +21,7 @@ public sealed class ContainerImageTests
 
         Assert.Matches("web .* 5/5", output);
 
-        // The containers use the bridge docker0 now. The manager must still advertise the address that others can reach.
+        // The containers now use the docker0 bridge. The manager must still advertise the address that other machines can reach.
         string containers = await SucceedAsync(machines, Containers);
         Assert.NotEmpty(containers);
         await SucceedAsync(machines, "docker restart swarmd");
@@ -42,7 +42,7 @@ public sealed class ContainerImageTests
         Assert.Equal(containers, await SucceedAsync(machines, Containers));
     }
 
-    // Some virtual machines do not have the right SYS_RESOURCE. There, a container cannot be privileged, and gets all other rights.
+    // Some virtual machines lack the SYS_RESOURCE capability. A container can't be privileged there, so it gets all the other capabilities.
     private static string Privileged()
     {
         const int SysResource = 24;

@@ -2,8 +2,8 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Three Debian machines that became a cluster with the commands of the page, and node-4, on which nothing is installed. Tests use
-/// different machines, so they can run in any order.
+/// Three Debian machines clustered with the install guide's commands, plus node-4, which has nothing installed. Tests use different
+/// machines, so they can run in any order.
 /// </summary>
 public sealed class DebianCluster : IAsyncLifetime
 {
@@ -14,7 +14,7 @@ public sealed class DebianCluster : IAsyncLifetime
     /// <summary>Gets the output of the commands that created the cluster.</summary>
     internal string Output { get; private set; } = "";
 
-    /// <summary>Gets the replacements for all chapters.</summary>
+    /// <summary>Gets the replacements that apply to every section.</summary>
     internal (string From, string To)[] Replaced => [("192.0.2.1", Machines.AddressOf("node-1"))];
 
     public async ValueTask InitializeAsync()
@@ -39,7 +39,7 @@ public sealed class DebianCluster : IAsyncLifetime
         }
     }
 
-    /// <summary>Waits until a command on the first machine prints a text.</summary>
+    /// <summary>Waits until a command on the first machine prints the given text.</summary>
     internal Task WaitUntilAsync(string command, string text)
     {
         string last = "";

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>Restarts a gateway under the real systemd, with the unit of the Debian package.</summary>
+/// <summary>Restarts a gateway under real systemd, using the Debian package's unit.</summary>
 [Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh")]
 public sealed class DebianGatewayTests(ITestOutputHelper output)
 {
-    // visit.py runs a command while clients send requests without a retry. With "slow", one response takes 10 s.
+    // visit.py runs a command while clients send requests without retrying. With "slow", one response takes 10 s.
     private const string Install = """
         apt-get install -y ./swarmd_*_amd64.deb
         printf '%s\n' '--executor process' '--networks off' >>/etc/swarmd/options
@@ -74,7 +74,7 @@ public sealed class DebianGatewayTests(ITestOutputHelper output)
             "systemctl kill --kill-who=main --signal=KILL swarmd; while pgrep -x swarmd >&2; do :; done; python3 visit.py fast true"
         );
 
-        // The lock gives the node a new key. The second manager then takes the quorum away.
+        // Enabling autolock gives the node a new key. Stopping the second manager then breaks quorum.
         string token = await RunAsync("swarmctl cluster inspect default | awk '$1 == \"Manager:\" { print $2 }'");
         await machines.SucceedAsync(
             "node-2",

@@ -5,12 +5,12 @@ using System.Text;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Machines with Debian and systemd, but without .NET and Docker. The script eng/labs/machines.sh starts them, and removes them when this
-/// process ends. The name <see cref="Computer"/> is the machine of the test, in the same network.
+/// Machines with Debian and systemd, but without .NET or Docker. eng/labs/machines.sh starts them, and removes them when this process
+/// exits. The name <see cref="Computer"/> refers to the machine that runs the test, on the same network.
 /// </summary>
 internal sealed class DebianMachines : IMachines, IAsyncDisposable
 {
-    /// <summary>The name of the user's own computer.</summary>
+    /// <summary>The name of the user's workstation.</summary>
     public const string Computer = "computer";
 
     private readonly Process _script;
@@ -23,16 +23,15 @@ internal sealed class DebianMachines : IMachines, IAsyncDisposable
         _errors = errors;
     }
 
-    /// <summary>Gets or sets the environment variables of the user's own computer.</summary>
+    /// <summary>Gets or sets the environment variables on the user's workstation.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; set; } = new Dictionary<string, string>();
 
-    /// <summary>Gets the file with the SSH key of the user admin on all machines.</summary>
+    /// <summary>Gets the SSH key file for the admin user on all machines.</summary>
     public string Key => _values["key"];
 
     private string Network => _values["network"];
 
-    /// <summary>Starts machines and waits until they accept connections.</summary>
-    /// <param name="names">The names of the machines.</param>
+    /// <summary>Starts the named machines and waits until they accept connections.</summary>
     public static async Task<DebianMachines> StartAsync(params string[] names)
     {
         var start = new ProcessStartInfo(Path.Combine(Tool.Root, "eng", "labs", "machines.sh"), names)
@@ -59,20 +58,19 @@ internal sealed class DebianMachines : IMachines, IAsyncDisposable
         throw new InvalidOperationException("the machines did not start: " + errors);
     }
 
-    /// <summary>Gets the address of a machine.</summary>
     public string AddressOf(string machine) => _values[machine];
 
-    /// <summary>Gets the address at which this process reaches the Docker Engine of a machine, after somebody has installed it.</summary>
+    /// <summary>Gets the address at which this process can reach a machine's Docker Engine, once it is installed.</summary>
     public string EngineOf(string machine) => $"unix://{_values[machine + "/"]}/run/docker.sock";
 
-    /// <summary>Copies a file to the home directory of root.</summary>
+    /// <summary>Copies a file to root's home directory.</summary>
     public async Task CopyAsync(string machine, string file)
     {
         string command = $"{InNetwork(machine)} \"sudo tee '/root/{Path.GetFileName(file)}' >/dev/null\" <\"$0\"";
         (await Tool.RunProgramAsync("bash", null, "-c", command, file)).Succeeded();
     }
 
-    /// <summary>Gets a command that copies a file from the home directory of root to <see cref="Computer"/>.</summary>
+    /// <summary>Gets a command that copies a file from root's home directory to <see cref="Computer"/>.</summary>
     public string GetCopyCommand(string machine, string file) => $"(umask 077 && {Ssh(machine)} sudo cat '/root/{file}' >{file})";
 
     /// <inheritdoc/>
@@ -83,7 +81,7 @@ internal sealed class DebianMachines : IMachines, IAsyncDisposable
             return Tool.RunLongProgramAsync("nsenter", Environment, $"--net={Network}", "bash", "-euc", "cd \"$HOME\"\n" + script);
         }
 
-        // The script is an argument, so its commands cannot read it as their input.
+        // Pass the script as an argument, so that its commands can't consume it from standard input.
         string text = Convert.ToBase64String(Encoding.UTF8.GetBytes("cd /root\n" + script));
         return Tool.RunLongProgramAsync("bash", null, "-c", $"{InNetwork(machine)} 'sudo bash -euc \"$(echo {text} | base64 -d)\"'");
     }

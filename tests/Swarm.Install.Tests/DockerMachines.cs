@@ -4,8 +4,8 @@ using System.Globalization;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Machines with a Docker Engine at its usual address. They are the private engines of eng/labs/engine.sh. Each has its own directories /run and
-/// /var/lib, and an address in a common network: <c>192.0.2.1</c> for the first machine.
+/// Machines with a Docker Engine at the default address, built on the private engines from eng/labs/engine.sh. Each has its own /run and
+/// /var/lib, and an address on a shared network, starting at <c>192.0.2.1</c>.
 /// </summary>
 internal sealed class DockerMachines : IMachines, IAsyncDisposable
 {
@@ -14,9 +14,9 @@ internal sealed class DockerMachines : IMachines, IAsyncDisposable
 
     private DockerMachines(string folder) => _folder = folder;
 
-    /// <summary>Starts the machines node-1, node-2 and so on.</summary>
+    /// <summary>Starts machines named node-1, node-2 and so on.</summary>
     /// <param name="count">The number of machines.</param>
-    /// <param name="folder">The folder in which scripts start.</param>
+    /// <param name="folder">The working directory for scripts.</param>
     public static async Task<DockerMachines> StartAsync(int count, string folder)
     {
         var machines = new DockerMachines(folder);
@@ -76,7 +76,7 @@ internal sealed class DockerMachines : IMachines, IAsyncDisposable
 
     private static string Holder(PrivateEngine engine) => File.ReadAllText(Path.Combine(engine.Root, "holder.pid")).Trim();
 
-    // The bridge is in the network of the first machine. This machine also uses a cable, because its own address must not be on a bridge.
+    // The bridge is in the first machine's namespace. That machine also connects by cable, because its own address must not be on a bridge.
     private async Task PrepareAsync(int number, PrivateEngine engine, PrivateEngine first)
     {
         string name = string.Create(CultureInfo.InvariantCulture, $"node-{number}");

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>Several machines on which a page can be tested.</summary>
+/// <summary>A set of machines on which to test a guide.</summary>
 internal interface IMachines
 {
-    /// <summary>Runs a script for bash as root. It starts in the folder with the files that users install.</summary>
-    /// <param name="machine">The name of the machine.</param>
-    /// <param name="script">The script. It ends at the first command that fails.</param>
+    /// <summary>Runs a bash script as root, in the folder that contains the release files.</summary>
+    /// <param name="machine">The machine name.</param>
+    /// <param name="script">The script. It stops at the first failing command.</param>
     Task<ToolResult> RunAsync(string machine, string script);
 }

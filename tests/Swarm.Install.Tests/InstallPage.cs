@@ -5,32 +5,32 @@ using System.Text.RegularExpressions;
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Runs the commands of docs/guides/install.md. A comment before each block names its machines: <c>&lt;!-- on: node-1 node-2 --&gt;</c>. The
-/// comment <c>&lt;!-- until: COMMAND --&gt;</c> after a block waits until this command succeeds on the same machines. As a reader does, the
-/// test replaces <c>SWMTKN-1-...</c> by the token for workers that an earlier command has printed.
+/// Runs the commands in docs/guides/install.md. A comment before each block names its machines: <c>&lt;!-- on: node-1 node-2 --&gt;</c>. A
+/// <c>&lt;!-- until: COMMAND --&gt;</c> comment after a block waits until that command succeeds on the same machines. Like a reader, the
+/// test replaces <c>SWMTKN-1-...</c> with the worker token that an earlier command printed.
 /// </summary>
 internal static partial class InstallPage
 {
     private static readonly string Text = File.ReadAllText(Path.Combine(Tool.Root, "docs", "guides", "install.md"));
 
-    /// <summary>Gets the blocks for which neither a machine nor a reason is given.</summary>
+    /// <summary>Gets the blocks that specify neither a machine nor a reason to skip them.</summary>
     public static IEnumerable<string> BlocksWithoutMachines =>
         Part()
             .Matches(Text)
             .Where(static p => p.Groups["code"].Success && !p.Groups["on"].Success && !p.Groups["reason"].Success)
             .Select(static p => p.Groups["code"].Value);
 
-    /// <summary>Finds the join token for workers in the output of commands. Empty if there is none.</summary>
+    /// <summary>Finds the worker join token in command output. Returns an empty string if there is none.</summary>
     public static string FindToken(string output) => WorkerToken().Match(output).Groups[1].Value;
 
-    /// <summary>Runs all commands of a chapter.</summary>
-    /// <param name="heading">The heading of the chapter.</param>
-    /// <param name="replaced">Replacements in the commands, for example of an address.</param>
+    /// <summary>Runs all commands in a section.</summary>
+    /// <param name="heading">The section heading.</param>
+    /// <param name="replaced">Replacements to apply to the commands, such as an address.</param>
     /// <returns>The output of all commands.</returns>
     public static Task<string> RunAsync(string heading, IMachines machines, params (string From, string To)[] replaced) =>
         RunTextAsync(GetChapter(heading), machines, replaced);
 
-    /// <summary>Runs all commands of a text with the same comments.</summary>
+    /// <summary>Runs all commands in a document that uses the same comment syntax.</summary>
     /// <returns>The output of all commands.</returns>
     public static async Task<string> RunTextAsync(string text, IMachines machines, params (string From, string To)[] replaced)
     {

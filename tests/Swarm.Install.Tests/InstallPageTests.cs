@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>Checks what the page says about its own commands.</summary>
+/// <summary>Checks the install guide's annotations on its commands.</summary>
 [Level(TestLevel.Fast)]
 public sealed class InstallPageTests
 {

@@ -2,7 +2,9 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>Follows docs/tutorials/operators.md on three machines with systemd.</summary>
-/// <remarks>The machines reach no registry. So the image nginx is made from Debian's package, and loaded after the first step.</remarks>
+/// <remarks>
+/// The machines can't reach a registry, so the nginx image is built from Debian's package and loaded after the first step.
+/// </remarks>
 [Needs(TestMachine.Root, "debootstrap", "systemd-nspawn", "ssh")]
 public sealed class OperatorTutorialTests
 {

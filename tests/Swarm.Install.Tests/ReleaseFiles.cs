@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>The files that users install. The script eng/release/release.sh creates them once for all tests.</summary>
+/// <summary>The release files that users install. eng/release/release.sh builds them once for all tests.</summary>
 internal static class ReleaseFiles
 {
     private static readonly Lazy<Task<string>> Created = new(CreateAsync);
     private static readonly SemaphoreSlim OneBuild = new(1);
 
-    /// <summary>Gets the folder with the files. The first call creates them.</summary>
+    /// <summary>Gets the folder that contains the files, building them on the first call.</summary>
     public static Task<string> GetFolderAsync() => Created.Value;
 
     /// <summary>Gets the path of a file.</summary>
@@ -18,10 +18,12 @@ internal static class ReleaseFiles
     public static Task ReleaseAsync(params string[] arguments) =>
         BuildAsync(Path.Combine(Tool.Root, "eng", "release", "release.sh"), arguments);
 
-    /// <summary>Runs a program that builds. Two builds of the same repository would change each other's files, so the second one waits.</summary>
+    /// <summary>
+    /// Runs a build. Builds are serialized, because two builds of the same repository would overwrite each other's files.
+    /// </summary>
     public static async Task BuildAsync(string program, params string[] arguments)
     {
-        // Without these variables, servers of the compiler would continue to run, and keep the output open.
+        // Without these variables, build servers would keep running and hold the output pipe open.
         var environment = new Dictionary<string, string> { ["MSBUILDDISABLENODEREUSE"] = "1", ["UseSharedCompilation"] = "false" };
         await OneBuild.WaitAsync();
         try

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Install.Tests;
 
-/// <summary>Builds the site. Its script fails after a warning or a broken link.</summary>
+/// <summary>Builds the documentation site. The script fails on any warning or broken link.</summary>
 public sealed class SiteTests
 {
     [Fact]

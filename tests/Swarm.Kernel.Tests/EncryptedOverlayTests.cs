@@ -7,7 +7,7 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests;
 
-/// <summary>Tests the entries of encrypted networks in a kernel with IPsec.</summary>
+/// <summary>Tests the kernel entries for encrypted networks, on a kernel with IPsec.</summary>
 public sealed class EncryptedOverlayTests : IAsyncDisposable
 {
     private readonly OverlayHosts _hosts = new(2);
@@ -32,7 +32,7 @@ public sealed class EncryptedOverlayTests : IAsyncDisposable
         Assert.All((uint[])[first.Id, second.Id], id => Assert.Equal(1, rules.Split($"=0x{id:x}\" -m policy").Length - 1));
         Assert.Empty(host.Networking.Repair().Changes);
 
-        // The next instance must find the entries of the previous one.
+        // The next instance must find the previous instance's entries.
         await host.Networking.DisposeAsync();
         host.Networking = host.Namespace.Run(static () => new HostNetworking());
         Assert.Empty(host.Networking.Apply(plain).Failures);

@@ -8,7 +8,7 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Kernel.Tests;
 
 /// <summary>
-/// Tests the client with the IPVS of the kernel, in a separate network namespace for each test. Compares the results with <c>ipvsadm</c>.
+/// Tests the client against the kernel's IPVS, in a separate network namespace per test, and compares the results with <c>ipvsadm</c>.
 /// </summary>
 public sealed class IpvsClientTests : IDisposable
 {

@@ -3,10 +3,10 @@ using System.Diagnostics;
 
 namespace Swarm.Kernel.Tests;
 
-/// <summary>Runs system tools, to compare their output with the results of the clients.</summary>
+/// <summary>Runs system tools, so that their output can be compared with the clients' results.</summary>
 internal static class Programs
 {
-    /// <summary>Runs a program. Fails if the program fails.</summary>
+    /// <summary>Runs a program that must succeed.</summary>
     /// <returns>The lines of its output.</returns>
     public static string[] Output(string program, params string[] arguments)
     {

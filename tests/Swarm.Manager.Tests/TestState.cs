@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests;
 
-/// <summary>A small store that tests change directly. It collects the changes until the next read.</summary>
+/// <summary>A small store that tests modify directly. Changes accumulate until they are read.</summary>
 internal sealed class TestState
 {
     private readonly SortedDictionary<string, IStoreObject> _objects = new(StringComparer.Ordinal);

@@ -21,7 +21,7 @@ public sealed class NetworkNamespaceTests
         Assert.Equal(before, Links());
     }
 
-    // These threads start the threads of the pool, which would then open all their sockets in the wrong namespace.
+    // Such threads start thread pool threads, which would then open all their sockets in the wrong namespace.
     [Fact]
     public void Run_FirstSocketAndProcess_LeaveNoThreadOfDotNetInTheNamespace()
     {
@@ -77,7 +77,7 @@ public sealed class NetworkNamespaceTests
     [Fact]
     public void Name_CanBeRemoved_AfterTheFirstOneOfAnotherProgram()
     {
-        // If another program calls ip netns for the first time, it can mount the folder on itself. This would hide existing names.
+        // The first time another program runs ip netns, it may mount the directory over itself, which would hide existing names.
         string name = $"swarm-test-{Environment.ProcessId}";
         NetworkNamespace.Create(name).Dispose();
         string folder = Assert.Single(File.ReadAllLines("/proc/self/mountinfo"), static l =>
@@ -137,7 +137,7 @@ public sealed class NetworkNamespaceTests
 
     private static string Identity() => File.ResolveLinkTarget("/proc/thread-self/ns/net", returnFinalTarget: false)!.Name;
 
-    // The file contains the links of the calling thread. The .NET API returns the links of the process.
+    // This file lists the calling thread's links, whereas the .NET API returns the process's links.
     private static string[] Links() =>
         [.. File.ReadLines("/proc/thread-self/net/dev").Skip(2).Select(static l => l.Split(':')[0].Trim()).Order(StringComparer.Ordinal)];
 }

@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Overload.Host;
 
-/// <summary>Keeps the calling thread, as careless code of an application does.</summary>
+/// <summary>Blocks the calling thread, as careless application code does.</summary>
 internal static class Blocker
 {
     private static readonly ManualResetEvent Never = new(initialState: false);
 
     public static void Sleep(int milliseconds) => Never.WaitOne(milliseconds);
 
-    /// <summary>Blocks for some time. It obeys the token within 100 ms.</summary>
+    /// <summary>Blocks for the given time. Observes cancellation within 100 ms.</summary>
     public static void BlockFor(BlockMode mode, int milliseconds, CancellationToken token)
     {
         double end = LabEvent.Now + (milliseconds / 1000.0);
@@ -19,7 +19,7 @@ internal static class Blocker
         }
     }
 
-    /// <summary>Blocks until a task has ended.</summary>
+    /// <summary>Blocks until a task completes.</summary>
     public static void BlockUntil(BlockMode mode, Task end)
     {
         if (mode == BlockMode.Result)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Overload.Host;
 
-/// <summary>Writes the log to the event file. With <see cref="Knobs.LogMilliseconds"/>, it is a slow synchronous sink with one lock.</summary>
+/// <summary>
+/// Writes the log to the event file. With <see cref="Knobs.LogMilliseconds"/>, it acts as a slow, synchronous sink behind a single lock.
+/// </summary>
 internal sealed class EventLoggerProvider(Recorder recorder, KnobFile knobs) : ILoggerProvider
 {
     private readonly Lock _sink = new();
@@ -12,7 +14,7 @@ internal sealed class EventLoggerProvider(Recorder recorder, KnobFile knobs) : I
 
     private void Write(string category, LogLevel level, EventId id, string message)
     {
-        // The entries of the handlers would only fill the file.
+        // The handlers' log entries would only clutter the file.
         if (!category.StartsWith("Swarm.Overload.", StringComparison.Ordinal))
         {
             recorder.Write(EventKind.Log, category, id.Id, text: $"{level}: {message}");

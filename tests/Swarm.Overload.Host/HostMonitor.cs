@@ -4,7 +4,9 @@ using Swarm.Hosting;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>Reads the knobs, and watches the node and the thread pool. It has its own thread, so it also works while the pool is blocked.</summary>
+/// <summary>
+/// Reads the knobs, and monitors the node and the thread pool. Runs on a dedicated thread, so it keeps working while the pool is blocked.
+/// </summary>
 internal sealed class HostMonitor(SwarmNode node, KnobFile knobs, Recorder recorder)
 {
     private const int PoisonSeconds = 2;

@@ -9,7 +9,7 @@ internal sealed record EndlessJob;
 
 internal sealed record BlockingJob(BlockMode Mode, int Milliseconds);
 
-/// <summary>Writes one entry to the log, and waits for 20 ms.</summary>
+/// <summary>Writes one log entry, and waits 20 ms.</summary>
 internal sealed class QuickHandler(Recorder recorder, KnobFile knobs, ILogger<QuickHandler> logger) : IJobHandler<QuickJob>
 {
     public Task HandleAsync(QuickJob job, JobAttempt attempt, CancellationToken cancellationToken) =>
@@ -38,7 +38,7 @@ internal sealed class EndlessHandler(Recorder recorder) : IJobHandler<EndlessJob
         );
 }
 
-/// <summary>Keeps the thread that calls it.</summary>
+/// <summary>Blocks the calling thread.</summary>
 internal sealed class BlockingHandler(Recorder recorder) : IJobHandler<BlockingJob>
 {
     public Task HandleAsync(BlockingJob job, JobAttempt attempt, CancellationToken cancellationToken) =>

@@ -5,7 +5,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>Counts in the checkpoint of its key.</summary>
+/// <summary>Keeps a counter in its key's checkpoint.</summary>
 internal sealed class KeyWorker(KeyContext key, Recorder recorder, KnobFile knobs) : BackgroundService
 {
     private const int CheckpointSeconds = 20;
@@ -14,14 +14,14 @@ internal sealed class KeyWorker(KeyContext key, Recorder recorder, KnobFile knob
 
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        // A real worker needs this CPU time for a connection with TLS, or to read its state.
+        // A real worker would spend this CPU time opening a TLS connection or reading its state.
         Thread.SpinWait(knobs.Current.StartSpins);
         return base.StartAsync(cancellationToken);
     }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // A real worker closes a connection here, with a synchronous call.
+        // A real worker would close a connection synchronously here.
         stoppingToken.Register(() => Blocker.Sleep(knobs.Current.CancelMilliseconds));
         long count = key.Checkpoint.Length == 0 ? 0 : long.Parse(key.Checkpoint, CultureInfo.InvariantCulture);
         return recorder.HoldAsync(new(Resource, key.FencingToken, count), () => CountAsync(count, stoppingToken), stoppingToken);
@@ -29,7 +29,7 @@ internal sealed class KeyWorker(KeyContext key, Recorder recorder, KnobFile knob
 
     private async Task CountAsync(long count, CancellationToken token)
     {
-        // The keys save in different seconds.
+        // Stagger the checkpoints across keys.
         for (int second = int.Parse(key.Key, CultureInfo.InvariantCulture); ; second++)
         {
             await Task.Delay(TimeSpan.FromSeconds(1), TimeProvider.System, token);

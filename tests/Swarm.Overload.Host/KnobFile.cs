@@ -11,7 +11,7 @@ internal sealed class KnobFile(string path, Recorder recorder)
 
     public Knobs Current => _current;
 
-    /// <summary>Gets a task that ends with <see cref="Knobs.AreRequestsReleased"/>.</summary>
+    /// <summary>Gets a task that completes when <see cref="Knobs.AreRequestsReleased"/> is set.</summary>
     public Task RequestsReleased => _released.Task;
 
     public void Read()

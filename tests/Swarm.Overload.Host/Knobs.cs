@@ -1,28 +1,30 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Overload.Host;
 
-/// <summary>Settings that a test changes while the hosts run. They are in a file, because a blocked host handles no request.</summary>
+/// <summary>
+/// Settings that a test changes while the hosts are running. They are kept in a file because a blocked host cannot handle requests.
+/// </summary>
 internal sealed record Knobs
 {
-    /// <summary>Gets a number that grows with each change.</summary>
+    /// <summary>Gets a number that increases with each change.</summary>
     public int Version { get; init; }
 
-    /// <summary>Gets whether each host enqueues quick requests.</summary>
+    /// <summary>Gets whether each host enqueues quick jobs.</summary>
     public bool IsProducing { get; init; }
 
-    /// <summary>Gets whether the blocked HTTP requests end. A process blocks no request after that.</summary>
+    /// <summary>Gets whether blocked HTTP requests are released. After that, the process blocks no more requests.</summary>
     public bool AreRequestsReleased { get; init; }
 
-    /// <summary>Gets the time that the log needs for each entry.</summary>
+    /// <summary>Gets how long it takes to write each log entry.</summary>
     public int LogMilliseconds { get; init; }
 
-    /// <summary>Gets the time for which a callback on the cancellation token of each key blocks.</summary>
+    /// <summary>Gets how long each key's cancellation callback blocks.</summary>
     public int CancelMilliseconds { get; init; }
 
-    /// <summary>Gets the CPU cost of the start of each key. 130,000 spins need about 5 ms.</summary>
+    /// <summary>Gets the CPU cost of starting each key. 130,000 spins take about 5 ms.</summary>
     public int StartSpins { get; init; }
 
-    /// <summary>Gets whether ungrouped jobs are enqueued without an id.</summary>
+    /// <summary>Gets whether ungrouped jobs are enqueued without an ID.</summary>
     public bool OmitsIds { get; init; }
 
     /// <summary>Gets the number of bytes added to each grouped job.</summary>

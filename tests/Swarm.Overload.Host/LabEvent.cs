@@ -4,22 +4,22 @@ using System.Globalization;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>The kinds of events. A hold is one attempt of a request, one term of a key or of leader-only work, or one use of a lock.</summary>
+/// <summary>The kinds of events. A hold is one job attempt, one term of a key or of leader-only work, or one use of a lock.</summary>
 internal enum EventKind
 {
-    /// <summary>A hold starts. Name: the resource. Number: the fencing token. Value: the checkpoint, or the position in the group.</summary>
+    /// <summary>A hold starts. Name: the resource. Number: the fencing token. Value: the checkpoint or group position.</summary>
     Start,
 
-    /// <summary>The cancellation token of a hold is canceled.</summary>
+    /// <summary>A hold's cancellation token is canceled.</summary>
     Cancel,
 
-    /// <summary>A hold ends with a success.</summary>
+    /// <summary>A hold completes successfully.</summary>
     Succeed,
 
-    /// <summary>A hold ends with an exception.</summary>
+    /// <summary>A hold throws an exception.</summary>
     Abort,
 
-    /// <summary>The cluster has acknowledged a request. Name: the resource.</summary>
+    /// <summary>The cluster has acknowledged a job. Name: the resource.</summary>
     Enqueued,
 
     /// <summary>The cluster has acknowledged a checkpoint. Name: the resource. Number: the fencing token. Value: the checkpoint.</summary>
@@ -28,7 +28,7 @@ internal enum EventKind
     /// <summary>The host has become the leader. Number: the term.</summary>
     Leader,
 
-    /// <summary>The host knows another number of managers than before. Number: this number.</summary>
+    /// <summary>The number of managers that the host knows has changed. Number: the new count.</summary>
     Managers,
 
     /// <summary>The host's role changed. Number: 1 for a manager, 0 for a worker.</summary>
@@ -37,35 +37,35 @@ internal enum EventKind
     /// <summary>The host received a broadcast message. Number: the sender.</summary>
     Received,
 
-    /// <summary>A work item still waits for a thread of the pool. Number: the seconds since it was queued.</summary>
+    /// <summary>A work item is still waiting for a thread pool thread. Number: the seconds since it was queued.</summary>
     PoolBlocked,
 
-    /// <summary>The host uses new knobs. Number: their version.</summary>
+    /// <summary>The host has applied new knobs. Number: their version.</summary>
     Knobs,
 
-    /// <summary>An entry of the log. Name: the category. Number: the event id. Text: the message.</summary>
+    /// <summary>A log entry. Name: the category. Number: the event ID. Text: the message.</summary>
     Log,
 
     /// <summary>The test pauses the host.</summary>
     Pause,
 
-    /// <summary>The test lets the host continue.</summary>
+    /// <summary>The test resumes the host.</summary>
     Resume,
 
     /// <summary>The host's process exited.</summary>
     Exit,
 
-    /// <summary>All work runs, and the test begins its fault.</summary>
+    /// <summary>All work is running, and the test injects its fault.</summary>
     Fault,
 
-    /// <summary>The test has ended its fault.</summary>
+    /// <summary>The test has cleared its fault.</summary>
     Healed,
 }
 
-/// <summary>One line of an event file. <see cref="EventKind"/> says what the fields mean.</summary>
+/// <summary>One line of an event file. <see cref="EventKind"/> documents what the fields mean.</summary>
 internal sealed record LabEvent(double Time, int Host, EventKind Kind, string Name = "", long Number = 0, long Value = 0, string Text = "")
 {
-    /// <summary>Gets the seconds of the monotonic clock, which all processes of a machine share.</summary>
+    /// <summary>Gets the time in seconds on the monotonic clock, which all processes on a machine share.</summary>
     public static double Now => Stopwatch.GetTimestamp() / (double)Stopwatch.Frequency;
 
     public static LabEvent Parse(string line)

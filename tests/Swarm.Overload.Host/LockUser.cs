@@ -4,7 +4,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>Uses two locks. All hosts take turns at the first one. One host keeps the second one until it loses it.</summary>
+/// <summary>Uses two locks. All hosts contend for the first, and one host holds the second until it loses it.</summary>
 internal sealed class LockUser(IClusterLocks locks, Recorder recorder) : BackgroundService
 {
     protected override Task ExecuteAsync(CancellationToken stoppingToken) =>

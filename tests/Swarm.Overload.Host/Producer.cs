@@ -4,7 +4,9 @@ using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>Enqueues 20 requests per second, also while earlier calls wait. Two groups get their next request after an acknowledgement.</summary>
+/// <summary>
+/// Enqueues 20 jobs per second, even while earlier calls are pending. Two groups get their next job only after an acknowledgment.
+/// </summary>
 internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knobs) : BackgroundService
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
@@ -12,7 +14,7 @@ internal sealed class Producer(IJobClient jobs, Recorder recorder, KnobFile knob
     private readonly string _process = Guid.NewGuid().ToString("N")[..8];
     private int _lastId;
 
-    /// <summary>Enqueues a request, and repeats the call until the cluster acknowledges it.</summary>
+    /// <summary>Enqueues a job, retrying until the cluster acknowledges it.</summary>
     public async Task EnqueueAsync<TRequest>(string kind, TRequest request, string? group, CancellationToken token)
     {
         var options = new EnqueueOptions { UniqueKey = NextId(), Group = group };

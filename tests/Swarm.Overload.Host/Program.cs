@@ -9,13 +9,13 @@ using Swarm.Overload.Host;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 IConfigurationSection lab = builder.Configuration.GetSection("Lab");
 
-// A P/Invoke searches libc itself. So LD_PRELOAD alone would not delay the fdatasync of the Raft log.
+// P/Invoke resolves symbols directly in libc, so LD_PRELOAD alone would not delay the Raft log's fdatasync.
 if (lab["SlowDiskLibrary"] is { } library)
 {
     NativeLibrary.SetDllImportResolver(Assembly.Load("Swarm.Unix"), (name, _, _) => name == "libc" ? NativeLibrary.Load(library) : 0);
 }
 
-// The monitor writes until the process ends, so nobody disposes the recorder.
+// The monitor writes until the process exits, so the recorder is never disposed.
 var recorder = new Recorder(lab.GetValue<int>("Host"), lab["Events"]!);
 var knobs = new KnobFile(lab["Knobs"]!, recorder);
 knobs.Read();

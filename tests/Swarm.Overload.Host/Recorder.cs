@@ -4,10 +4,10 @@ using System.Text;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>Writes the event file of this host. It needs no thread of the pool. Thread-safe.</summary>
+/// <summary>Writes this host's event file without using the thread pool. Thread-safe.</summary>
 internal sealed class Recorder(int host, string path) : IDisposable
 {
-    // Without a buffer, SIGKILL loses no event.
+    // Unbuffered, so that SIGKILL loses no events.
     private readonly FileStream _file = new(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite, bufferSize: 0);
     private readonly Lock _writing = new();
     private readonly ConcurrentDictionary<(string Resource, long FencingToken), CancellationToken> _uncancelled = new();
@@ -21,10 +21,10 @@ internal sealed class Recorder(int host, string path) : IDisposable
     public void Write(EventKind kind, string name = "", long number = 0, long value = 0, string text = "") =>
         Write(new LabEvent(LabEvent.Now, host, kind, name, number, value, text));
 
-    /// <summary>Runs work, and records its start, the cancellation of its token, and its end.</summary>
+    /// <summary>Runs work, and records when it starts, is canceled and finishes.</summary>
     public async Task HoldAsync(Hold hold, Func<Task> work, CancellationToken token)
     {
-        // The time is from before the check of the token. So a pause cannot make an early start look late.
+        // Take the timestamp before checking the token, so that a pause cannot make an early start look late.
         var start = new LabEvent(LabEvent.Now, host, EventKind.Start, hold.Resource, hold.FencingToken, hold.Value, hold.Group);
         bool isCancelled = token.IsCancellationRequested;
         Write(start);
@@ -48,7 +48,7 @@ internal sealed class Recorder(int host, string path) : IDisposable
         }
     }
 
-    /// <summary>Records the tokens that are canceled, but whose callbacks still wait for a thread.</summary>
+    /// <summary>Records tokens that are canceled, but whose callbacks are still waiting for a thread.</summary>
     public void FindCancellations()
     {
         foreach (((string resource, long fencingToken), CancellationToken token) in _uncancelled)
@@ -77,6 +77,6 @@ internal sealed class Recorder(int host, string path) : IDisposable
         }
     }
 
-    /// <summary>The fields of the event <see cref="EventKind.Start"/>.</summary>
+    /// <summary>The fields of the <see cref="EventKind.Start"/> event.</summary>
     internal sealed record Hold(string Resource, long FencingToken, long Value = 0, string Group = "");
 }

@@ -4,7 +4,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Overload.Host;
 
-/// <summary>A request that the recorder does not follow. It fills a queue, or ends its process.</summary>
+/// <summary>A job that the recorder does not track. It fills a queue or crashes its process.</summary>
 internal sealed record TrialJob(int Milliseconds, bool Crashes, string Text);
 
 internal sealed class TrialHandler : IJobHandler<TrialJob>
@@ -23,12 +23,12 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
         await Task.Delay(TimeSpan.FromMilliseconds(job.Milliseconds), TimeProvider.System, cancellationToken);
         if (job.Crashes)
         {
-            // The first process of a container ignores its own SIGKILL.
+            // PID 1 in a container ignores a SIGKILL that it sends to itself.
             Environment.Exit(1);
         }
     }
 
-    // Responds with the error that has ended the calls.
+    // Responds with the error that stopped the calls, if any.
     private static async Task<string> EnqueueAsync(
         IJobClient jobs,
         int count,
@@ -56,7 +56,7 @@ internal sealed class TrialHandler : IJobHandler<TrialJob>
         }
     }
 
-    // Writes each waiting job again, so the log gets as large as the queue.
+    // Rewrites each waiting job, so that the log grows as large as the queue.
     private static async Task RewriteAsync(IJobManager jobs)
     {
         await jobs.PauseKindAsync(nameof(TrialJob));

@@ -4,7 +4,7 @@ namespace Swarm.Raft.Hosting.Tests;
 /// <summary>A replicated number. Each command adds to it and returns the sum.</summary>
 internal sealed class Counter : RaftStateMachine, IRaftStateMachine
 {
-    /// <summary>Gets or sets what to do at the next membership change, before its caller gets the result.</summary>
+    /// <summary>Gets or sets a callback for the next membership change, which runs before the caller gets the result.</summary>
     public Action? OnNextChange { get; set; }
 
     public long Value { get; private set; }

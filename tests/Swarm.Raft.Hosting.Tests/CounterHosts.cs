@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Runs several applications in this process. Each has a <see cref="Counter"/>, and all are members of one group.</summary>
+/// <summary>Runs several in-process hosts that form one group, each with a <see cref="Counter"/>.</summary>
 internal sealed class CounterHosts : IAsyncDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("raft-hosts-").FullName;
@@ -27,18 +27,18 @@ internal sealed class CounterHosts : IAsyncDisposable
         return address;
     }
 
-    /// <summary>Gets or sets the time for which calls of later hosts wait for a leader.</summary>
+    /// <summary>Gets or sets how long calls wait for a leader. Applies to hosts started afterward.</summary>
     public TimeSpan RequestTimeout { get; set; } = TestLimits.Hang;
 
     public string? ForceNewGroup { get; set; }
 
-    /// <summary>Gets the messages that all members logged.</summary>
+    /// <summary>Gets the messages logged by all members.</summary>
     public ConcurrentQueue<string> Problems { get; } = new();
 
     /// <summary>Deletes the directory of a stopped member.</summary>
     public void LoseDirectory(ulong id) => Directory.Delete(Path.Combine(_home, $"{id}"), recursive: true);
 
-    /// <summary>Writes eight bytes behind the last record of a stopped member, and returns the file.</summary>
+    /// <summary>Writes eight bytes after a stopped member's last record, and returns the file's path.</summary>
     public string CorruptLogTail(ulong id)
     {
         string path = Directory.GetFiles(Path.Combine(_home, $"{id}"), "*.log").Max()!;
@@ -49,7 +49,7 @@ internal sealed class CounterHosts : IAsyncDisposable
         return path;
     }
 
-    /// <summary>Shortens the last file of a stopped member that matches a pattern. Without a length, it deletes the file.</summary>
+    /// <summary>Truncates a stopped member's last file that matches the pattern, or deletes it if no length is given.</summary>
     public void Shorten(ulong id, string pattern, int? length)
     {
         string path = Directory.GetFiles(Path.Combine(_home, $"{id}"), pattern).Max()!;
@@ -61,7 +61,7 @@ internal sealed class CounterHosts : IAsyncDisposable
         }
     }
 
-    /// <summary>Gives a stopped member another address.</summary>
+    /// <summary>Moves a stopped member to a new address.</summary>
     public void Move(ulong id) => _addresses.Remove(id);
 
     public void MoveTo(ulong id, string address) => _addresses[id] = address;
@@ -119,7 +119,7 @@ internal sealed class CounterHosts : IAsyncDisposable
         Kill(id);
     }
 
-    /// <summary>Closes a host without a clean stop.</summary>
+    /// <summary>Kills a host without a graceful shutdown.</summary>
     public void Kill(ulong id)
     {
         _hosts.Remove(id, out IHost? host);
@@ -132,7 +132,7 @@ internal sealed class CounterHosts : IAsyncDisposable
 
     public Task<long> ReadAsync(ulong id) => this[id].ReadAsync((Counter counter) => counter.Value).WaitAsync(TestLimits.Hang);
 
-    /// <summary>Returns the leader, as one member knows it.</summary>
+    /// <summary>Returns the leader as seen by one member.</summary>
     public async Task<ulong> GetLeaderAsync(ulong by)
     {
         ulong leader = 0;

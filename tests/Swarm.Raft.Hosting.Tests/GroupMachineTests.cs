@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Tests which entries of the log the state machine of the program receives.</summary>
+/// <summary>Tests which log entries reach the application's state machine.</summary>
 public sealed class GroupMachineTests
 {
     [Fact]
@@ -18,7 +18,7 @@ public sealed class GroupMachineTests
         Assert.True(machine.WaitForAsync(3).IsCompleted);
     }
 
-    /// <summary>Counts without a check of the entries, as a first program does.</summary>
+    /// <summary>Counts entries without inspecting them, as a naive application would.</summary>
     private sealed class EntryCounter : IRaftStateMachine
     {
         public int Count { get; private set; }

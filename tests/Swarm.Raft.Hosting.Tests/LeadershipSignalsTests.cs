@@ -24,7 +24,7 @@ public sealed class LeadershipSignalsTests
         Assert.Same(first, signals.Refresh());
         Assert.False(await entered.Task.WaitAsync(TestLimits.Hang));
 
-        // This member loses the leadership and regains it before anyone looks.
+        // This member loses leadership and regains it before anyone looks.
         state = (1, 3, true);
         RaftLeadership second = signals.Refresh()!;
         Assert.Equal((true, false, 3UL), (first.Lost.IsCancellationRequested, second.Lost.IsCancellationRequested, second.Term));

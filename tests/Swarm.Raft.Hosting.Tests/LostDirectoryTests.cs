@@ -47,7 +47,7 @@ public sealed class LostDirectoryTests
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
         await hosts.AddAsync(1, 1);
 
-        // Only the members 1 and 2 have these commands.
+        // Only members 1 and 2 have these commands.
         await hosts.StopAsync(3);
         for (int i = 0; i < 10; i++)
         {
@@ -60,12 +60,12 @@ public sealed class LostDirectoryTests
         await hosts.StartAsync(2, 1, 2, 3);
         await hosts.StartAsync(3, 1, 2, 3);
 
-        // The members 2 and 3 are a majority, but must wait for member 1.
+        // Members 2 and 3 are a majority, but must wait for member 1.
         Task<long> next = hosts.AddAsync(3, 1);
         await hosts.StartAsync(1, 1, 2, 3);
         Assert.Equal(12, await next);
 
-        // Member 2 has a new id and can vote again, so member 1 is no longer necessary.
+        // Member 2 has a new ID and can vote again, so member 1 is no longer needed.
         while (hosts[3].Members.ContainsKey(2) || !hosts[3].Members.ContainsKey(hosts[2].Id))
         {
             await hosts.AddAsync(3, 0);
@@ -80,7 +80,7 @@ public sealed class LostDirectoryTests
         Assert.Equal(13, await hosts.AddAsync(2, 1));
         Assert.Equal(13, await hosts.ReadAsync(3));
 
-        // It keeps its new id.
+        // It keeps its new ID.
         ulong id = hosts[2].Id;
         await hosts.StartAsync(1, 1, 2, 3);
         await hosts.StopAsync(2);
@@ -129,7 +129,7 @@ public sealed class LostDirectoryTests
             hosts.Kill(id);
         }
 
-        // The option works once, so nobody has to remove it before the next start.
+        // The option only takes effect once, so it doesn't have to be removed before the next start.
         hosts.ForceNewGroup = messages[1].Split('"')[1];
         await hosts.StartAsync(3, 1, 2, 3, 4);
         Assert.Equal(4, await hosts.AddAsync(3, 1));
@@ -166,7 +166,7 @@ public sealed class LostDirectoryTests
         hosts.Kill(2);
         hosts.LoseDirectory(1);
 
-        // With a wrong list of members, member 1 starts its own group.
+        // With the wrong member list, member 1 bootstraps its own group.
         await hosts.StartAsync(1, 1);
         await hosts.AddAsync(1, 7);
         await hosts.StartAsync(2, 1, 2);

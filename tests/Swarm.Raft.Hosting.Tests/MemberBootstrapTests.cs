@@ -3,7 +3,7 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Tests how members with empty directories start. Each test decides which member asks which other member, and when.</summary>
+/// <summary>Tests how members with empty directories bootstrap. Each test controls who queries whom, and when.</summary>
 public sealed class MemberBootstrapTests
 {
     private readonly SortedDictionary<ulong, string> _configured = new()
@@ -85,7 +85,7 @@ public sealed class MemberBootstrapTests
     [Fact]
     public void MemberThatAcceptedTheList_StartsWithIt_AlsoIfTheFirstMemberIsLost()
     {
-        // All accept the list of member 1, which then starts with member 2. Member 3 does not see that.
+        // Everyone accepts member 1's list, and member 1 then starts with member 2. Member 3 doesn't see this.
         AskAll();
         Ask(1, 2);
         Ask(1, 3);
@@ -217,7 +217,7 @@ public sealed class MemberBootstrapTests
     [Fact]
     public void LostMajority_OfTheFormerVoters_IsReported_IfTheirReplacementIsNotComplete()
     {
-        // Member 5 replaces member 1. Member 2 was lost before the others knew that.
+        // Member 5 replaces member 1. Member 2 was lost before the others found out.
         var members = new ConfState([2, 3, 4, 5], votersOutgoing: [1, 2, 3, 4]);
         ReportedMember[] reported = [.. members.AllIds().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
         MemberReport Create(ulong address, ulong id) =>
@@ -252,7 +252,7 @@ public sealed class MemberBootstrapTests
                 }.Encode()
             );
 
-        // Member 2 has an acknowledged entry, but does not know yet that it is committed. Member 4 cannot vote.
+        // Member 2 has an acknowledged entry, but doesn't know yet that it is committed. Member 4 cannot vote.
         MemberReport latest = MemberReport.FindLatest([
             Create(1, 8, 2, 9),
             Create(2, 7, 3, 8),

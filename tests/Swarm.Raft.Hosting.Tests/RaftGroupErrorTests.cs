@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Tests the messages of a group that cannot work.</summary>
+/// <summary>Tests the error messages of a group that cannot operate.</summary>
 public sealed class RaftGroupErrorTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("raft-errors-").FullName;
@@ -51,7 +51,7 @@ public sealed class RaftGroupErrorTests : IDisposable
         await group.StartAsync();
         await WaitForAsync(group, "2 of its 3 members cannot be reached: 2, 3.");
 
-        // This member never knew a leader. So its elections are not reported as a change.
+        // This member has never known a leader, so its elections aren't reported as a change.
         Assert.DoesNotContain(_log.Events, static e => e.Id == 803);
     }
 
@@ -189,14 +189,13 @@ public sealed class RaftGroupErrorTests : IDisposable
     {
         while (!(await ProposeAsync(group)).Message.Contains(text, StringComparison.Ordinal))
         {
-            // The members need some time to notice it.
+            // The members take a while to notice.
         }
     }
 
     private static Task<RaftException> ProposeAsync(RaftGroup group) =>
         Assert.ThrowsAsync<RaftException>(() => group.ProposeAsync(new byte[8]).WaitAsync(TestLimits.Hang));
 
-    // A member reports the same error if its log contradicts the log of the leader.
     private sealed class UnflushedMachine : RaftStateMachine
     {
         protected override byte[] Apply(ReadOnlySpan<byte> command) => [];
@@ -206,6 +205,7 @@ public sealed class RaftGroupErrorTests : IDisposable
         protected override void ReadSnapshot(Stream input) => input.ReadExactly(new byte[1]);
     }
 
+    // A member reports the same error if its log conflicts with the leader's.
     private sealed class ContradictingMachine : RaftStateMachine
     {
         protected override byte[] Apply(ReadOnlySpan<byte> command) => throw new RaftStateException("this member lost entries");

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.Raft.Hosting.Tests;
 
-/// <summary>Tests the registration of groups, and the errors for wrong options.</summary>
+/// <summary>Tests group registration and the errors for invalid options.</summary>
 public sealed class RaftGroupOptionsTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("raft-options-").FullName;

@@ -12,7 +12,7 @@ public sealed class RaftGroupTests
         await using CounterHosts hosts = await CounterHosts.StartAsync(1, 2, 3);
         for (ulong id = 1; id <= 3; id++)
         {
-            // On return, the state of the same member already includes the command.
+            // When the call returns, this member's state already includes the command.
             long sum = await hosts.AddAsync(id, 1);
             Assert.Equal(((long)id, (long)id), (sum, ((Counter)hosts[id].StateMachine).Value));
         }
@@ -78,7 +78,7 @@ public sealed class RaftGroupTests
         await using CounterHosts hosts = await CounterHosts.StartAsync(1);
         await hosts.AddAsync(1, 5);
 
-        // The order does not matter: the first new member starts before it is added, the second one after that.
+        // Order doesn't matter: the first new member starts before it is added, and the second starts afterward.
         await hosts.StartAsync(2);
         await hosts[1].AddMemberAsync(2, hosts.AddressOf(2)).WaitAsync(TestLimits.Hang);
         Task adding = hosts[2].AddMemberAsync(3, hosts.AddressOf(3));
@@ -96,7 +96,7 @@ public sealed class RaftGroupTests
         Assert.Equal(11, await hosts.ReadAsync(left[1]));
         Assert.Equal(left.Select(id => KeyValuePair.Create(id, hosts.AddressOf(id))), hosts[left[1]].Members);
 
-        // A repeated call is harmless. The id can never return.
+        // Removal is idempotent, and the ID can never be reused.
         await hosts[left[0]].RemoveMemberAsync(removed).WaitAsync(TestLimits.Hang);
         ArgumentException error = await Assert.ThrowsAsync<ArgumentException>(() =>
             hosts[left[0]].AddMemberAsync(removed, "127.0.0.1:1").WaitAsync(TestLimits.Hang)
@@ -111,7 +111,7 @@ public sealed class RaftGroupTests
         await hosts.AddAsync(1, 1);
         await hosts.StartAsync(2);
 
-        // The new member fails before it can vote.
+        // The new member crashes before it becomes a voter.
         var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ((Counter)hosts[1].StateMachine).OnNextChange = () =>
         {

@@ -7,7 +7,7 @@ public sealed class SessionTableTests
     private const int Expired = -(int)CommandStatus.Expired;
     private const int IdConflict = -(int)CommandStatus.IdConflict;
 
-    // Room for three session results, and for two command ids.
+    // Room for three session results, and for two command IDs.
     private static readonly SessionLimits Limits = new(Sessions: 2, SessionBytes: 200, Ids: 2, IdBytes: 100);
     private readonly ProposerSession _session = new(1);
     private SessionTable _table = new(Limits);

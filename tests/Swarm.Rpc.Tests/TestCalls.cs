@@ -3,13 +3,13 @@ using Grpc.Core;
 
 namespace Swarm.Rpc.Tests;
 
-/// <summary>Sends calls, and reads the results of calls that have ended.</summary>
+/// <summary>Makes calls and reads the results of completed ones.</summary>
 internal static class TestCalls
 {
     public static async Task<string> Call(IRpcConnection connection, string request, CallOptions options = default) =>
         await connection.Invoker.AsyncUnaryCall(TestNetwork.Unary, null, options, request);
 
-    // A call that has not ended when no work is left will never end.
+    // A call that hasn't completed once all work has drained never will.
     public static T Done<T>(Task<T> task)
     {
         Assert.True(task.IsCompleted, "the call did not end");

@@ -9,7 +9,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;
 
-/// <summary>A network with two hosts. One host serves a service with all four kinds of calls. One thread runs all mailboxes.</summary>
+/// <summary>A two-host network in which one host serves all four kinds of calls. A single thread runs all mailboxes.</summary>
 internal sealed class TestNetwork
 {
     public const string Address = "server:4242";
@@ -59,7 +59,7 @@ internal sealed class TestNetwork
     /// <summary>Gets what the services received, in order.</summary>
     public List<string> Seen { get; } = [];
 
-    /// <summary>Gets a gate with which a test can block the service.</summary>
+    /// <summary>Gets a gate that lets a test block the service.</summary>
     public TaskCompletionSource Gate { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public NodeCredentials Issue(string id, NodeRole role) => Ca.IssueCredentials(id, role, "c1", TimeSpan.FromDays(1), Clock.GetUtcNow());
@@ -187,7 +187,7 @@ internal sealed class TestNetwork
             )
             .Build();
 
-    // After each await, a service must continue in its mailbox and on the single thread.
+    // After every await, a service must resume in its mailbox, on the test's thread.
     private void CheckHere() => Assert.Same(ServerMailbox, SynchronizationContext.Current);
 
     internal sealed class ManualMailbox(string name, TestNetwork owner) : Mailbox
@@ -198,7 +198,7 @@ internal sealed class TestNetwork
 
         public override void Post(SendOrPostCallback d, object? state)
         {
-            // Only the single thread may post. A post from another thread means that code ran on the thread pool.
+            // Only the test's thread may post. A post from any other thread means that code ran on the thread pool.
             Assert.Equal(owner._thread, Environment.CurrentManagedThreadId);
             owner._queue.Enqueue((this, d, state));
         }

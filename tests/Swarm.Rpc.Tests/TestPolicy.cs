@@ -3,7 +3,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;
 
-/// <summary>Decides about each transmission with a function of the test. Default: delivers everything at once.</summary>
+/// <summary>Lets the test decide what happens to each transmission. By default, everything is delivered immediately.</summary>
 internal sealed class TestPolicy : ILinkPolicy
 {
     public Func<string, string, LinkDecision>? Decision { get; set; }

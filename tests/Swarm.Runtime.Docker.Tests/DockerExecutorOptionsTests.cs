@@ -26,7 +26,7 @@ public sealed class DockerExecutorOptionsTests
             { "CallTimeout", o => o.CallTimeout = TimeSpan.FromDays(1) },
             { "ReconnectDelay", o => o.ReconnectDelay = TimeSpan.Zero },
             { "StopGracePeriod", o => o.StopGracePeriod = TimeSpan.FromSeconds(-1) },
-#pragma warning disable CA1416 // Other systems reject this option, too.
+#pragma warning disable CA1416 // Other platforms also reject this option.
             { "SecretsDirectory", o => o.SecretsDirectory = "here" },
 #pragma warning restore CA1416
             { "MaxLogLineBytes", o => o.MaxLogLineBytes = 1 },

@@ -4,10 +4,9 @@ using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Tests;
 
-/// <summary>Checks that the READMEs of the executors list the real versions and options.</summary>
+/// <summary>Checks that the executor READMEs list the actual versions and options.</summary>
 public sealed partial class ExecutorsDocumentTests
 {
-    /// <summary>The root directory of the repository.</summary>
     [Fact]
     public void Versions_AreThoseThatAreChecked() =>
         Assert.Equal(

@@ -7,7 +7,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>
-/// Tests in which an agent ends and a new one starts. No task may run twice, no data may be lost, and other processes must not be affected.
+/// Tests a new agent taking over from a previous one. No task may run twice, no data may be lost, and other processes must not be affected.
 /// </summary>
 [Level(TestLevel.Long)]
 public sealed class AdoptionTests : IAsyncDisposable
@@ -92,7 +92,7 @@ public sealed class AdoptionTests : IAsyncDisposable
         await WaitAsync(controller);
         await _fixture.DetachAsync();
 
-        // The threads of a process have ids, too. The list contains the process itself and at least one more thread.
+        // Threads have IDs too. The list contains the process itself and at least one other thread.
         int thread = Directory
             .GetDirectories("/proc/self/task")
             .Select(static path => int.Parse(Path.GetFileName(path)))
@@ -143,8 +143,8 @@ public sealed class AdoptionTests : IAsyncDisposable
         await _fixture.DetachAsync();
         _fixture.Rewrite(old => old with { BootId = "11111111-2222-3333-4444-555555555555", TaskId = "t1" });
 
-        // The running process has the directory of t1 in its environment. The record moves to another task, so only its process id refers
-        // to the process.
+        // The running process has t1's directory in its environment. Move the record to another task, so that only its PID refers to the
+        // process.
         Directory.Move(Path.Combine(_fixture.TasksDirectory, "t1"), Path.Combine(_fixture.TasksDirectory, "t2"));
         _fixture.TakeOver();
         ITaskController adopted = _fixture.Controller(Shell("exit 0"), "t2");
@@ -161,7 +161,7 @@ public sealed class AdoptionTests : IAsyncDisposable
         await controller.PrepareAsync();
         await _fixture.DetachAsync();
 
-        // The supervisor ended without a report. Another process may reuse its id.
+        // The supervisor exited without reporting. Another process may reuse its PID.
         _fixture.Rewrite(static record => record with { BootId = ProcessTable.BootId, SupervisorPid = 1, SupervisorStartTime = 1 });
         _fixture.TakeOver();
         ITaskController again = _fixture.Controller(Shell("echo ran"));
@@ -205,7 +205,7 @@ public sealed class AdoptionTests : IAsyncDisposable
         await _fixture.DetachAsync();
         string record = Path.Combine(_fixture.TasksDirectory, "t1", "task.json");
         File.Move(record, record + ".moved");
-        Directory.CreateDirectory(record); // Reads of a directory fail.
+        Directory.CreateDirectory(record); // Reading a directory fails.
         _fixture.TakeOver();
         ITaskController controller = _fixture.Controller(spec);
 

@@ -216,7 +216,7 @@ public sealed class ExecTests : IAsyncDisposable
         Assert.Null(await ((ITaskUsageSource)task).MeasureAsync(Cancel));
     }
 
-    // The files have the format of a cgroup v2.
+    // The files use the cgroup v2 format.
     [Fact]
     public void Measure_Cgroup_DoesNotCountFilesThatTheKernelCanRemove()
     {

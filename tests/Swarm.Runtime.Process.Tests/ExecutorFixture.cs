@@ -9,7 +9,7 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>
-/// A process executor with its own state directory, and helper methods that run shell scripts as tasks. Stops all processes at the end.
+/// A process executor with its own state directory, and helpers that run shell scripts as tasks. Stops all processes on disposal.
 /// </summary>
 internal sealed class ExecutorFixture : IAsyncDisposable
 {
@@ -26,7 +26,7 @@ internal sealed class ExecutorFixture : IAsyncDisposable
             CgroupDirectory = "",
             DefaultUser = Environment.UserName,
         };
-        // Other users must be able to enter the directory to reach their own directories.
+        // Other users must be able to traverse this directory to reach their own.
         File.SetUnixFileMode(
             Options.StateDirectory,
             UnixFileMode.UserRead
@@ -44,7 +44,7 @@ internal sealed class ExecutorFixture : IAsyncDisposable
 
     public string TasksDirectory => Path.Combine(Options.StateDirectory, "tasks");
 
-    /// <summary>Simulates a crash and a restart of the agent.</summary>
+    /// <summary>Simulates an agent crash and restart.</summary>
     public async Task RestartAsync()
     {
         await Executor.DisposeAsync();
@@ -84,7 +84,7 @@ internal sealed class ExecutorFixture : IAsyncDisposable
         return controller;
     }
 
-    /// <summary>Runs a script until it ends and returns its output.</summary>
+    /// <summary>Runs a script to completion and returns its output.</summary>
     public async Task<string[]> OutputAsync(ProcessSpec spec, string id = "t1")
     {
         ITaskController controller = await StartAsync(spec, id);
@@ -129,13 +129,13 @@ internal sealed class ExecutorFixture : IAsyncDisposable
         );
     }
 
-    /// <summary>Makes a call that must fail, and returns the kind of the error.</summary>
+    /// <summary>Awaits a call that must fail, and returns the error kind.</summary>
     public static async Task<TaskControllerErrorKind> KindAsync(Task call) =>
         (await Assert.ThrowsAsync<TaskControllerException>(() => call)).Kind;
 
     public static bool IsAlive(string pid) => ProcessTable.Read(int.Parse(pid)) is { IsDead: false };
 
-    /// <summary>Waits until a process has ended.</summary>
+    /// <summary>Waits for a process to exit.</summary>
     public static unsafe void AwaitDeath(int pid)
     {
         using var handle = ProcessWatcher.OpenProcess(pid);

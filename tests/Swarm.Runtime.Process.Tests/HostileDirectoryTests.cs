@@ -7,7 +7,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process.Tests;
 
-/// <summary>A task replaces its directories with symbolic links while the agent works in them.</summary>
+/// <summary>A task replaces its directories with symbolic links while the agent is working in them.</summary>
 [Level(TestLevel.Long)]
 public sealed class HostileDirectoryTests : IDisposable
 {
@@ -72,7 +72,7 @@ public sealed class HostileDirectoryTests : IDisposable
         Assert.NotEqual(0, _swaps);
     }
 
-    // The credentials of a thread belong only to this thread, so the test needs no second process.
+    // Credentials are per thread, so the test doesn't need a second process.
     private void SwapAsUser(UserAccount? user, string[] folders)
     {
         if (user is not null)

@@ -7,7 +7,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
-/// <summary>Tests with hostile tasks, many tasks, and failures of the machine.</summary>
+/// <summary>Tests hostile tasks, large numbers of tasks, and machine failures.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root)]
 public sealed class HostileTests : IAsyncDisposable

@@ -8,7 +8,7 @@ using Swarm.Unix.Internal;
 namespace Swarm.Runtime.Process.Tests;
 
 /// <summary>
-/// A second process that starts a task and then waits until it is killed. It is this test program with a special environment variable.
+/// A second process that starts a task and then waits to be killed. It is this test executable, run with a special environment variable.
 /// </summary>
 internal static class KilledAgent
 {
@@ -18,8 +18,8 @@ internal static class KilledAgent
 
     public static ProcessSpec Spec => ExecutorFixture.Shell("trap 'exit 9' TERM; while :; do echo tick; sleep 0.02; done");
 
-    /// <summary>Starts the agent and waits until its task runs.</summary>
-    /// <returns>The process ids of the agent and its task.</returns>
+    /// <summary>Starts the agent and waits until its task is running.</summary>
+    /// <returns>The PIDs of the agent and its task.</returns>
     public static (int Agent, string Task) StartTask(string stateDirectory)
     {
         (var read, var write) = ProcessWatcher.Pipe();
@@ -51,12 +51,10 @@ internal static class KilledAgent
         /// <summary>The task is prepared.</summary>
         Prepared,
 
-        /// <summary>
-        /// The supervisor runs, but no record contains its process id. The agent blocks at this point until it is killed.
-        /// </summary>
+        /// <summary>The supervisor is running, but its PID hasn't been recorded. The agent blocks here until it is killed.</summary>
         Spawned,
 
-        /// <summary>The record contains the supervisor. The agent has not sent "go" yet.</summary>
+        /// <summary>The supervisor has been recorded, but the agent hasn't sent "go" yet.</summary>
         Recorded,
 
         /// <summary>The agent has sent "go" to the supervisor.</summary>
@@ -70,7 +68,7 @@ internal static class KilledAgent
     /// <summary>Gets the number of times the task ran.</summary>
     public static int Runs(string stateDirectory) => File.ReadAllLines(Path.Combine(stateDirectory, RunsName)).Length;
 
-    /// <summary>Starts an agent, kills it at the given point, and waits until it has ended.</summary>
+    /// <summary>Starts an agent, kills it at the given point, and waits for it to exit.</summary>
     public static async Task DieAtAsync(string stateDirectory, Point point)
     {
         string[] environment =

@@ -19,7 +19,7 @@ public sealed class NeighborTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _fixture.DisposeAsync();
 
-    // If the node does not run as root, it cannot change the user, so all tasks have its own user.
+    // A node that isn't running as root cannot switch users, so all tasks run as the node's user.
     private static string Expected => LibC.IsRoot ? "denied" : "done";
 
     [Theory]
@@ -57,7 +57,7 @@ public sealed class NeighborTests : IAsyncDisposable
             await victim.StartAsync();
             string[] words = (await SaidAsync(victim, "ready ")).Split(' ');
 
-            // The shell writes the results of redirections to the error output.
+            // The shell reports the outcome of redirections on stderr.
             ITaskController attacker = Create(
                 "attacker",
                 $"PID={words[0]} SECRETS={words[1]} DIR={words[2]} NAME={name}; exec 2>/dev/null; "
@@ -104,7 +104,7 @@ public sealed class NeighborTests : IAsyncDisposable
         ITaskController controller = Create("web", "echo user $(id -u); exec sleep 1000");
         await controller.PrepareAsync();
 
-        // The options do not change a prepared task, because its files belong to its user.
+        // The options don't affect a prepared task, because its user already owns its files.
         _fixture.Options.DefaultUser = Environment.UserName;
         await _fixture.RestartAsync();
         controller = Create("web", "echo user $(id -u); exec sleep 1000");

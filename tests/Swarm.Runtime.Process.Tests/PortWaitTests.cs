@@ -5,7 +5,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
-/// <summary>Tests tasks that are RUNNING only when they listen.</summary>
+/// <summary>Tests tasks that only become RUNNING once they are listening.</summary>
 [Level(TestLevel.Long)]
 public sealed class PortWaitTests : IAsyncDisposable
 {

@@ -8,7 +8,7 @@ namespace Swarm.Runtime.Process.Tests;
 public sealed class ProcessTreeTests
 {
     /// <summary>
-    /// A process that ends releases its memory first. During this time it runs, but its environment no longer names its task.
+    /// An exiting process releases its memory first. Meanwhile it is still alive, but its environment no longer names its task.
     /// </summary>
     [Fact]
     public async Task Kill_ProcessWithMuchMemory_HasEndedAfterwards()
@@ -21,7 +21,7 @@ public sealed class ProcessTreeTests
         start.Environment[ProcessPlanner.TaskDirectoryVariable] = marker;
         using var process = System.Diagnostics.Process.Start(start)!;
 
-        // The first byte arrives when all the memory is filled.
+        // The first byte arrives once all the memory has been filled.
         Assert.Equal(0, process.StandardOutput.BaseStream.ReadByte());
         await new ProcessTree(marker, null, new ProcessScanner()).KillAsync(
             0,

@@ -37,7 +37,7 @@ public sealed class ServiceUsersTests : IDisposable
         Assert.Equal(count / 2, ids.Distinct().Count());
         Assert.Equal(ids[..(count / 2)], ids[(count / 2)..]);
 
-        // The next agent finds the user in the record, also if the service would get another one now.
+        // The next agent finds the user in the record, even if the service would now get a different one.
         Directory.CreateDirectory(Path.Combine(_tasks, "t0"));
         new TaskRecord
         {
@@ -61,7 +61,7 @@ public sealed class ServiceUsersTests : IDisposable
         Assert.Equal(first, users.Reserve(Task("t2", "web")));
         Assert.NotEqual(users.Reserve(Task("t3", "")), users.Reserve(Task("t4", "")));
 
-        // Another node on the same machine can belong to another cluster, which has other services with these names.
+        // Another node on the same machine can belong to a different cluster, with unrelated services of the same names.
         var other = new ServiceUsers(Directory.CreateDirectory(Path.Combine(_tasks, "other")).FullName, NullLogger.Instance);
         Assert.NotEqual(first, other.Reserve(Task("t2", "web")));
     }
@@ -77,7 +77,7 @@ public sealed class ServiceUsersTests : IDisposable
             return;
         }
 
-        // For example a task of another node on this machine.
+        // For example, a task from another node on this machine.
         (SafeFileHandle read, SafeFileHandle write) = ProcessWatcher.Pipe();
         using (read)
         {
@@ -125,7 +125,7 @@ public sealed class ServiceUsersTests : IDisposable
             users.Reserve(Task("t7", "late"), [volumes[1]], new CancellationToken(canceled: true))
         );
 
-        // Earlier versions ran these tasks as nobody.
+        // Older versions run these tasks as nobody.
         File.WriteAllText(Path.Combine(volumes[2], "file"), "");
         Assert.Null(users.Reserve(Task("t5", "db"), [volumes[2], volumes[3]]));
         Assert.Equal(0u, FileStatus.Get(volumes[3]).User);

@@ -6,7 +6,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
-/// <summary>Tests tasks that run in their own network namespace. They need root.</summary>
+/// <summary>Tests tasks that run in their own network namespace. Requires root.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root)]
 public sealed class TaskNetworkTests : IAsyncLifetime
@@ -51,7 +51,7 @@ public sealed class TaskNetworkTests : IAsyncLifetime
             await LogsAsync(controller)
         );
 
-        // This process stays in the network of the machine.
+        // This process stays on the host network.
         Assert.NotEqual(expected, host);
         Assert.Equal(host, new FileInfo("/proc/self/ns/net").LinkTarget);
         Assert.Equal(resolvConf, await File.ReadAllTextAsync("/etc/resolv.conf"));

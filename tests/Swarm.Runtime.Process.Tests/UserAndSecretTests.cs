@@ -107,7 +107,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         Assert.Equal([work, "content", "written", "4"], await _fixture.OutputAsync(spec));
         Assert.Equal("80\n", File.ReadAllText(Path.Combine(_fixture.TasksDirectory, "t1", "run", "ports")));
 
-        // In another working directory, a relative path would lead to another file.
+        // In a different working directory, a relative path would point to the wrong file.
         ProcessSpec elsewhere = Shell("pwd; echo $SWARM_PORTS_FILE");
         elsewhere.User = spec.User;
         elsewhere.Dir = "/";

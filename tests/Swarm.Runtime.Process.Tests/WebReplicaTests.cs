@@ -6,7 +6,7 @@ using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 
 namespace Swarm.Runtime.Process.Tests;
 
-/// <summary>Runs the program of the walkthrough with the executor. The program selects its own port.</summary>
+/// <summary>Runs the walkthrough's program with the executor. The program picks its own port.</summary>
 [Level(TestLevel.Long)]
 public sealed class WebReplicaTests : IAsyncDisposable
 {
@@ -88,7 +88,7 @@ public sealed class WebReplicaTests : IAsyncDisposable
 
     private static async Task<PortConfig> PortAsync(ITaskController controller)
     {
-        // The handler is added before the first read, so no change between the two is missed.
+        // Subscribe before the first read, so that no change is missed in between.
         var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ((ITaskStatusNotifier)controller).StatusChanged += (_, _) => changed.TrySetResult();
         PortStatus? status = await ((IPortStatusSource)controller).GetPortStatusAsync();

@@ -107,7 +107,7 @@ public sealed class BaseClassTests
         TaskExitException ended = await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync());
         Assert.Equal((TaskExitException.UnknownExitCode, "task: the work was canceled"), (ended.ExitCode, ended.Message));
 
-        // An HTTP client reports its timeout in this way. The work may still run.
+        // This is how an HTTP client reports a timeout. The work may still be running.
         var slow = new OwnController(Mine) { WaitError = new OperationCanceledException("timeout", new TimeoutException()) };
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => slow.WaitAsync());
     }

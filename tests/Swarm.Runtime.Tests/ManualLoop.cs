@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Tests;
 
-/// <summary>Runs the work of all its mailboxes on the thread of the caller, on request, like a simulator.</summary>
+/// <summary>Runs all its mailboxes on the calling thread, on demand, like a simulator.</summary>
 internal sealed class ManualLoop(TimeProvider time) : IMailboxFactory
 {
     private readonly Queue<(Mailbox Box, SendOrPostCallback Work, object? State)> _queue = new();

@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Tests;
 
-/// <summary>Creates tasks for tests.</summary>
 internal static class RuntimeTestTasks
 {
     public static ClusterTask InProcess(string work, string id = "t1", params string[] args) =>

@@ -5,8 +5,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Scheduler.Tests;
 
 /// <summary>
-/// The cost of one placement must not grow with the number of nodes or waiting tasks. The tests compare allocated bytes, because they do
-/// not depend on the speed of the machine.
+/// The cost of a placement must not grow with the number of nodes or pending tasks. The tests compare allocated bytes, which do not depend
+/// on machine speed.
 /// </summary>
 public sealed class PlacementCostTests
 {
@@ -73,7 +73,7 @@ public sealed class PlacementCostTests
 
         for (int i = 0; i < 10; i++)
         {
-            // The old reason does not contain nodes that are not ready.
+            // The previous reason does not mention nodes that are not ready.
             queue.NodeChanged(Make.Node($"new{i}", cpus: 1, with: static n => n.Status.State = NodeStatus.Types.State.Unknown));
             Assert.Empty(Run(queue, Make.Now));
             queue.NodeChanged(Make.Node($"new{i}", cpus: 1));
@@ -132,7 +132,7 @@ public sealed class PlacementCostTests
     private static ClusterTask[] Tasks(string prefix, int count, Action<ClusterTask>? with = null) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending(prefix + i, slot: (ulong)i, with: with))];
 
-    // Some calls also enlarge collections. The minimum shows what each call needs.
+    // Some calls also resize collections. The minimum shows what every call needs.
     private static long MinAllocatedBytes(Action<int> call)
     {
         long min = long.MaxValue;

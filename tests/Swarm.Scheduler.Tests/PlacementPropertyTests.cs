@@ -22,7 +22,7 @@ public sealed class PlacementPropertyTests
                         nodeCount == 0 ? [] : [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
                     if (nodeCount > 0 && cluster.OneIn(2))
                     {
-                        // The tasks of one service often fail on this node.
+                        // One service's tasks fail frequently on this node.
                         string bad = cluster.Pick(nodes).Id;
                         old =
                         [
@@ -41,7 +41,7 @@ public sealed class PlacementPropertyTests
                     var placer = new TaskPlacer(set);
                     Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape()];
 
-                    // Each shape is used twice, because the second use can find remembered data.
+                    // Each shape is used twice, because the second use may hit cached data.
                     foreach ((string service, Action<ClusterTask> shape) in RandomCluster.Services.Zip([.. shapes, .. shapes]))
                     {
                         List<ClusterTask> group = cluster.Group(service, taskCount, shape);

@@ -119,7 +119,7 @@ public sealed class PlacementQueueTests
             }));
         Assert.Equal(["t: no suitable node (max replicas per node limit exceed on 1 node)"], Run());
 
-        // Another task uses the required resources. It receives the request to stop, and stops later.
+        // Another task holds the required resources. It is asked to stop, and does so later.
         Change(Make.On("a", "other", "db", with: Make.Reserving(1)));
         ClusterTask stopping = Make.On("a", "other", "db", with: Make.Reserving(1));
         stopping.DesiredState = TaskState.Shutdown;

@@ -145,7 +145,7 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
     private Task<HttpResponseMessage> PostAsync(string uri) =>
         _services.GetRequiredService<HttpClient>().PostAsync(new Uri(uri), null, TestContext.Current.CancellationToken);
 
-    // The name of the host says what it does.
+    // The host name determines the response.
     private sealed class Tasks(List<string> calls) : HttpMessageHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

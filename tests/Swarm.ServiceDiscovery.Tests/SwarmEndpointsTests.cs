@@ -7,7 +7,7 @@ using Swarm.ServiceDiscovery.Tests.Support;
 
 namespace Swarm.ServiceDiscovery.Tests;
 
-/// <summary>Follows a manager in memory.</summary>
+/// <summary>Tests watching an in-memory manager.</summary>
 public sealed class SwarmEndpointsTests
 {
     private static readonly EndpointQuery Web = new("web");

@@ -98,7 +98,7 @@ public sealed class StoreReaderTests
         editor.Put(null, Make.Task("a1", "s"));
         var before = new StoreView(1, editor.Freeze());
 
-        // The second search groups the objects. All searches must have the same result.
+        // The second search groups the objects. Every search must return the same result.
         for (int search = 1; search <= 3; search++)
         {
             Assert.Equal(["a1", "ab"], Find(before, "a"));

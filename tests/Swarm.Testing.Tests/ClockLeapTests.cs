@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests that somebody sets the clock of the machine while a cluster works. Timers and restart delays must not change.</summary>
+/// <summary>Tests changing the system clock while a cluster is running. Timers and restart delays must be unaffected.</summary>
 public sealed class ClockLeapTests
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(250);
@@ -61,7 +61,7 @@ public sealed class ClockLeapTests
         );
     }
 
-    // A machine whose clock can jump. Its timers and timestamps do not jump.
+    // A machine whose wall clock can jump, while its timers and timestamps stay monotonic.
     private sealed class Machine : TimeProvider
     {
         private long _set;

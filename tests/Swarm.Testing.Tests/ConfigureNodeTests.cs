@@ -7,7 +7,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests clusters whose nodes run work of the test's own program.</summary>
+/// <summary>Tests clusters whose nodes run work defined by the test itself.</summary>
 public sealed class ConfigureNodeTests
 {
     private readonly Channel<string> _reports = Channel.CreateUnbounded<string>();
@@ -90,7 +90,7 @@ public sealed class ConfigureNodeTests
                 Time = new FakeTimeProvider(),
                 ConfigureNode = node =>
                 {
-                    // The nodes start in the order of their names.
+                    // The nodes start in name order.
                     node.Services.AddSingleton(new Reports($"node-{++_programs}", _reports.Writer));
                     configure(node);
                 },

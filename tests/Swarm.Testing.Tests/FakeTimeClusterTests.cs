@@ -103,7 +103,7 @@ public sealed class FakeTimeClusterTests
             s.Get<Node>(silent.Id)!.Status.State == NodeStatus.Types.State.Down
         );
 
-        // The timeout is three heartbeat periods of 5 s after the last heartbeat. Each period varies by 10 %.
+        // The timeout is three 5 s heartbeat periods after the last heartbeat, with 10% jitter on each period.
         Assert.InRange(took, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(17));
         await WaitUntilAsync(cluster, TimeSpan.FromMinutes(1), s => Elsewhere(s, silent.Id).Length == 6);
         Assert.Equal([1UL, 2, 3, 4, 5, 6], Elsewhere(cluster.State, silent.Id).Select(t => t.Slot).Order().ToArray());
@@ -138,7 +138,7 @@ public sealed class FakeTimeClusterTests
             Elsewhere(s, id).Length == 6 && s.Get<Node>(id)!.Status.State == NodeStatus.Types.State.Down
         );
 
-        // The manager did not wait for the heartbeat timeout of 15 s.
+        // The manager did not wait for the 15 s heartbeat timeout.
         Assert.InRange(_time.GetUtcNow() - start, TimeSpan.Zero, TimeSpan.FromSeconds(12));
         Assert.Equal(StatusReason.NodeStopping, cluster.State.Get<Node>(id)!.Status.GetReason());
         Assert.Equal(NodeSpec.Types.Availability.Active, cluster.State.Get<Node>(id)!.Spec.Availability);

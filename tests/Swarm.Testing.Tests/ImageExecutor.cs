@@ -8,7 +8,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>An executor for containers that runs no tasks, but has images.</summary>
+/// <summary>A container executor that stores images but runs no tasks.</summary>
 internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INodeImages
 {
     private readonly SortedSet<string> _names = new(StringComparer.Ordinal);
@@ -21,7 +21,7 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     /// <summary>The digest of the last complete archive.</summary>
     public string Digest { get; private set; } = "";
 
-    /// <summary>Completed with the error that ended an incomplete archive.</summary>
+    /// <summary>Completes with the error that interrupted an archive transfer.</summary>
     public TaskCompletionSource<Exception> Interrupted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<IReadOnlyList<NodeImage>> ListAsync(

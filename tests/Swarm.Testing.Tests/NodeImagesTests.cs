@@ -10,7 +10,7 @@ using Swarm.Core;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Sends images through complete managers and agents. The executors only record what they receive.</summary>
+/// <summary>Sends images through real managers and agents. The executors only record what they receive.</summary>
 public sealed class NodeImagesTests : IAsyncLifetime
 {
     // More than the buffers between the client and the nodes can hold.
@@ -30,7 +30,7 @@ public sealed class NodeImagesTests : IAsyncLifetime
                 Managers = 3,
                 Workers = 1,
 
-                // With the real clock, a busy machine can cause an election, which ends the calls.
+                // With the real clock, a busy machine can trigger an election, which aborts the calls.
                 Time = new FakeTimeProvider(),
                 Executors = name => [_executors.GetOrAdd(name, static _ => new ImageExecutor())],
             }

@@ -17,7 +17,7 @@ using Swarm.Store;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests services that scale by themselves, on complete nodes with virtual time.</summary>
+/// <summary>Tests autoscaling on full nodes in virtual time.</summary>
 public sealed class ScalingTests
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(20);
@@ -97,7 +97,7 @@ public sealed class ScalingTests
         _queue = 300;
         await RunsAsync(cluster, "web", 6);
 
-        // The docker command sends the spec and the version that it has read.
+        // The Docker CLI sends the spec along with the version it read.
         await UpdateAsync(cluster, read, ServiceBuilder.From(read.Spec).Label("team", "a"));
         Assert.Equal((6UL, true), Scaling(cluster));
         SwarmException late = await Assert.ThrowsAsync<SwarmException>(() => UpdateAsync(cluster, read, read.Spec));

@@ -9,7 +9,9 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests that the work of a program spreads over three hosts without a command: six copies, and three kinds of leader-only work.</summary>
+/// <summary>
+/// Tests that an application's work (six replicas and three kinds of leader-only work) spreads across three hosts automatically.
+/// </summary>
 public sealed class SpreadingWorkTests
 {
     private readonly Ledger _ledger = new();
@@ -90,7 +92,7 @@ public sealed class SpreadingWorkTests
         return cluster;
     }
 
-    // The first host gets all work. Then two hosts join.
+    // The first host gets all the work, then two more hosts join.
     private async Task<TestCluster> StartAsync()
     {
         TestCluster cluster = await TestCluster.StartAsync(

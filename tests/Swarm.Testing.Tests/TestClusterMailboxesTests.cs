@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests the description of the work that keeps a cluster busy.</summary>
+/// <summary>Tests the diagnostics that describe which work is keeping a cluster busy.</summary>
 public sealed class TestClusterMailboxesTests
 {
     private readonly TestClusterMailboxes _mailboxes = new(TimeProvider.System);
@@ -16,7 +16,7 @@ public sealed class TestClusterMailboxesTests
         blocked.Post(released.Wait);
         blocked.Post(static () => { });
 
-        // The work items of a mailbox run one after the other. So the first one has finished when the second one runs.
+        // A mailbox runs its work items sequentially, so the first has finished by the time the second runs.
         Mailbox busy = _mailboxes.Create("busy");
         busy.Post(static () => { });
         string work = await busy.InvokeAsync(_mailboxes.DescribeWork);

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests clusters with several managers that are killed, stopped and started again.</summary>
+/// <summary>Tests multi-manager clusters whose managers are killed, stopped and restarted.</summary>
 public sealed class TestClusterManagersTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests that a wait with the real clock also notices changes without a commit.</summary>
+/// <summary>Tests that a wait on the real clock also notices changes that involve no commit.</summary>
 public sealed class TestClusterWaitTests
 {
     [Fact]
@@ -15,7 +15,7 @@ public sealed class TestClusterWaitTests
         int looks = 0;
         Task waiting = cluster.WaitUntilAsync("the workload has changed", _ => ++looks > 1);
 
-        // This raises the event of the workload without a commit.
+        // Raises the workload's event without a commit.
         cluster.Workload.RaiseChanged();
 
         await waiting.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);

@@ -162,7 +162,7 @@ public sealed class DirectoryHandleTests : IDisposable
         }
     }
 
-    // A path of this tree is longer than the kernel accepts, and the names are not valid UTF-8.
+    // This tree has a path longer than the kernel accepts, and its names are not valid UTF-8.
     [Fact]
     public void Delete_DeepTreeWithClosedDirectories_DeletesAll()
     {

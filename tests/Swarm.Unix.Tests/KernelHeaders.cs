@@ -7,13 +7,13 @@ using Swarm.Unix.Internal;
 namespace Swarm.Unix.Tests;
 
 /// <summary>
-/// Compares constants with the kernel headers of an architecture. The C preprocessor evaluates them, so no compiler and no machine of this
-/// architecture is necessary.
+/// Compares constants with an architecture's kernel headers. The C preprocessor evaluates them, so this needs neither a compiler nor a
+/// machine of that architecture.
 /// </summary>
 internal static class KernelHeaders
 {
-    // The headers of this machine are in Debian's package linux-libc-dev. Those of the other architecture are in
-    // linux-libc-dev-arm64-cross or linux-libc-dev-amd64-cross.
+    // The native headers are in Debian's linux-libc-dev package. Those for the other architecture are in linux-libc-dev-arm64-cross or
+    // linux-libc-dev-amd64-cross.
     private static readonly string[][] X64 =
     [
         ["/usr/include/x86_64-linux-gnu", "/usr/include"],
@@ -51,13 +51,13 @@ internal static class KernelHeaders
             .Where(static field => field.IsLiteral)
             .Select(static field => (field.Name, Convert.ToInt64(field.GetRawConstantValue(), CultureInfo.InvariantCulture)));
 
-    /// <summary>Gets the constants of a CPU.</summary>
+    /// <summary>Gets the constants for a CPU architecture.</summary>
     public static IEnumerable<(string Name, long Value)> Constants(ArchitectureConstants constants) =>
         typeof(ArchitectureConstants)
             .GetProperties(BindingFlags.Public | BindingFlags.Instance)
             .Select(property => (property.Name, Convert.ToInt64(property.GetValue(constants), CultureInfo.InvariantCulture)));
 
-    /// <summary>Returns a line for each constant that is missing in the headers or has another value there.</summary>
+    /// <summary>Returns a line for each constant that is missing from the headers or has a different value there.</summary>
     public static string FindDifferences(bool isArm64, IEnumerable<(string Name, long Value)> constants)
     {
         string[]? folders = (isArm64 ? Arm64 : X64).FirstOrDefault(static f => File.Exists(Path.Combine(f[0], "asm/unistd.h")));

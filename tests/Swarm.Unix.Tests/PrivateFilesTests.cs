@@ -5,7 +5,7 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Unix.Tests;
 
-/// <summary>Tests the file functions that work on all systems.</summary>
+/// <summary>Tests the cross-platform file helpers.</summary>
 public sealed class PrivateFilesTests : IDisposable
 {
     private readonly string _root = Directory.CreateTempSubdirectory("swarm-private-").FullName;
@@ -40,7 +40,7 @@ public sealed class PrivateFilesTests : IDisposable
     [Fact]
     public void Restrict_FileThatAllCanRead_IsOnlyForItsOwner()
     {
-        // Wine always adds the rules of the directory.
+        // Wine always adds the directory's access rules.
         PrivateFiles.CreateDirectory(At("own"));
         string path = At("own/open");
         File.WriteAllText(path, "");

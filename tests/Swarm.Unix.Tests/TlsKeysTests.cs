@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.Unix.Tests;
 
-/// <summary>Tests how keys are loaded, and the steps that Windows needs. These also work on other systems.</summary>
+/// <summary>Tests key loading, including the steps that Windows needs, which also work on other platforms.</summary>
 public sealed class TlsKeysTests
 {
     [Fact]
@@ -37,7 +37,7 @@ public sealed class TlsKeysTests
             Assert.True(SignsFor(loaded, intact));
         }
 
-        // The check of an RSA key is slow. This step still reaches each of its numbers.
+        // Validating an RSA key is slow. This stride still hits each of its numbers.
         for (int i = 0; i < content.Length; i += isRsa ? 100 : 1)
         {
             byte[] damaged = [.. content];
@@ -82,7 +82,7 @@ public sealed class TlsKeysTests
         }
     }
 
-    // RFC 7292, without a password. So no checksum detects the corruption.
+    // RFC 7292 without a password, so there is no checksum to detect the corruption.
     private static byte[] CreatePkcs12(byte[] certificate, byte[] pkcs8)
     {
         const string Data = "1.2.840.113549.1.7.1";

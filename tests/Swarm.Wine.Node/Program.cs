@@ -11,7 +11,7 @@ using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Samples.Swarmctl;
 
-// The value of --socket is the address that the node got with --Control.
+// The value of --socket is the address that was passed to the node as --Control.
 if (args is ["swarmctl", .. string[] command])
 {
     static SwarmClient Connect(string address) => new(new PlainConnection(address, RpcTrust.Unverified).Invoker);

@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Swarm.Wine.Tests;
 
 /// <summary>
-/// Runs whole nodes as Windows programs under Wine. Their processes, files, locks and TCP connections are real. Their certificates are
-/// simulated, and they have no TLS.
+/// Runs complete nodes as Windows programs under Wine. Their processes, files, locks and TCP connections are real, but their certificates
+/// are simulated and they don't use TLS.
 /// </summary>
 [SupportedOSPlatform("linux")]
 [Needs(TestMachine.Root, "apt-get")]
@@ -17,7 +17,7 @@ public sealed class WindowsNodeTests : IAsyncDisposable
     private static readonly string Wine = Path.Combine(TestMachine.Repository, "eng", "labs", "wine.sh");
     private static readonly string Program = TestMachine.BuiltProgram("Swarm.Wine.Node") + ".dll";
 
-    // The programs see only the repository. The name has a space and a letter outside of ASCII, as many home directories on Windows have.
+    // The programs can only see the repository. Like many Windows home directories, the name has a space and a non-ASCII letter.
     private readonly string _folder = Path.Combine("artifacts", "wine-nodes", $"Jörg {Guid.NewGuid():N}");
     private readonly List<NodeProcess> _processes = [];
 
@@ -78,7 +78,7 @@ public sealed class WindowsNodeTests : IAsyncDisposable
             "services:\r\n  web:\r\n    image: nginx\r\n    volumes: [/srv/data:/data]\r\n"
         );
 
-        // The folder of swarmctl itself can have machine code for Linux.
+        // swarmctl's own output folder may contain native code for Linux.
         string swarmctl = Path.Combine(Path.GetDirectoryName(TestMachine.BuiltProgram("Swarm.Wine.Node"))!, "swarmctl.dll");
 
         Assert.Contains(

@@ -50,7 +50,7 @@ public sealed class NetworkCheckExecutorTests
 
         string result = Assert.Single(await RunAsync(tasks, $"address {TwoTasks.OtherAddress}"));
 
-        // A cable accepts up to 4 bytes more than the MTU, and the search is not exact.
+        // The link accepts up to 4 bytes more than the MTU, and the search is approximate.
         int size = int.Parse(result.Split(' ')[2], CultureInfo.InvariantCulture);
         Assert.InRange(size, 1390, 1404);
         Assert.EndsWith($"packets larger than {size} bytes are dropped", result, StringComparison.Ordinal);

@@ -12,8 +12,7 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Agent.Networking.Tests.Checks;
 
 /// <summary>
-/// Two tasks in their own network namespaces, connected by a cable. The first task has a DNS server that knows the second task as
-/// <c>web.front</c>.
+/// Two tasks in separate, directly linked network namespaces. The first has a DNS server that resolves the second as <c>web.front</c>.
 /// </summary>
 internal sealed class TwoTasks : ITaskNetworks, IAsyncDisposable
 {

@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Agent.Networking.Tests.Docker;
 
-/// <summary>Tests how a node waits for its manager. The clock stands still, so only a notification can end a wait.</summary>
+/// <summary>Tests how a node waits for its manager. The clock is frozen, so only a notification can complete a wait.</summary>
 public sealed class AttachmentAddressesTests : IAsyncDisposable
 {
     private readonly FakeContainerHost _host = new();

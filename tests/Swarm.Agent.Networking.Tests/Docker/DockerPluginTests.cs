@@ -47,7 +47,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         await ConnectAsync("aaaaaaaaaaaa1", "10.0.1.5/24", network.EndpointOptions["swarm.ext.v1.task.id"]);
         Assert.Equal("task1", _host.Links["aaaaaaaaaaaa1"].Owner);
 
-        // Somebody deletes the link of the container. The kernel part of the node creates another one.
+        // Someone deletes the container's link, and the node's kernel layer creates a new one.
         Assert.Empty(_plugin.Disconnected);
         _host.MachineLinks.Add(_host.Links["aaaaaaaaaaaa1"].Link);
         Assert.Equal(["aaaaaaaaaaaa1"], _plugin.Disconnected);
@@ -131,7 +131,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         Assert.Equal(20, _host.Links.Count);
         Assert.Equal(20, _plugin.Endpoints.Count);
 
-        // The engine was killed, and reports no end of containers.
+        // The engine was killed, so it never reports that the containers stopped.
         await _plugin.RemoveEndpointsAsync([.. _plugin.Endpoints.Take(1)], Cancel);
         foreach (string address in addresses)
         {
@@ -243,7 +243,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
     [Fact]
     public async Task Networks_InTheEngine_DescribeThePluginForTheTimeWithoutTheNode()
     {
-        // An engine reads the address only if there is no socket. With an address that is not valid, it does not wait.
+        // An engine only reads the address if there is no socket. An invalid address keeps it from waiting.
         string file = Path.Combine(_directory, "specs", "swarm-n1.json");
         Assert.False(File.Exists(file));
         await CreateNetworkAsync();
@@ -260,7 +260,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
     [Fact]
     public async Task Start_WithoutPluginFolder_RejectsTasksWithTheReason()
     {
-        // A file has the name of the folder.
+        // A file is in the way of the directory.
         string file = Path.Combine(_directory, "file");
         await File.WriteAllTextAsync(file, "", Cancel);
         await using var plugin = new DockerPlugin(
@@ -346,7 +346,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
     private async Task<string> RequestAddressAsync(string address) =>
         (string)(await CallAsync("IpamDriver.RequestAddress", $$"""{"PoolID":"net1/10.0.1.0/24","Address":"{{address}}"}"""))["Address"]!;
 
-    // The engine sends the options that the creator of the container has set. Users' containers have no task.
+    // The engine passes on the options that the container was created with. User containers have no task.
     private Task<JsonObject> CreateEndpointAsync(string endpoint, string address, string? taskId = null)
     {
         string options = taskId is null ? "{}" : $$"""{"swarm.ext.v1.task.id":"{{taskId}}"}""";

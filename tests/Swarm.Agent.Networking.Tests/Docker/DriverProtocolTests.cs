@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Agent.Networking.Tests.Docker;
 
-/// <summary>Sends the requests of a Docker Engine 20.10 to the driver, in the order in which the engine sends them.</summary>
+/// <summary>Replays the requests of Docker Engine 20.10 against the driver, in their original order.</summary>
 public class DriverProtocolTests
 {
     private const string EngineNetwork = "7d86d31b1478e7cca9ebed7e73aa0fdeec46c5ca29497431d3007d2d9e15ed99";
@@ -158,7 +158,7 @@ public class DriverProtocolTests
         Assert.Equal(new DriverStep.Attach("net1", IPNetwork.Parse("10.0.1.0/24"), null), HandleAddress(""));
         Assert.Equal(new DriverStep.Attach("net1", IPNetwork.Parse("10.0.1.0/24"), _address), HandleAddress("10.0.1.5"));
 
-        // Tasks have their address already. After a restart, only the stream with the content of the network contains it.
+        // Tasks already have an address. After a restart, it is only available from the network content stream.
         _tasks.Add(TaskWith("task1", "service1", "10.0.1.5/24"));
         Assert.Equal("""{"Address":"10.0.1.5/24"}""", RequestAddress("10.0.1.5"));
         Assert.Equal("{}", Respond("IpamDriver.ReleaseAddress", """{"PoolID":"net1/10.0.1.0/24","Address":"10.0.1.5"}"""));
@@ -176,7 +176,7 @@ public class DriverProtocolTests
         Assert.Equal("/var/run/docker/netns/0a1b2c3d4e5f", endpoint.Owner);
         Assert.Equal(_driver.EngineDnsServers, endpoint.DnsServers);
 
-        // Only the first network of a container gets the queries for names.
+        // Only a container's first network handles its DNS queries.
         _state.Endpoints["aaaaaaaaaaaa"] = _state.Endpoints[Endpoint] with { Sandbox = null };
         Assert.Empty(
             Assert
@@ -216,7 +216,7 @@ public class DriverProtocolTests
         )!;
         Assert.Equal("task1", Assert.Single(saved.Endpoints).Value.ToContainer(Endpoint).Owner);
 
-        // The engine does not create its networks again. Without the state, the address of the task shows the network.
+        // The engine doesn't re-create its networks. If the state is lost, the task's address identifies the network.
         _driver = new DockerNetworkDriver("swarm-n1", isStateLost ? new DriverState() : saved);
         _tasks.Add(TaskWith("task2", "service1", "10.0.1.5/24"));
         Assert.Equal("""{"Interface":{"MacAddress":"02:42:0a:00:01:05"}}""", CreateEndpoint(task: "task2"));

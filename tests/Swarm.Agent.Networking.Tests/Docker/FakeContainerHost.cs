@@ -7,9 +7,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Agent.Networking.Tests.Docker;
 
-/// <summary>
-/// The networks of a node, and a manager that assigns addresses in the network <c>net1</c>. Stores the links instead of creating them.
-/// </summary>
+/// <summary>A node's networks, and a manager that assigns addresses in <c>net1</c>. Records links instead of creating them.</summary>
 internal sealed class FakeContainerHost : CallInvoker, IContainerHost
 {
     private readonly ConcurrentDictionary<string, NetworkTask> _tasks = new(StringComparer.Ordinal);
@@ -22,16 +20,16 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
 
     public IReadOnlyList<NetworkTask> Tasks => [.. _tasks.Values.OrderBy(static t => t.Id, StringComparer.Ordinal)];
 
-    /// <summary>The endpoints that are connected now.</summary>
+    /// <summary>The currently connected endpoints.</summary>
     public ConcurrentDictionary<string, ContainerEndpoint> Links { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The links that are on the machine and not in a container.</summary>
+    /// <summary>The links that are on the host rather than in a container.</summary>
     public HashSet<string> MachineLinks { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Called after the tasks have changed.</summary>
     public Action OnChanged { get; set; } = static () => { };
 
-    /// <summary>The error of the next request for an address. Null for none.</summary>
+    /// <summary>The error for the next address request, or null.</summary>
     public Status? Rejection { get; set; }
 
     public static NodeNetwork Create(string id, string name, bool isAttachable) =>
@@ -60,7 +58,7 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
     /// <summary>Starts a session with the manager.</summary>
     public void Connect() => _manager.Set(this);
 
-    /// <summary>Ends the session with the manager.</summary>
+    /// <summary>Closes the session with the manager.</summary>
     public void Disconnect() => _manager.Remove(this);
 
     public IReadOnlySet<string> GetLinks() => MachineLinks;

@@ -47,7 +47,7 @@ public sealed class PluginFolderTests : IDisposable
         return socket;
     }
 
-    // A closed socket deletes its file, but a killed program does not. So the file gets another name before.
+    // Closing a socket deletes its file, whereas a killed process leaves it behind. Renaming the file first simulates that.
     private void Kill(string name)
     {
         using Socket socket = Listen("new");

@@ -35,7 +35,7 @@ public sealed class SandboxWatchTests
         }
     }
 
-    /// <summary>Ends each delay immediately. Supports one delay at a time.</summary>
+    /// <summary>Completes every delay immediately. Supports one delay at a time.</summary>
     private sealed class SkippedTime : TimeProvider
     {
         public TimeSpan Skipped { get; private set; }

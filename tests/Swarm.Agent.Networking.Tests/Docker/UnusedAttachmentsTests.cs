@@ -29,7 +29,7 @@ public class UnusedAttachmentsTests
         Assert.Empty(unused.GetDue(_tasks, used, _start));
         Assert.Empty(unused.GetDue(_tasks, used, _start.AddMinutes(4)));
 
-        // The container was connected in the meantime, so its time starts again.
+        // The container was connected in the meantime, so its timer restarts.
         Assert.Empty(unused.GetDue(_tasks, new HashSet<string> { "a", "b" }, _start.AddMinutes(5)));
         Assert.Empty(unused.GetDue(_tasks, used, _start.AddMinutes(6)));
         Assert.Equal(["a"], unused.GetDue(_tasks, used, _start.AddMinutes(11)));

@@ -3,7 +3,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Networking.Tests.Following;
 
-/// <summary>Tests with real agents and a real manager that tasks stop only after all nodes know it.</summary>
+/// <summary>Tests, with real agents and a real manager, that a task stops only after every node has been notified.</summary>
 public sealed class DrainSimulationTests
 {
     private const int Nodes = 5;

@@ -15,8 +15,8 @@ using Swarm.Testing;
 namespace Swarm.Agent.Networking.Tests.Following;
 
 /// <summary>
-/// A manager and several agents under simulated time. The test writes nodes and tasks with their addresses, as an allocator does. The world
-/// records each task that must stop while a node still sends new connections to it.
+/// A manager and several agents in simulated time. The test writes nodes and tasks with their addresses, as an allocator would. Records
+/// every task that is told to stop while a node is still routing new connections to it.
 /// </summary>
 #pragma warning disable CA1001 // The writer runs only in the simulation, which ends with the test.
 internal sealed class DrainWorld
@@ -64,10 +64,10 @@ internal sealed class DrainWorld
     /// <summary>The tasks that received a stop request.</summary>
     public List<string> Stopped { get; } = [];
 
-    /// <summary>The tasks that received a stop request while a node still sent new connections to them.</summary>
+    /// <summary>The tasks that received a stop request while a node was still routing new connections to them.</summary>
     public List<string> StoppedTooEarly { get; } = [];
 
-    /// <summary>Starts a task on a node, and waits until all nodes send connections to it.</summary>
+    /// <summary>Starts a task on a node, and waits until all nodes route connections to it.</summary>
     public void StartTask(string id, int node)
     {
         Write(transaction =>
@@ -80,11 +80,11 @@ internal sealed class DrainWorld
         Until(() => Array.TrueForAll(_networks, n => n.SendsConnectionsTo(id)), $"all nodes know that {id} is running");
     }
 
-    /// <summary>Requests that a task stops. Does not wait until it has stopped.</summary>
+    /// <summary>Asks a task to stop, without waiting for it.</summary>
     public void StopTask(string id) =>
         Write(transaction => transaction.Update(transaction.Get<ClusterTask>(id)!.WithDesiredState(TaskState.Shutdown)));
 
-    /// <summary>Ends the leadership of the manager. It leads again after a short time.</summary>
+    /// <summary>Makes the manager lose leadership. It regains it shortly afterward.</summary>
     public void LoseLeadership() => _loseLeadership();
 
     public void RunFor(TimeSpan time) => _loop.RunFor(time);
@@ -123,7 +123,7 @@ internal sealed class DrainWorld
             Addresses = { $"address-of-{owner}" },
         };
 
-    // A command fails if the manager loses its leadership. Then the test sends it again.
+    // Retry, because a command fails if the manager loses leadership.
     private void Write(Action<IStoreTransaction> write)
     {
         while (true)

@@ -90,7 +90,7 @@ public sealed class NetworkStateWatcherTests
         _loop.RunFor(TimeSpan.FromSeconds(1));
         Assert.Equal([""], _manager.Stopping);
 
-        // The manager ends its stream after the report.
+        // The manager closes its stream after the report.
         _stopping = ["t1", "t2"];
         _mailbox.Post(() => _ = _follower.ReportStoppingTasksAsync());
         _loop.RunFor(2 * RetryDelay);

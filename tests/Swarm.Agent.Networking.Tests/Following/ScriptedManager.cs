@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Agent.Networking.Tests.Following;
 
-/// <summary>A manager that sends three messages in each stream, each after the acknowledgement of the previous one.</summary>
+/// <summary>A manager that sends three messages per stream, each after the previous one is acknowledged.</summary>
 internal sealed class ScriptedManager : Networks.NetworksBase
 {
     private const ulong Messages = 3;
@@ -12,19 +12,19 @@ internal sealed class ScriptedManager : Networks.NetworksBase
     /// <summary>The session of each stream.</summary>
     public List<string> Sessions { get; } = [];
 
-    /// <summary>The lists of tasks that the node stops, one for each report.</summary>
+    /// <summary>The tasks that the node is stopping, one list per report.</summary>
     public List<string> Stopping { get; } = [];
 
     /// <summary>All acknowledged numbers, in order.</summary>
     public List<ulong> Acknowledged { get; } = [];
 
-    /// <summary>The first stream fails instead of sending the message with this number. Default: it does not fail.</summary>
+    /// <summary>The number of the message at which the first stream fails. By default, it doesn't fail.</summary>
     public ulong FailsAt { get; set; }
 
-    /// <summary>The status of this failure. The default is the status after a change of leader.</summary>
+    /// <summary>The status of that failure. Defaults to the status that a leader change causes.</summary>
     public StatusCode Failure { get; set; } = StatusCode.Unavailable;
 
-    /// <summary>The number of reports after which the manager ends a stream, without the first report. Default: 1.</summary>
+    /// <summary>How many reports the manager reads before it closes a stream, not counting the first. Defaults to 1.</summary>
     public int ReportsPerStream { get; set; } = 1;
 
     public override async Task Follow(
@@ -53,7 +53,7 @@ internal sealed class ScriptedManager : Networks.NetworksBase
             Acknowledged.Add(requestStream.Current.Applied);
         }
 
-        // Nothing changes any more, so the stream stays open until the last report.
+        // There are no more changes, so the stream stays open until the last report.
         for (int i = 0; i < ReportsPerStream && await requestStream.MoveNext(context.CancellationToken); i++)
         {
             Stopping.Add(string.Join(' ', requestStream.Current.StoppingTasks));

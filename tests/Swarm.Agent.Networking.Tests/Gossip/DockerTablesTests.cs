@@ -55,7 +55,7 @@ public sealed class DockerTablesTests
         LocalContent content = Content(Task("t1", NetworkTask.Types.State.Ready));
         content.Networks.Single().Network.Spec.Ingress = true;
 
-        // Docker Engines do not know this option. They need the same list of ports for all tasks of a service.
+        // Docker Engines don't support this option. They need the same port list for every task of a service.
         content.Services.Single().Ports.Single().IsLocal = true;
 
         (_, ServiceEndpointRecord[] endpoints) = Read(DockerTables.ToEntries("ours", content));

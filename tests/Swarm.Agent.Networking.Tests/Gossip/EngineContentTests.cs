@@ -8,7 +8,7 @@ using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 
 namespace Swarm.Agent.Networking.Tests.Gossip;
 
-/// <summary>Tests how the containers of Docker Engines become a part of a node's networks.</summary>
+/// <summary>Tests how containers on Docker Engines become part of a node's networks.</summary>
 public sealed class EngineContentTests
 {
     [Fact]
@@ -65,7 +65,7 @@ public sealed class EngineContentTests
         Assert.Equal(NetworkTask.Types.State.Draining, state.GetLocalContent()!.Tasks.Single().State);
     }
 
-    /// <summary>Gets what node 1 receives about node 2 if both know each other only through the gossip protocol.</summary>
+    /// <summary>Returns what node 1 learns about node 2 when they only know each other through gossip.</summary>
     private static IReadOnlyList<NetworkChange> Receive() =>
         DockerTables.ToItems(
             DockerTables.ToEntries("second", CreateState(2, isEnabled: true).GetLocalContent()!),

@@ -15,7 +15,7 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 namespace Swarm.Agent.Networking.Tests.Gossip;
 
 /// <summary>
-/// Tests two nodes with the real kernel that know each other only through the gossip protocol, as a node and a Docker Engine do. Needs root.
+/// Tests two nodes on the real kernel that only know each other through gossip, like a node and a Docker Engine. Requires root.
 /// </summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
@@ -66,7 +66,7 @@ public sealed class TwoMembersTests : IAsyncDisposable
         using Socket open = first.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
         Assert.Equal("web2", (await OverlayHosts.AskAsync(open, new IPEndPoint(SecondTask, TaskServer.Port))).Task);
 
-        // The saved content is used until the other members have sent theirs again.
+        // The saved content is used until the other members resend theirs.
         await _hosts.First.RestartAsync();
         await _hosts.First.Networks.ReconcileAsync(["task1"]);
 

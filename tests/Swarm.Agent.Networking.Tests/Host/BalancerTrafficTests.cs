@@ -11,7 +11,7 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Tests what a node reports about the clients of a service that scales to zero, with the real kernel. Needs root.</summary>
+/// <summary>Tests what a node reports about the clients of a scale-to-zero service, on the real kernel. Requires root.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class BalancerTrafficTests : IAsyncDisposable
@@ -38,7 +38,7 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
         using var server = new TaskServer("web1", task);
         Assert.Equal([IPAddress.Parse("10.0.1.2")], await TaskDnsClient.ResolveAsync(task, "web"));
 
-        // The next run has only its saved content.
+        // After the restart, the node only has its saved content.
         await Node.RestartAsync();
         await Node.StartAsync("task1");
         Assert.Equal(new ServiceTraffic(), await MeasureAsync());
@@ -46,7 +46,7 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
         Task<(string Task, string Client)> request = await WaitAsync(first);
         Assert.Equal(new ServiceTraffic { WasUsed = true, IsClientWaiting = true }, await MeasureAsync());
 
-        // The client still waits between two of its packets.
+        // The client is still waiting, between two of its packets.
         Assert.True((await MeasureAsync()).WasUsed);
         await Node.Manager.SendAsync(
             BackNetwork(),
@@ -83,7 +83,7 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
     private Socket Open() =>
         _hosts.Second.Machine.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
 
-    // Starts a request, and returns it when the node has noticed that it waits.
+    // Starts a request, and returns it once the node has noticed that it is waiting.
     private async Task<Task<(string Task, string Client)>> WaitAsync(Socket socket)
     {
         var noticed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,7 +6,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>A manager whose messages the test defines. It has one stream at a time.</summary>
+/// <summary>A manager whose messages are supplied by the test. It serves one stream at a time.</summary>
 internal sealed class FakeManager : CallInvoker
 {
     private Connection _connection = new();
@@ -23,7 +23,7 @@ internal sealed class FakeManager : CallInvoker
         }
     }
 
-    /// <summary>Ends the stream. The next call of the node gets a new one.</summary>
+    /// <summary>Closes the stream. The node's next call gets a new one.</summary>
     public void Reset()
     {
         _connection.Messages.Writer.TryComplete();

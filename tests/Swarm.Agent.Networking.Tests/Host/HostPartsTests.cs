@@ -11,7 +11,7 @@ using static Swarm.Agent.Networking.Tests.Mapping.Cluster;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Tests the small parts of a node that need no kernel.</summary>
+/// <summary>Tests the small node components that don't need a kernel.</summary>
 public sealed class HostPartsTests
 {
     [Theory]
@@ -116,10 +116,10 @@ public sealed class HostPartsTests
         state.Load(Message(1, network, NodeItem(1), Web(1, 1)));
         state.Start([LocalTask.Create(TaskObject(1, network), "task")!], []);
 
-        // After a restart, the tunnels of the earlier run continue until the first session brings the keys.
+        // After a restart, the existing tunnels stay up until the first session delivers the keys.
         Assert.Null(state.CreateDesired());
 
-        // The managers replace the oldest key each time. Key 4 is first only known, then it encrypts, then it only decrypts, then it is gone.
+        // Each rotation replaces the oldest key. Key 4 is first only known, then encrypts, then only decrypts, and is finally dropped.
         var steps = new List<string>();
         for (ulong oldest = 1; oldest <= 5; oldest++)
         {
@@ -163,7 +163,7 @@ public sealed class HostPartsTests
         Assert.Equal(5000, desired.TunnelPort);
     }
 
-    /// <summary>Error 95: a kernel without VXLAN does not support the link. Error 1: the program has no permission.</summary>
+    /// <summary>Error 95: a kernel without VXLAN does not support the link. Error 1: the process lacks permission.</summary>
     [Theory]
     [InlineData(
         95,

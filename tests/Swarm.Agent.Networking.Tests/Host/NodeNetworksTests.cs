@@ -20,7 +20,7 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Tests two nodes with the real kernel. Their managers send the content that a real cluster would send. Needs root.</summary>
+/// <summary>Tests two nodes on the real kernel. Their managers send the content that a real cluster would. Requires root.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NodeNetworksTests : IAsyncDisposable
@@ -43,7 +43,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         NetworkNamespace first = await StartTaskAsync(_hosts.First, 1),
             second = await StartTaskAsync(_hosts.Second, 2);
 
-        // A task gets connections when it is ready.
+        // A task only gets connections once it is ready.
         await _hosts.SendAsync(Web(1, 1, TaskState.Starting), Web(2, 2));
         Assert.Equal(["web2"], (await OverlayHosts.CountAsync(first, VirtualAddress, 4)).Keys);
         await _hosts.SendAsync(Web(1, 1));
@@ -54,7 +54,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         Assert.Equal(2, (await TaskDnsClient.ResolveAsync(first, "tasks.web")).Count);
         Assert.Equal([IPAddress.Parse("10.0.1.12")], await TaskDnsClient.ResolveAsync(first, "web.2.task2.back"));
 
-        // The other machine is outside of the networks.
+        // The other machine is outside the networks.
         Serve("outside", _hosts.Second.Machine);
         Assert.Equal(("outside", $"{_hosts.First.Address}"), await OverlayHosts.AskAsync(first, _hosts.Second.Address));
     }
@@ -136,7 +136,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         Assert.Equal(namespaces, _hosts.First.Namespaces);
         Assert.Equal("web2", (await OverlayHosts.AskAsync(open)).Task);
 
-        // The agent starts again, but its list of tasks was lost. Then a manager sends the task.
+        // The agent restarts and has lost its task list. Then a manager sends the task.
         await _hosts.First.Networks.ReconcileAsync(null);
         Assert.Equal(namespaces, _hosts.First.Namespaces);
         Assert.Equal("web2", (await OverlayHosts.AskAsync(open)).Task);
@@ -166,7 +166,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         using LinkClient links = task.Run(static () => new LinkClient());
         Assert.Equal(mtu, links.FindLink("eth0")!.Mtu);
 
-        // The node cannot delete the file of this old task, because its id is not valid.
+        // The node cannot delete this stale task's file, because its ID is invalid.
         string own = _hosts.First.Namespaces.Single(static n => n.EndsWith("-task1", StringComparison.Ordinal));
         NetworkNamespace.Create(own.Replace("task1", "no.task", StringComparison.Ordinal)).Dispose();
         await _hosts.First.RestartAsync();
@@ -197,7 +197,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         NetworkNamespace former = await StartTaskAsync(_hosts.First, 1);
         int formerLink = GetLinkIndex(former, "eth1");
 
-        // Nodes order their networks by id. The new network comes first.
+        // Nodes order their networks by ID. The new network comes first.
         NetworkChange again = Network("again", "back", 4098, "10.0.2.0/24", "10.0.2.201/24");
         await _hosts.First.Manager.SendAsync(again);
         var attachment = new Api.Objects.NetworkAttachment { Network = again.Network.Network, Addresses = { "10.0.2.11/24" } };
@@ -220,10 +220,10 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     {
         await StartNodesAsync();
 
-        // The task arrives before the changes of its network.
+        // The task arrives before the changes to its network.
         Task<IReadOnlyList<ContainerNetwork>> networks = _hosts.First.Networks.GetContainerNetworksAsync(TaskObject(3, BackNetwork()));
 
-        // While the node has no balancer in a network, it receives tasks without their addresses in this network.
+        // As long as the node has no balancer on a network, it receives tasks without their addresses on that network.
         await _hosts.First.Manager.SendAsync(Web(3, 1, TaskState.Starting, static t => t.Networks.RemoveAt(1)));
         await _hosts.First.Manager.SendAsync(Network(Back, "back", 4097, "10.0.1.0/24", "10.0.1.203/24"), Web(3, 1, TaskState.Starting));
 
@@ -243,7 +243,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         await _hosts.First.Networks.ReconcileAsync(["task1"]);
         Assert.Equal("web2", (await OverlayHosts.AskAsync(_hosts.Second.Machine, _hosts.First.Address, 30000)).Task);
 
-        // The agent starts its task again.
+        // The agent restarts its task.
         NetworkNamespace first = await StartTaskAsync(_hosts.First, 1);
         Assert.Equal("web2", (await OverlayHosts.AskAsync(first, VirtualAddress)).Task);
     }
@@ -300,7 +300,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
 
         for (ulong oldest = 2; oldest <= 4; oldest++)
         {
-            // The nodes receive the keys one after the other.
+            // The nodes receive the keys one at a time.
             await _hosts.First.Networks.SetKeysAsync(Keys(oldest));
             Assert.Equal("web2", (await OverlayHosts.AskAsync(first, other)).Task);
             await _hosts.Second.Networks.SetKeysAsync(Keys(oldest));
@@ -318,7 +318,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
 
         Task drained = _hosts.First.Networks.DrainAsync(TaskObject(1, IngressNetwork(), BackNetwork()));
 
-        // The own node stops at once to send connections. The other node does it when the managers say so.
+        // The task's own node stops routing connections to it immediately. The other node stops when the managers tell it to.
         await _hosts.First.Manager.SendAsync(Web(2, 2));
         Assert.Equal(["web2"], (await OverlayHosts.CountAsync(client, VirtualAddress, 4)).Keys);
         Assert.False(drained.IsCompleted);
@@ -341,7 +341,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
 
         await _hosts.First.DisconnectAsync();
 
-        // The node itself would wait for the complete limit.
+        // On its own, the node would wait for the full timeout.
         await drained.WaitAsync(TestLimits.Hang / 2);
     }
 
@@ -369,7 +369,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         await _hosts.First.RestartAsync();
         Assert.Empty(_hosts.First.Namespaces);
 
-        // The next start needs no manager.
+        // The next startup doesn't need a manager.
         await _hosts.First.Networks.ReconcileAsync([]);
         Assert.Equal("web2", (await OverlayHosts.AskAsync(_hosts.Second.Machine, _hosts.First.Address, 30000)).Task);
     }
@@ -384,12 +384,12 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         IReadOnlyList<string> former = _hosts.First.Namespaces;
         Assert.NotEmpty(former);
 
-        // Until the new node has a network, the old ones continue.
+        // The old networks keep working until the new node has one.
         await _hosts.First.ReplaceAsync();
         await _hosts.First.StartAsync();
         Assert.Empty(former.Except(NetworkNamespace.GetNames()));
 
-        // The port leads through the tunnel to the other machine. Two tunnels cannot have the same number.
+        // The port is routed through the tunnel to the other machine. Two tunnels cannot share a VXLAN ID.
         await _hosts.First.Manager.SendAsync([BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), WebService(), Web(2, 2)]);
         Assert.Equal("web2", (await OverlayHosts.AskAsync(_hosts.Second.Machine, _hosts.First.Address, 30000)).Task);
         Assert.Empty(former.Intersect(NetworkNamespace.GetNames()));
@@ -417,7 +417,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     {
         await _hosts.First.StartAsync();
 
-        // The agent of a manager connects to its own machine.
+        // A manager's agent connects to its own machine.
         await _hosts.First.Networks.ConfigureAsync(
             new Api.Objects.Node
             {
@@ -430,7 +430,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         Assert.Equal($"{_hosts.First.Address}", description.Engine.Labels[DataPath.AddressLabel]);
     }
 
-    // A link that was created again has another index.
+    // A re-created link has a different index.
     private static int GetLinkIndex(NetworkNamespace ns, string name)
     {
         using LinkClient links = ns.Run(static () => new LinkClient());
@@ -443,7 +443,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
             .Select(static p => p.Name)
             .Order(StringComparer.Ordinal);
 
-    // The three keys of the cluster after some changes. Each change replaces the oldest key.
+    // The cluster's three keys after some rotations. Each rotation replaces the oldest key.
     private static EncryptionKey[] Keys(ulong oldest) =>
         [
             .. ((ulong[])[oldest, oldest + 1, oldest + 2]).Select(static time => new EncryptionKey

@@ -8,7 +8,7 @@ using Swarm.Networking.Links;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Tests which networks of other nodes a node removes. Needs root.</summary>
+/// <summary>Tests which of other nodes' networks a node removes. Requires root.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class OrphanedNetworksTests

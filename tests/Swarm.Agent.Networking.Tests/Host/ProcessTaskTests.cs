@@ -11,7 +11,7 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Tests processes that the executor starts in the networks of a node.</summary>
+/// <summary>Tests processes that the executor starts on a node's networks.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class ProcessTaskTests : IAsyncDisposable

@@ -3,7 +3,7 @@ using Swarm.Networking;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Tests the network namespaces of tasks with the real kernel. Needs root.</summary>
+/// <summary>Tests task network namespaces on the real kernel. Requires root.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class TaskNamespacesTests : IDisposable

@@ -10,7 +10,7 @@ using Swarm.Networking.State;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>A machine with the networks of one node, and its manager. The machine is a network namespace.</summary>
+/// <summary>A machine, simulated by a network namespace, with one node's networks and its manager.</summary>
 internal sealed class TestHost : IAsyncDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("swarm-networks-test-");
@@ -43,11 +43,11 @@ internal sealed class TestHost : IAsyncDisposable
 
     public NodeNetworks Networks { get; private set; }
 
-    /// <summary>Gets the names of all namespaces of the node.</summary>
+    /// <summary>Gets the names of all the node's namespaces.</summary>
     public IReadOnlyList<string> Namespaces =>
         [.. NetworkNamespace.GetNames().Where(n => n.StartsWith(Options.Owner, StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
 
-    /// <summary>Gets the directory with one file for each task.</summary>
+    /// <summary>Gets the directory that holds one file per task.</summary>
     public string TasksDirectory => Path.Combine(Options.StateDirectory, "tasks");
 
     private NodeNetworksOptions Options
@@ -67,7 +67,7 @@ internal sealed class TestHost : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts the node like an agent, with a session.</summary>
+    /// <summary>Starts the node as an agent would, with a session.</summary>
     public async Task StartAsync(params string[] knownTasks)
     {
         await Networks.ReconcileAsync(knownTasks);
@@ -88,14 +88,14 @@ internal sealed class TestHost : IAsyncDisposable
         _following = Networks.FollowAsync(Manager, "session", _session.Token);
     }
 
-    /// <summary>Ends the session with the manager.</summary>
+    /// <summary>Closes the session with the manager.</summary>
     public async Task DisconnectAsync()
     {
         await _session.CancelAsync();
         await _following;
     }
 
-    /// <summary>Stops the program and creates its next run, without a session. The kernel keeps its state.</summary>
+    /// <summary>Restarts the node's process, without a session. The kernel keeps its state.</summary>
     public async Task RestartAsync()
     {
         await StopAsync();
@@ -103,14 +103,16 @@ internal sealed class TestHost : IAsyncDisposable
         Networks = Create();
     }
 
-    /// <summary>Stops the program, and creates another node on the same machine, with its own directory. The kernel keeps its state.</summary>
+    /// <summary>
+    /// Stops the node and creates a different one on the same machine, with its own directory. The kernel keeps its state.
+    /// </summary>
     public Task ReplaceAsync()
     {
         _state = "others";
         return RestartAsync();
     }
 
-    /// <summary>Restarts the machine, so that only the files of the node remain. Creates its next run, without a session.</summary>
+    /// <summary>Reboots the machine, so that only the node's files survive. The node comes back without a session.</summary>
     public async Task RebootAsync()
     {
         await StopAsync();

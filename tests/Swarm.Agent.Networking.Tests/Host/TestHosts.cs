@@ -7,13 +7,13 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Agent.Networking.Tests.Host;
 
-/// <summary>Two machines on one switch. Both receive the same content of their networks.</summary>
+/// <summary>Two machines on one switch. Both receive the same network content.</summary>
 internal sealed class TestHosts : IAsyncDisposable
 {
     private readonly NetworkNamespace _switch = NetworkNamespace.Create();
 
-    // The first asynchronous read in the process starts threads that create the threads of the thread pool. They inherit the network
-    // namespace, so they must not start on one of the machines.
+    // The first asynchronous read in the process starts the threads that create thread pool threads. They inherit the network namespace, so
+    // they must not be started on one of the machines.
     static TestHosts() => _ = NetworkingCapabilities.Probe();
 
     /// <summary>Creates the machines.</summary>

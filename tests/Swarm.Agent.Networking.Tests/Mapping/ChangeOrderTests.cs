@@ -7,7 +7,9 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Mapping;
 
-/// <summary>Tests with random histories that only the final content matters, and that each desired state on the way is valid.</summary>
+/// <summary>
+/// Uses random histories to test that only the final content matters, and that every intermediate desired state is valid.
+/// </summary>
 public sealed class ChangeOrderTests
 {
     private const int Items = 12;
@@ -34,7 +36,7 @@ public sealed class ChangeOrderTests
                     // All changes one by one, as they happened.
                     Assert.Equal(expected, Apply([Message(1), .. history.Select(static (c, i) => Message((ulong)i + 2, Create(c)))]));
 
-                    // The last versions in another order, in a second stream after the history.
+                    // The last versions in a different order, on a second stream after the history.
                     var random = new Random(seed);
                     (int Item, int Version)[] shuffled = [.. last.Where(static c => c.Version > 0)];
                     random.Shuffle(shuffled);
@@ -45,7 +47,7 @@ public sealed class ChangeOrderTests
                 }
             );
 
-    // Uses one object for the complete history. So the test also compares reused parts with new ones.
+    // Uses one object for the whole history, so the test also compares reused parts with new ones.
     private static string Apply(IEnumerable<NetworkChanges> messages)
     {
         var content = new NetworkContent();
@@ -80,7 +82,7 @@ public sealed class ChangeOrderTests
                 s.Ports[0].Port.PublishedPort = version == 1 ? 30000u : 30000u + (uint)item;
             }),
 
-            // Tasks 1 to 3 have namespaces on this node. With version 3, a task of another node has the same address.
+            // Tasks 1 to 3 have namespaces on this node. In version 3, a task on another node has the same address.
             _ => Web(item - 6, version == 3 ? 2 : 1 + (item % 3), (TaskState)version, t =>
             {
                 t.ServiceId = $"svc{5 + (item % 2)}";

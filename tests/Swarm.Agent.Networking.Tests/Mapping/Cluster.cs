@@ -8,9 +8,7 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Mapping;
 
-/// <summary>
-/// The items of a cluster with three nodes (n1 is the node under test), the network <c>back</c> and the network for published ports.
-/// </summary>
+/// <summary>The items of a three-node cluster (n1 is the node under test) with the <c>back</c> network and the ingress network.</summary>
 internal static class Cluster
 {
     public const string Back = "netback";
@@ -55,11 +53,11 @@ internal static class Cluster
         return new NetworkChange { Network = item };
     }
 
-    /// <summary>The network back: 10.0.1.0/24.</summary>
+    /// <summary>The back network: 10.0.1.0/24.</summary>
     public static NetworkChange BackNetwork(params (string Name, string Value)[] options) =>
         Network(Back, "back", 4097, "10.0.1.0/24", "10.0.1.201/24", null, options);
 
-    /// <summary>The network for published ports: 10.0.0.0/24.</summary>
+    /// <summary>The ingress network: 10.0.0.0/24.</summary>
     public static NetworkChange IngressNetwork() =>
         Network(Ingress, "ingress", 4096, "10.0.0.0/24", "10.0.0.201/24", static s => s.Ingress = true);
 
@@ -74,7 +72,7 @@ internal static class Cluster
             },
         };
 
-    /// <summary>A task of the service web, with the address 10.0.1.(10 + number).</summary>
+    /// <summary>A task of the web service, with the address 10.0.1.(10 + number).</summary>
     public static NetworkChange Web(int number, int node, TaskState state = TaskState.Ready, Action<NetworkTask>? change = null)
     {
         var task = new NetworkTask
@@ -90,7 +88,7 @@ internal static class Cluster
         return new NetworkChange { Task = task };
     }
 
-    /// <summary>The service web: 10.0.1.2, and the port 30000.</summary>
+    /// <summary>The web service: 10.0.1.2, port 30000.</summary>
     public static NetworkChange WebService(Action<NetworkService>? change = null)
     {
         var service = new NetworkService
@@ -127,7 +125,7 @@ internal static class Cluster
         return task;
     }
 
-    /// <summary>Creates a complete content from items.</summary>
+    /// <summary>Creates the full network content from items.</summary>
     public static NetworkContent Content(params IEnumerable<NetworkChange> changes)
     {
         var content = new NetworkContent();
@@ -140,7 +138,7 @@ internal static class Cluster
         var message = new NetworkChanges { Number = number, IsComplete = true };
         message.Changes.AddRange(changes);
 
-        // Real messages are new objects, also if their content is the same.
+        // Real messages are new objects, even if their content is the same.
         return NetworkChanges.Parser.ParseFrom(message.ToByteArray());
     }
 }

@@ -11,7 +11,7 @@ using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Agent.Networking.Tests.Mapping;
 
-/// <summary>Tests which desired state follows from the content of the networks.</summary>
+/// <summary>Tests the desired state that is derived from the network content.</summary>
 public sealed class DesiredNetworksTests
 {
     private static readonly LocalTask Own = LocalTask.Create(TaskObject(1, IngressNetwork(), BackNetwork()), "test-task1")!;
@@ -79,7 +79,7 @@ public sealed class DesiredNetworksTests
             web.Backends.Select(static b => $"{b.Name} {b.Weight}").Order(StringComparer.Ordinal)
         );
 
-        // Each task has its own name, also while it starts and stops.
+        // Each task has its own name, even while it is starting or stopping.
         Assert.Equal(
             ["web.2.task2 second 10.0.1.12", "web.3.task3  10.0.1.13"],
             back.Names.Select(static n => $"{n.Name} {string.Join(',', n.Aliases)} {n.Addresses[0]}").Order(StringComparer.Ordinal)
@@ -121,7 +121,7 @@ public sealed class DesiredNetworksTests
     {
         Assert.Empty(Create([BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), Web(2, 2)], []).Networks);
 
-        // A published port needs the network on each node.
+        // A published port needs the ingress network on every node.
         Assert.Equal("ingress", Assert.Single(Create([BackNetwork(), IngressNetwork(), WebService(), Web(2, 2)], []).Networks).Name);
     }
 
@@ -248,7 +248,7 @@ public sealed class DesiredNetworksTests
     [Fact]
     public void AddressOfAnEndedTask_BelongsToTheNewTask()
     {
-        // The process of the task has ended, so the managers gave its address to another task. Its link still exists.
+        // The task's process has exited, so the managers gave its address to another task. Its link still exists.
         NetworkChange next = Web(2, 2, TaskState.Ready, static t => t.Networks[1].Addresses[0] = "10.0.1.11/24");
         HostNetworks desired = Create([BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), WebService(), next], [Own]);
 

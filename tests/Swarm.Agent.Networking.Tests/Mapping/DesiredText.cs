@@ -8,7 +8,7 @@ using Swarm.Networking.Overlays;
 
 namespace Swarm.Agent.Networking.Tests.Mapping;
 
-/// <summary>Converts a desired state to text with all values, so that tests can compare it and show the difference.</summary>
+/// <summary>Formats every value of a desired state as text, so that tests can compare it and show a diff.</summary>
 internal static class DesiredText
 {
     public static string Of(HostNetworks desired)

@@ -30,7 +30,7 @@ public sealed class BlockingExecutorTests
 
         _world.Until(() => _world.Executor.World.Values.All(static work => work.IsRunning), "all tasks to run", TimeSpan.FromMinutes(10));
 
-        // The period of heartbeats is 5 s. The starts take 400 s in total, on 8 threads.
+        // The heartbeat period is 5 s. The starts take 400 s in total, spread over 8 threads.
         Assert.Single(_manager.Sessions);
         Assert.InRange(_manager.Session.Heartbeats, 10, 12);
         Assert.All(_world.Executor.World.Values, static work => Assert.Equal(1, work.Starts));

@@ -60,7 +60,7 @@ public sealed class NodeDescriptionsTests
             };
     }
 
-    // Images are selected by the platform of the node. The executor of processes reports a platform that no image has.
+    // Images are selected by the node's platform, and the process executor reports a platform that no image has.
     [Fact]
     public void Merge_ProcessesAndContainers_HasThePlatformOfTheContainers()
     {

@@ -7,7 +7,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests a node with an executor or networks that never respond and ignore the cancellation of calls.</summary>
+/// <summary>Tests a node whose executor or networks never respond and ignore cancellation.</summary>
 public sealed class SilentExecutorTests
 {
     private readonly FakeManager _manager = new("a:1");

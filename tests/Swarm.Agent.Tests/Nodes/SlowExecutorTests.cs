@@ -6,7 +6,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests a node whose executor needs long to describe its part, for example because the machine is busy.</summary>
+/// <summary>Tests a node whose executor is slow to describe itself, for example because the machine is busy.</summary>
 public sealed class SlowExecutorTests
 {
     private readonly FakeManager _manager = new("a:1");

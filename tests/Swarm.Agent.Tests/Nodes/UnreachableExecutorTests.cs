@@ -51,7 +51,7 @@ public sealed class UnreachableExecutorTests
         Assert.InRange(_world.Loop.Now - before, limit, limit + TimeSpan.FromSeconds(13));
     }
 
-    // Otherwise the containers of a removed service would stay on the engine until the next start of the node.
+    // Otherwise a removed service's containers would stay on the engine until the node restarts.
     [Fact]
     public void Remove_ExecutorDoesNotRespondForALongTime_IsRepeatedUntilItSucceeds()
     {

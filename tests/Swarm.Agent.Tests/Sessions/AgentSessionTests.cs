@@ -6,7 +6,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests the session of an agent with a manager.</summary>
+/// <summary>Tests an agent's session with a manager.</summary>
 public sealed class AgentSessionTests
 {
     private readonly FakeManager _manager = new("a:1");

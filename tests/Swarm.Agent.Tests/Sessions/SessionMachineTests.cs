@@ -234,7 +234,7 @@ public sealed class SessionMachineTests
         });
     }
 
-    /// <summary>Large clusters have long periods. Their nodes must not call the managers more often.</summary>
+    /// <summary>Large clusters use long heartbeat periods, and their nodes must not call the managers more often than that.</summary>
     [Theory]
     [InlineData(3, 20_000, 8_000)]
     [InlineData(1, 5_000, 8_000)]
@@ -278,7 +278,7 @@ public sealed class SessionMachineTests
         Assert.Equal(first.Manager, next.Manager);
     }
 
-    /// <summary>Otherwise, the node would connect many times per second to a manager that ends each session.</summary>
+    /// <summary>Otherwise the node would reconnect many times per second to a manager that closes every session.</summary>
     [Fact]
     public void Step_SessionsThatEndImmediately_WaitLongerAndLonger()
     {

@@ -5,7 +5,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests the reports about the states of tasks.</summary>
+/// <summary>Tests task status reports.</summary>
 public sealed class AgentReportTests
 {
     private readonly FakeManager _manager = new("a:1");

@@ -7,7 +7,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests what the agent counts and measures.</summary>
+/// <summary>Tests the agent's metrics.</summary>
 public sealed class AgentMetricsTests
 {
     private readonly FakeManager _manager = new("a:1");

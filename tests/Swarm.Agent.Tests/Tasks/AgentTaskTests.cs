@@ -56,7 +56,7 @@ public sealed class AgentTaskTests
         Assert.Null(_world.Executor.World["t2"].SecretSeen);
     }
 
-    // A new leader has no data of a secret driver before the driver has responded. Until then, it sends the task with the desired state
+    // A new leader doesn't have a driver-backed secret until the driver responds. Until then, it sends the task with the desired state
     // ASSIGNED.
     [Fact]
     public void Assignments_NewLeaderDoesNotHaveASecretYet_TaskKeepsIt()
@@ -89,7 +89,7 @@ public sealed class AgentTaskTests
         _world.UntilReported("t1", TaskState.Complete);
     }
 
-    // The start of a container ends with its first successful health check. Clients look for the container before.
+    // A container only finishes starting at its first successful health check, but clients look for it before then.
     [Fact]
     public void Task_WaitsForItsStart_ReportsItsContainer()
     {

@@ -7,7 +7,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>Tests the time between the decision to stop a task and its stop.</summary>
+/// <summary>Tests the delay between deciding to stop a task and stopping it.</summary>
 public sealed class StopDelayTests
 {
     private readonly FakeManager _manager = new("a:1");

@@ -247,8 +247,7 @@ public sealed class TaskManagerMachineTests
     [Fact]
     public void Next_AnyCrashes_StartsOnceAndNeverGoesBack()
     {
-        // Each number is the count of steps before a crash of the agent. The store keeps the saved tasks, and the started work keeps
-        // running.
+        // Each number is how many steps run before the agent crashes. The store keeps the saved tasks, and started work keeps running.
         Gen.Int[0, 12]
             .Array[1, 8]
             .Seeded()

@@ -10,7 +10,7 @@ using Csi = Swarm.Api.Csi;
 
 namespace Swarm.Agent.Tests.Volumes;
 
-/// <summary>The agent makes cluster volumes available before their tasks start, and releases them after their tasks have ended.</summary>
+/// <summary>The agent makes cluster volumes available before their tasks start, and releases them after the tasks finish.</summary>
 public sealed class AgentVolumeTests
 {
     private const string Node = "node-1";
@@ -158,7 +158,7 @@ public sealed class AgentVolumeTests
         Assert.Empty(_storage.Violations);
     }
 
-    // The work can already run, for example if the agent crashed during the start of the task.
+    // The work may already be running, for example if the agent crashed while starting the task.
     [Fact]
     public void AgentRestarted_NoManagerForALongTime_StartingTaskWaitsForItsVolume()
     {

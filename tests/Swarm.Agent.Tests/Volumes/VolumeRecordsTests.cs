@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Agent.Tests.Volumes;
 
-/// <summary>Tests the files that describe the volumes of a node.</summary>
+/// <summary>Tests the files that record a node's volumes.</summary>
 public sealed class VolumeRecordsTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-records-").FullName;

@@ -10,7 +10,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Aspire.Tests.Support;
 
-/// <summary>A node with containers that do nothing. It has the images that it receives.</summary>
+/// <summary>A node whose containers do nothing. It keeps the images that it receives.</summary>
 internal sealed class ContainerExecutor() : ExecutorBase(RuntimePlugins.Docker), INodeImages
 {
     private readonly ConcurrentDictionary<string, NodeImage> _images = new(StringComparer.Ordinal);

@@ -5,15 +5,15 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Aspire.Tests.Support;
 
-/// <summary>Fails some requests for the images of nodes, as if the leader had changed.</summary>
-/// <param name="selects">Selects the requests that fail.</param>
-/// <param name="max">The number of requests that fail. The others succeed.</param>
+/// <summary>Fails some requests for node images, as if the leader had changed.</summary>
+/// <param name="selects">Selects the requests to fail.</param>
+/// <param name="max">How many requests fail. The rest succeed.</param>
 internal sealed class InterruptedImages(Func<ListImagesRequest, bool> selects, int max = int.MaxValue) : Interceptor
 {
     /// <summary>Gets the number of interrupted calls.</summary>
     public int Calls { get; private set; }
 
-    /// <summary>Gets the error of these calls. The client retries the default one.</summary>
+    /// <summary>Gets the error that these calls fail with. The default is one that the client retries.</summary>
     public Status Error { get; init; } = new(StatusCode.Unavailable, "the leader has changed");
 
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(

@@ -11,10 +11,10 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.Aspire.Tests.Support;
 
-/// <summary>An Aspire application that runs steps of its pipeline, as the commands of Aspire do. It shares nothing with the user.</summary>
+/// <summary>An Aspire application that runs pipeline steps as the Aspire CLI does, isolated from the user's own state.</summary>
 internal sealed class TestApplication : IDisposable
 {
-    /// <summary>The value of the parameter <c>cache-password</c>.</summary>
+    /// <summary>The value of the <c>cache-password</c> parameter.</summary>
     public const string Password = "p+w";
 
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-aspire-").FullName;
@@ -22,7 +22,7 @@ internal sealed class TestApplication : IDisposable
     /// <summary>Gets the image builder, which replaces <c>dotnet publish</c>.</summary>
     public TestImages Images { get; } = new();
 
-    /// <summary>Gets or sets whether the user has set <see cref="Password"/>. Otherwise, each run generates another password.</summary>
+    /// <summary>Gets or sets whether the user has set <see cref="Password"/>. Otherwise, each run generates a new password.</summary>
     public bool HasPassword { get; set; } = true;
 
     /// <summary>Gets the directory with the published files.</summary>
@@ -32,9 +32,9 @@ internal sealed class TestApplication : IDisposable
     public static IResourceBuilder<ProjectResource> AddWeb(IDistributedApplicationBuilder builder, string name = "web") =>
         builder.AddProject(name, Path.Combine(Tool.Root, "samples", "Orders", "Orders.Web", "Orders.Web.csproj"));
 
-    /// <summary>Publishes an application, and reads its Compose file.</summary>
+    /// <summary>Publishes an application and reads its Compose file.</summary>
     /// <param name="configure">Adds the resources.</param>
-    /// <param name="variables">More variables than the published file has.</param>
+    /// <param name="variables">Variables in addition to those in the published file.</param>
     public async Task<Stack> PublishAsync(Action<IDistributedApplicationBuilder> configure, params (string Name, string Value)[] variables)
     {
         await RunAsync("publish", builder =>
@@ -51,8 +51,8 @@ internal sealed class TestApplication : IDisposable
         return ComposeFile.Load("shop", [file], options);
     }
 
-    /// <summary>Runs a step of the pipeline, and all steps that it needs.</summary>
-    /// <param name="step">The name of the step.</param>
+    /// <summary>Runs a pipeline step and its dependencies.</summary>
+    /// <param name="step">The step name.</param>
     /// <param name="configure">Adds the resources.</param>
     /// <exception cref="InvalidOperationException">A step failed. The message contains its errors.</exception>
     public async Task RunAsync(string step, Action<IDistributedApplicationBuilder> configure)

@@ -44,7 +44,7 @@ internal sealed class TestImages : IDisposable
                 return;
             }
 
-            // Two builds of the same program differ only in their times.
+            // Two builds of the same program differ only in their timestamps.
             string archive = images._archives.Write("image.tar", images.Program, DateTimeOffset.UnixEpoch.AddDays(++images.Built));
             File.Copy(archive, options.OutputPath + resource.Name + ".tar.gz", overwrite: true);
         }

@@ -11,7 +11,7 @@ using Swarm.Store;
 
 namespace Swarm.Client.Tests.Backup;
 
-/// <summary>Tests backup files with the client and with the command line.</summary>
+/// <summary>Tests backup files through both the client and the CLI.</summary>
 public sealed class BackupTests : IDisposable
 {
     private static readonly BackupKey Key = new("correct horse battery staple") { Rounds = 1_000 };
@@ -315,7 +315,7 @@ public sealed class BackupTests : IDisposable
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => Cut(to, parts).RestoreAsync(Path, null, Cancellation));
         Assert.Contains("the connection was lost", error.Message, StringComparison.Ordinal);
 
-        // The manager notices the lost connection later, and accepts the next restore only then.
+        // The manager takes a while to notice the lost connection, and only then accepts another restore.
         var watch = Stopwatch.StartNew();
         while (true)
         {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client.Tests.Backup;
 
-/// <summary>A file on a disk with space for only some bytes.</summary>
+/// <summary>A file on a disk that has only a few bytes free.</summary>
 internal sealed class FullDisk(string path, long room) : FileStream(path, FileMode.CreateNew, FileAccess.Write)
 {
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)

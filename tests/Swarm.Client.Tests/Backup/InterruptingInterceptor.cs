@@ -4,9 +4,9 @@ using Grpc.Core.Interceptors;
 
 namespace Swarm.Client.Tests.Backup;
 
-/// <summary>Interrupts a stream after some messages.</summary>
+/// <summary>Interrupts a stream after a number of messages.</summary>
 /// <param name="messages">The number of messages before the interruption.</param>
-/// <param name="quietly">True if the stream seems to end normally. False if the connection is lost.</param>
+/// <param name="quietly">True to make the stream appear to complete normally; false to drop the connection.</param>
 /// <param name="streams">The number of streams to interrupt.</param>
 internal sealed class InterruptingInterceptor(int messages, bool quietly = false, int streams = int.MaxValue) : Interceptor
 {
@@ -54,7 +54,7 @@ internal sealed class InterruptingInterceptor(int messages, bool quietly = false
         Action close = IsNoticedLate ? () => _unnoticed = call : call.Dispose;
         var requests = new CutWriter<TRequest>(call.RequestStream, NextLimit(), () => lost.SetException(Lost()));
 
-        // The server can also respond before the interruption.
+        // The server may also respond before the interruption.
         Task<TResponse> response = Task.WhenAny(lost.Task, call.ResponseAsync).Unwrap();
         return new AsyncClientStreamingCall<TRequest, TResponse>(
             requests,

@@ -6,7 +6,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Backup;
 
-/// <summary>Checks that all commands in the guides for operators exist, and that the commands for backups work as described.</summary>
+/// <summary>Checks that every command in the operator guides exists, and that the backup commands work as described.</summary>
 public sealed partial class OperationsDocumentTests
 {
     private const string BackupHeading = "Back up and restore a cluster\n";

@@ -27,7 +27,7 @@ public sealed class CallTimeoutTests
     public void CallTimeout_Zero_IsRejected() =>
         Assert.Throws<ArgumentOutOfRangeException>(() => new SwarmClient(new HangingInvoker(), Clock, TimeSpan.Zero));
 
-    /// <summary>Simulates a channel without responses: a call ends at its deadline, or never.</summary>
+    /// <summary>Simulates an unresponsive channel: a call fails at its deadline, or hangs forever.</summary>
     private sealed class HangingInvoker : CallInvoker
     {
         public DateTime? Deadline { get; private set; }

@@ -9,7 +9,7 @@ using Swarm.Testing;
 
 namespace Swarm.Client.Tests.Connections;
 
-/// <summary>Tests calls that try one manager after the other.</summary>
+/// <summary>Tests calls that fail over from one manager to the next.</summary>
 public sealed class ClusterConnectionTests
 {
     [Fact]

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Client.Tests.Connections;
 
-/// <summary>Connects to real servers with client files.</summary>
+/// <summary>Connects to real servers using client files.</summary>
 public sealed class FromFileTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -47,7 +47,7 @@ public sealed class FromFileTests
         Assert.Equal(["line\n"], lines);
     }
 
-    /// <summary>The network can separate a manager from the others, while the client reaches all of them.</summary>
+    /// <summary>A manager can be partitioned from its peers while the client can still reach all of them.</summary>
     [Fact]
     public async Task AllowStaleReads_PrefersAManagerWithALeader()
     {

@@ -18,8 +18,8 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 namespace Swarm.Client.Tests.Connections;
 
 /// <summary>
-/// Several servers with TLS and the same store, as the managers of one cluster have. The first server also has a control socket. A test can
-/// stop each of them.
+/// Several TLS servers that share a store, like the managers of a cluster. The first also has a control socket. A test can stop any of
+/// them.
 /// </summary>
 internal sealed class ServedManagers : IAsyncDisposable
 {
@@ -41,15 +41,15 @@ internal sealed class ServedManagers : IAsyncDisposable
         _writer = new StoreWriter(new StoreWriterOptions(), _proposer, [], _mailbox, seed: 1);
     }
 
-    /// <summary>Gets a new directory for the files of the test.</summary>
+    /// <summary>Gets a temporary directory for the test's files.</summary>
     public string Home { get; } = Directory.CreateTempSubdirectory("swarm-managers-").FullName;
 
     public IReadOnlyList<string> Addresses => [.. _servers.Select(static s => s.RemoteEndPoint!.ToString())];
 
-    /// <summary>Gets the lines that the log service of all managers returns.</summary>
+    /// <summary>Gets the lines returned by every manager's log service.</summary>
     public LogLines Logs { get; } = new(new LogMessage { Data = Google.Protobuf.ByteString.CopyFromUtf8("line\n") });
 
-    /// <summary>Gets the managers without a leader, and since when. They serve stale reads to callers that allow them.</summary>
+    /// <summary>Gets the leaderless managers, and when each lost its leader. They serve stale reads to callers that opt in.</summary>
     public ConcurrentDictionary<int, DateTimeOffset> WithoutLeader { get; } = [];
 
     private string Socket => Path.Combine(Home, "swarm.sock");
@@ -76,8 +76,8 @@ internal sealed class ServedManagers : IAsyncDisposable
     /// <summary>Connects to the control socket.</summary>
     public SwarmClient ConnectLocally() => new(Socket);
 
-    /// <summary>Creates a client, and writes its file.</summary>
-    /// <returns>The path of the file.</returns>
+    /// <summary>Creates a client and writes its client file.</summary>
+    /// <returns>The file path.</returns>
     public async Task<string> CreateFileAsync(string name, bool isReadOnly = false)
     {
         await using SwarmClient local = ConnectLocally();
@@ -86,10 +86,10 @@ internal sealed class ServedManagers : IAsyncDisposable
         return path;
     }
 
-    /// <summary>Stops a manager. Its address can then no longer be reached.</summary>
+    /// <summary>Stops a manager, making its address unreachable.</summary>
     public ValueTask StopAsync(int manager) => _servers[manager].DisposeAsync();
 
-    /// <summary>Runs a command line of swarmctl. Without --client, it uses the control socket.</summary>
+    /// <summary>Runs a swarmctl command. Without --client, it uses the control socket.</summary>
     public async Task<CtlResult> CtlAsync(params string[] arguments)
     {
         using var output = new StringWriter { NewLine = "\n" };

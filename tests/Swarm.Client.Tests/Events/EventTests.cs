@@ -6,7 +6,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Events;
 
-/// <summary>Tests the events of the cluster, with a real watch service and with single changes.</summary>
+/// <summary>Tests cluster events, both through a real watch service and from individual changes.</summary>
 public sealed class EventTests
 {
     private static readonly Dictionary<string, string> _nodes = new(StringComparer.Ordinal) { ["n1"] = "node-1" };

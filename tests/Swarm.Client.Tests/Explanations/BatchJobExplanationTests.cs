@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests.Explanations;
 
-/// <summary>Tests the explanations of <c>service why</c> for jobs.</summary>
+/// <summary>Tests the <c>service why</c> explanations for batch jobs.</summary>
 public sealed class BatchJobExplanationTests
 {
     [Fact]

@@ -29,7 +29,7 @@ public sealed class BatchJobRunProgressTests
     [Fact]
     public void Of_AllTasksHaveCompleted_IsConverged()
     {
-        // The node of the first task was lost for some time, so the work of slot 0 was done twice.
+        // The first task's node was unreachable for a while, so slot 0 was completed twice.
         ClusterTask[] tasks = [.. new ulong[] { 0, 0, 1, 2 }.Select((slot, i) => Task($"t{i}", slot, TaskState.Complete))];
 
         Assert.Equal((3UL, ServicePhase.Converged), (ServiceProgress.Of(_job, tasks).Updated, ServiceProgress.Of(_job, tasks).Phase));
@@ -57,7 +57,7 @@ public sealed class BatchJobRunProgressTests
     [Fact]
     public void Of_FirstTaskFailedOnSeveralNodes_CountsAllItsAttempts()
     {
-        // The slots of a replicated job start at 0. In a global service, this number means that each node is a slot.
+        // A replicated job's slots start at 0. In a global service, slot 0 means that each node is a slot.
         _job.Spec.ReplicatedJob.TotalCompletions = 1;
         _job.Spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any, MaxAttempts = 1 };
         ClusterTask[] tasks = [Task("a", 0, TaskState.Failed), Task("b", 0, TaskState.Failed)];

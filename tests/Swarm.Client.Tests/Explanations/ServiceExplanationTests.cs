@@ -9,7 +9,7 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Client.Tests.Explanations;
 
-/// <summary>Tests the explanations of <c>service why</c> and <c>task why</c>.</summary>
+/// <summary>Tests the <c>service why</c> and <c>task why</c> explanations.</summary>
 public sealed class ServiceExplanationTests
 {
     private const long GiB = 1L << 30;
@@ -109,7 +109,7 @@ public sealed class ServiceExplanationTests
         Assert.Contains(error, Assert.Single(slot.Attempts).Text, StringComparison.Ordinal);
     }
 
-    // Both tasks of the slot cannot run at the same time.
+    // The slot's two tasks cannot run at the same time.
     [Theory]
     [InlineData(UpdateConfig.Types.UpdateOrder.StartFirst, true)]
     [InlineData(UpdateConfig.Types.UpdateOrder.StopFirst, false)]
@@ -161,7 +161,7 @@ public sealed class ServiceExplanationTests
         Assert.Equal(summary, Assert.Single(ServiceExplanation.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots).Summary);
     }
 
-    // The local volumes of the service are on this node.
+    // The service's local volumes are on this node.
     [Fact]
     public void Of_OnlyNodeWithTheLabelIsDown_AdvisesToBringItBack()
     {
@@ -179,7 +179,7 @@ public sealed class ServiceExplanationTests
         Assert.StartsWith("Bring host-n1 back", slot.Advice, StringComparison.Ordinal);
     }
 
-    // Only the former node of the machine has the label. It never returns.
+    // Only the machine's old node has the label, and that node will never return.
     [Fact]
     public void Of_MachineWithTheLabelJoinedAgain_AdvisesToAddTheLabel()
     {
@@ -316,7 +316,7 @@ public sealed class ServiceExplanationTests
         );
     }
 
-    /// <summary>The tasks run, but they do not reach each other.</summary>
+    /// <summary>The tasks are running but cannot reach each other.</summary>
     [Fact]
     public void Of_NodeWhoseNetworksDoNotWork_SaysWhatTheNodeReports()
     {

@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests.Images;
 
-/// <summary>Tests the credentials of <c>docker login</c>.</summary>
+/// <summary>Tests the credentials stored by <c>docker login</c>.</summary>
 public sealed class DockerCredentialsTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("swarm-credentials-").FullName;
@@ -88,7 +88,7 @@ public sealed class DockerCredentialsTests : IDisposable
         Assert.Contains("docker-credential-does-not-exist", e.Message, StringComparison.Ordinal);
     }
 
-    // The error of a missing program shows which helper was selected.
+    // The missing-executable error reveals which helper was selected.
     [Theory]
     [InlineData("nginx", "for-hub")]
     [InlineData("docker.io/me/app", "for-hub")]

@@ -9,7 +9,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests.Images;
 
-/// <summary>Tests the requests to registries. A function takes the place of the registry.</summary>
+/// <summary>Tests registry requests, with a delegate standing in for the registry.</summary>
 public sealed class ImageResolverTests
 {
     private const string Digest = "sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef";

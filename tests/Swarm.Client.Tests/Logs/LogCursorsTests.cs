@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests;
 
-/// <summary>In these tests, a line has three characters: its task, its second and a letter. The reader starts at second 5.</summary>
+/// <summary>In these tests, a line is three characters: its task, its second and a letter. The reader starts at second 5.</summary>
 public sealed class LogCursorsTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch.AddSeconds(5);

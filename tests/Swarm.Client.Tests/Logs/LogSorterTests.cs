@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests;
 
-/// <summary>Tests the order of the lines of <c>service logs</c>.</summary>
+/// <summary>Tests the line order of <c>service logs</c>.</summary>
 public sealed class LogSorterTests
 {
     [Fact]

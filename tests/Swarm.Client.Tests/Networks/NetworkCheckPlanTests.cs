@@ -119,7 +119,7 @@ public sealed class NetworkCheckPlanTests
 
         ServiceSpec spec = NetworkCheckPlan.CreateService(state, [], NetworkCheckPlan.CreateChecks(state, []));
 
-        // The managers connect only tasks with a published port.
+        // The managers attach a task to the ingress network only if it has a published port.
         Assert.Equal(PortConfig.Types.PublishMode.Ingress, Assert.Single(spec.Endpoint.Ports).PublishMode);
         Assert.Contains("address 10.0.0.9", spec.Task.Generic.Payload.Unpack<InProcessSpec>().Args);
         Assert.True(NetworkCheckPlan.HasNetworks(state, []));
@@ -136,7 +136,7 @@ public sealed class NetworkCheckPlanTests
         Assert.Contains("back", error.Message, StringComparison.Ordinal);
     }
 
-    // Tasks do not look up names in this network. Each check includes its addresses and ports.
+    // Tasks do not resolve names on this network, and every check already covers its addresses and ports.
     [Fact]
     public void SelectNetworks_NetworkForPublishedPorts_HasNoChecksOfItsOwn() =>
         Assert.Empty(NetworkCheckPlan.SelectNetworks(Create(1), new NetworkDoctorOptions { Networks = { "ingress" } }));

@@ -399,7 +399,7 @@ public sealed class NetworkDiagnosisTests
 
     private static string EncryptedAddress(int node) => $"10.0.0.{10 + node}";
 
-    // Each check includes the network for published ports. It can also be encrypted.
+    // Every check includes the ingress network, which can also be encrypted.
     private static NetworkSnapshot AddEncryptedNetwork(NetworkSnapshot state)
     {
         Api.Objects.Network network = Ingress.Clone();

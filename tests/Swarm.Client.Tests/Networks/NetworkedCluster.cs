@@ -6,8 +6,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Client.Tests.Networks;
 
 /// <summary>
-/// Creates the state of a cluster with the network <c>front</c>. The service <c>web</c> has one task on each node, and publishes port
-/// 30000.
+/// Creates the state of a cluster with a <c>front</c> network. The <c>web</c> service has one task per node and publishes port 30000.
 /// </summary>
 internal static class NetworkedCluster
 {
@@ -57,13 +56,13 @@ internal static class NetworkedCluster
     /// <summary>Gets the address of the task on a node.</summary>
     public static string TaskAddress(int node) => $"10.0.1.{10 + node}";
 
-    /// <summary>Gets the address of the balancer of a node.</summary>
+    /// <summary>Gets the address of a node's load balancer.</summary>
     public static string BalancerAddress(int node) => $"10.0.1.{200 + node}";
 
-    /// <summary>Creates the results of a node on which everything works. Tests replace some of them.</summary>
+    /// <summary>Creates the results for a healthy node, with optional overrides.</summary>
     /// <param name="state">The cluster.</param>
-    /// <param name="node">The number of the node.</param>
-    /// <param name="replaced">Results that replace others with the same check.</param>
+    /// <param name="node">The node number.</param>
+    /// <param name="replaced">Results that override those for the same check.</param>
     public static NodeCheckResults Results(NetworkSnapshot state, int node, params string[] replaced)
     {
         Dictionary<NetworkCheck, NetworkCheckResult> different = replaced

@@ -7,7 +7,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests.Services;
 
-/// <summary>Tests handles of services with a real control service, over the in-memory transport.</summary>
+/// <summary>Tests service handles against a real control service, over the in-memory transport.</summary>
 public sealed class ServiceHandleTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

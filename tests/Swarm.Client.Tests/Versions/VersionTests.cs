@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Client.Tests.Versions;
 
-/// <summary>Tests versions of secrets and configs with a real control service.</summary>
+/// <summary>Tests secret and config versions against a real control service.</summary>
 public sealed class VersionTests
 {
     [Fact]

@@ -10,7 +10,7 @@ using Swarm.Manager;
 
 namespace Swarm.Client.Tests.Watching;
 
-/// <summary>Tests watches with a real watch service, over the in-memory transport.</summary>
+/// <summary>Tests watches against a real watch service, over the in-memory transport.</summary>
 public sealed class WatchTests
 {
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
@@ -250,7 +250,7 @@ public sealed class WatchTests
                 : throw new RpcException(new Status(StatusCode.Unavailable, "no manager is reachable"));
     }
 
-    /// <summary>Reads the changes of a watch one by one.</summary>
+    /// <summary>Reads a watch's changes one at a time.</summary>
     private sealed class ChangeList<T> : IAsyncDisposable
         where T : class, IStoreObject
     {
@@ -270,7 +270,7 @@ public sealed class WatchTests
             return $"{Last.Kind} {(Last.Value.Name.Length > 0 ? Last.Value.Name : Last.Value.Id)}";
         }
 
-        // The changes can be disposed only when nothing waits for the next one, also if a test fails.
+        // The enumerator can be disposed only when no read is pending, even if the test fails.
         public async ValueTask DisposeAsync()
         {
             await _stop.CancelAsync();

@@ -7,7 +7,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Client.Tests.Watching;
 
 /// <summary>
-/// Changes objects at random, and interrupts the watch at random: it repeats events, or it lists the objects again while they change.
+/// Changes objects at random and interrupts the watch at random, so that it either replays events or relists the objects while they are
+/// changing.
 /// </summary>
 public sealed class WatchedObjectsTests
 {
@@ -71,7 +72,7 @@ public sealed class WatchedObjectsTests
                     List();
                     break;
                 case 1:
-                    // The watch continues from the last complete entry, so the manager repeats the events of the current entry.
+                    // The watch resumes from the last complete entry, so the manager replays the current entry's events.
                     _offset = 0;
                     break;
                 case 2 or 3:
@@ -91,7 +92,7 @@ public sealed class WatchedObjectsTests
             Assert.Equal(_stored, _seen);
         }
 
-        // The watch is opened first. So the list can contain newer objects than the next events.
+        // The watch is opened first, so the list may contain objects that are newer than the next events.
         public void List()
         {
             int opened = _entries.Count;

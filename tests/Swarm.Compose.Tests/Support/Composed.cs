@@ -5,12 +5,12 @@ using Swarm.Core;
 
 namespace Swarm.Compose.Tests;
 
-/// <summary>Reads Compose files from texts. The files are in the directory <c>/app</c>, and only exist in memory.</summary>
+/// <summary>Reads Compose files from strings. The files exist only in memory, under <c>/app</c>.</summary>
 internal static class Composed
 {
     public const string Directory = "/app";
 
-    /// <summary>The sections of the file that <see cref="Service"/> creates. The services can use these objects.</summary>
+    /// <summary>The other sections of the file that <see cref="Service"/> creates. Services can reference these objects.</summary>
     private const string Objects = """
 
         networks:
@@ -36,11 +36,11 @@ internal static class Composed
             ["EMPTY"] = "",
         };
 
-    /// <summary>Gets the absolute path of a file in the directory. On Windows, it has a drive.</summary>
+    /// <summary>Gets the absolute path of a file in the directory, including the drive on Windows.</summary>
     public static string PathOf(string file) => Path.GetFullPath($"{Directory}/{file}");
 
-    /// <summary>Creates options for files in memory.</summary>
-    /// <param name="files">The paths, relative to the directory, and the texts.</param>
+    /// <summary>Creates options for in-memory files.</summary>
+    /// <param name="files">Each file's path, relative to the directory, and its contents.</param>
     public static ComposeOptions With(params (string Path, string Text)[] files)
     {
         var texts = files.ToDictionary(static f => PathOf(f.Path), static f => f.Text, StringComparer.Ordinal);
@@ -55,14 +55,14 @@ internal static class Composed
         };
     }
 
-    /// <summary>Reads a file with the name <c>compose.yml</c>.</summary>
+    /// <summary>Reads a file named <c>compose.yml</c>.</summary>
     public static Stack Read(string text, params (string Path, string Text)[] files) => ComposeFile.Parse("st", text, With(files));
 
-    /// <summary>Reads a file for a stack with another name.</summary>
+    /// <summary>Reads a file under a different stack name.</summary>
     public static Stack Read(string text, string stack) => ComposeFile.Parse(stack, text, With());
 
-    /// <summary>Reads a file that has only the service <c>web</c>.</summary>
-    /// <param name="keys">The keys of the service. Without the key <c>image</c>, it has the image <c>nginx</c>.</param>
+    /// <summary>Reads a file whose only service is <c>web</c>.</summary>
+    /// <param name="keys">The service's keys. If <c>image</c> is omitted, it defaults to <c>nginx</c>.</param>
     public static Stack ReadService(string keys, params (string Path, string Text)[] files)
     {
         string image = keys.StartsWith("image:", StringComparison.Ordinal) ? "" : "    image: nginx\n";
@@ -70,13 +70,12 @@ internal static class Composed
         return Read($"services:\n  web:\n{image}{indented}{Objects}", files);
     }
 
-    /// <summary>Reads the spec of a service.</summary>
-    /// <param name="keys">The keys of the service.</param>
+    /// <summary>Reads a service spec.</summary>
+    /// <param name="keys">The service's keys.</param>
     public static ServiceSpec Service(string keys, params (string Path, string Text)[] files) =>
         Assert.Single(ReadService(keys, files).Services);
 
-    /// <summary>Reads a file that is not valid.</summary>
-    /// <returns>The error.</returns>
+    /// <summary>Reads an invalid file and returns the error.</summary>
     public static SwarmException Reject(string text, params (string Path, string Text)[] files) =>
         Assert.Throws<SwarmException>(() => Read(text, files));
 }

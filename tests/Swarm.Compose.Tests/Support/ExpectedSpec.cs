@@ -13,7 +13,7 @@ internal static class ExpectedSpec
         JsonParser.Settings.Default.WithTypeRegistry(TypeRegistry.FromMessages(ProcessSpec.Descriptor))
     );
 
-    /// <summary>The spec of the service <c>web</c> with only an image. <c>docker stack deploy</c> stores the same.</summary>
+    /// <summary>The spec of a <c>web</c> service with only an image, identical to what <c>docker stack deploy</c> stores.</summary>
     private static readonly ServiceSpec _smallest = Parse<ServiceSpec>(
         """
         {
@@ -33,7 +33,7 @@ internal static class ExpectedSpec
     public static T Parse<T>(string json)
         where T : IMessage, new() => _parser.Parse<T>(json);
 
-    /// <summary>Adds values to the smallest spec. Lists become longer.</summary>
+    /// <summary>Merges values into the minimal spec, appending to lists.</summary>
     public static ServiceSpec With(string json)
     {
         ServiceSpec spec = _smallest.Clone();

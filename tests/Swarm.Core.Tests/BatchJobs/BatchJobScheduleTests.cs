@@ -11,7 +11,7 @@ public sealed class BatchJobScheduleTests
     [InlineData("30 3 * * *", "Europe/Vienna", "2026-07-01T00:00:00Z", "2026-07-01T01:30:00Z")]
     [InlineData("30 3 * * *", "Europe/Vienna", "2026-12-01T00:00:00Z", "2026-12-01T02:30:00Z")]
     [InlineData("30 2 * * *", "Europe/Vienna", "2026-03-29T00:00:00Z", "2026-03-29T01:00:00Z")] // 2:30 does not exist on this day.
-    [InlineData("30 3 * * *", "W. Europe Standard Time", "2026-07-01T00:00:00Z", "2026-07-01T01:30:00Z")] // The name of Windows.
+    [InlineData("30 3 * * *", "W. Europe Standard Time", "2026-07-01T00:00:00Z", "2026-07-01T01:30:00Z")] // The Windows time zone ID.
     [InlineData("@hourly", "UTC", "2026-07-01T00:00:00Z", "2026-07-01T01:00:00Z")]
     public void GetNext_TimeZone_IsRespected(string expression, string zone, string after, string next)
     {
@@ -40,7 +40,7 @@ public sealed class BatchJobScheduleTests
         Assert.Equal(stored.GetNext(DateTimeOffset.UnixEpoch), rule.GetNext(DateTimeOffset.UnixEpoch));
     }
 
-    // Windows has no rules for this zone. Only the managers need them.
+    // Windows has no data for this time zone, but only the managers need it.
     [Fact]
     public void Write_TimeZoneThatTheClientLacks_KeepsItsName()
     {

@@ -10,7 +10,7 @@ public sealed class SwarmIdTests
     [Fact]
     public void Format_AllZero_SetsTheTopBitAndDropsTheFirstDigit()
     {
-        // 2^135 has 27 digits in base 36. The test computes them with simple division.
+        // 2^135 has 27 digits in base 36, computed here by plain division.
         BigInteger value = BigInteger.One << 135;
         string digits = "";
         while (!value.IsZero)

@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the threads that do not belong to the thread pool.</summary>
+/// <summary>Tests mailboxes that run on dedicated threads, outside the thread pool.</summary>
 public sealed class DedicatedMailboxTests
 {
     private readonly ThreadPoolMailboxFactory _factory = new();
@@ -34,7 +34,7 @@ public sealed class DedicatedMailboxTests
         Assert.Equal([true, true, true, true], steps);
     }
 
-    // corefx#26572: the continuation of the caller ran on the thread that had completed its task, and blocked it.
+    // corefx#26572: the caller's continuation ran inline on the thread that completed its task, and blocked that thread.
     [Fact]
     public async Task Continuation_OfTheApplication_NeverRunsOnADedicatedThread()
     {
@@ -141,7 +141,7 @@ public sealed class DedicatedMailboxTests
     public async Task BlockingWorkQueue_SystemRefusesThreads_WorkRunsOnThePool_AndThisIsReportedOnce()
     {
         var lines = new ConcurrentQueue<string>();
-#pragma warning disable CA2201 // Thread.Start throws this at a limit of threads.
+#pragma warning disable CA2201 // Thread.Start throws this when it hits the thread limit.
         var threads = new ThreadStarter(static _ => throw new OutOfMemoryException(), lines.Enqueue);
 #pragma warning restore CA2201
         var queue = new BlockingWorkQueue("test", maxThreads: 2, capacity: 3) { Threads = threads };

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the checks of address ranges.</summary>
+/// <summary>Tests address range validation.</summary>
 public sealed class AddressPoolRulesTests
 {
     [Fact]

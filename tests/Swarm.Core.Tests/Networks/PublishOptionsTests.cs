@@ -3,10 +3,9 @@ using System.Net;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the options of published ports.</summary>
 public sealed class PublishOptionsTests
 {
-    /// <summary>These addresses mean all addresses of a host. Otherwise each reader would need to know this.</summary>
+    /// <summary>These are wildcard addresses. Normalizing them to the default spares every reader from recognizing them.</summary>
     [Theory]
     [InlineData("0.0.0.0")]
     [InlineData("::")]

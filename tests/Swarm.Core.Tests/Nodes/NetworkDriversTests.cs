@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests what managers read from the plugins of a node.</summary>
+/// <summary>Tests what managers infer from a node's plugins.</summary>
 public sealed class NetworkDriversTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the builder of networks, and the texts for networks.</summary>
+/// <summary>Tests the network builder and the string formats for networks.</summary>
 public sealed class NetworkTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the formats of Docker for published ports, and how they change a service.</summary>
+/// <summary>Tests Docker's published port syntax and how it modifies a service.</summary>
 public sealed class PublishTextTests
 {
     [Theory]

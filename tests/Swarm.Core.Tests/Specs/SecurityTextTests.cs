@@ -6,7 +6,7 @@ using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the texts of security options and registry credentials.</summary>
+/// <summary>Tests the string formats of security options and registry credentials.</summary>
 public sealed class SecurityTextTests
 {
     [Theory]
@@ -98,7 +98,7 @@ public sealed class SecurityTextTests
         Assert.DoesNotContain("pässword", credentials.ToString(), StringComparison.Ordinal);
     }
 
-    // All forms that Docker's clients send.
+    // Every form that Docker clients send.
     [Theory]
     [InlineData("""{"auth":"YWRhOnB3Og=="}""", "ada", "pw:", "")]
     [InlineData("""{"username":"ada","password":"pw:","auth":"eDp5"}""", "ada", "pw:", "")]

@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the texts that users see instead of the messages of SwarmKit.</summary>
+/// <summary>Tests the messages that users see in place of SwarmKit's.</summary>
 public sealed class SpecErrorsTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using System.Reflection;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Checks that each rule for texts rejects at least one text, with its reason.</summary>
+/// <summary>Checks that every string validation rule rejects at least one input, with its reason.</summary>
 public sealed class TextRulesTests
 {
     private static readonly Dictionary<string, Action> _rejected = new(StringComparer.Ordinal)

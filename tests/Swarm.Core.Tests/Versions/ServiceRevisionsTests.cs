@@ -8,7 +8,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests;
 
-/// <summary>Tests the history of a service if only a part of it is stored.</summary>
+/// <summary>Tests a service's revision history when only part of it is stored.</summary>
 public sealed class ServiceRevisionsTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands for drains, canaries and local volumes. The manager has no controllers.</summary>
+/// <summary>Tests the drain, canary and local volume commands. The manager runs no controllers.</summary>
 public sealed class ScheduledWorkCommandTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the words that shells receive for completions.</summary>
+/// <summary>Tests the completions offered to shells.</summary>
 public sealed class CompletionTests
 {
     [Theory]

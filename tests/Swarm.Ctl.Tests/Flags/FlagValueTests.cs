@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Checks that the values of flags arrive in the cluster, and that <c>inspect</c> shows them.</summary>
+/// <summary>Checks that flag values reach the cluster and that <c>inspect</c> shows them.</summary>
 public sealed class FlagValueTests
 {
     [Fact]

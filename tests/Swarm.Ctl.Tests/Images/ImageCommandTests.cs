@@ -3,7 +3,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands for images with nodes that exist only in the test.</summary>
+/// <summary>Tests the image commands against fake nodes.</summary>
 public sealed class ImageCommandTests : IAsyncLifetime
 {
     private TestManager? _manager;
@@ -49,7 +49,7 @@ public sealed class ImageCommandTests : IAsyncLifetime
         Manager.Images.Nodes["n1"].Add(new NodeImage { Id = "sha256:1", Layers = { "sha256:system", "sha256:runtime", "sha256:old" } });
         Manager.Images.Nodes["n3"].Add(new NodeImage { Id = "sha256:1", Layers = { "sha256:system", "sha256:runtime" } });
 
-        // An engine cannot use this layer, because it has another one below it.
+        // An engine cannot reuse this layer, because it sits on a different base layer.
         Manager.Images.Nodes["n2"].Add(new NodeImage { Id = "sha256:2", Layers = { "sha256:other", "sha256:runtime" } });
 
         string path = archive.WriteLayers("web.tar", "system", "runtime", "program");

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands for networks with a real control service.</summary>
+/// <summary>Tests the network commands against a real control service.</summary>
 public sealed class NetworkCommandTests
 {
     [Fact]

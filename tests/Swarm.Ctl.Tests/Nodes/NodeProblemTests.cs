@@ -29,7 +29,7 @@ public sealed class NodeProblemTests
         );
     }
 
-    // The machine has left the cluster or lost its disk, and joined again.
+    // The machine left the cluster or lost its disk, then rejoined.
     [Theory]
     [InlineData(NodeRole.Worker, "run \"swarmctl node rm old\"")]
     [InlineData(NodeRole.Manager, "run \"swarmctl node demote old\", then \"swarmctl node rm old\"")]

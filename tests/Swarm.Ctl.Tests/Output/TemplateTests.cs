@@ -5,7 +5,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the templates of <c>--format</c>.</summary>
+/// <summary>Tests <c>--format</c> templates.</summary>
 public sealed class TemplateTests
 {
     [Theory]

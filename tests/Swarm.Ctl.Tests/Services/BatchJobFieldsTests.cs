@@ -8,7 +8,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the output of <c>service inspect</c> for a job of an application.</summary>
+/// <summary>Tests the <c>service inspect</c> output for an application's batch job.</summary>
 public sealed class BatchJobFieldsTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("job-").FullName;

@@ -7,7 +7,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the flags for jobs, schedules, start order and growing restart delays.</summary>
+/// <summary>Tests the flags for batch jobs, schedules, start order and restart backoff.</summary>
 public sealed class BatchJobFlagsTests
 {
     [Fact]

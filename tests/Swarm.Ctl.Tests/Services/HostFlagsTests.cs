@@ -7,7 +7,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the two meanings of the flag --host.</summary>
+/// <summary>Tests the two meanings of the --host flag.</summary>
 public sealed class HostFlagsTests
 {
     [Theory]

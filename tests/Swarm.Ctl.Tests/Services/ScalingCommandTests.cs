@@ -8,7 +8,7 @@ using Swarm.Manager;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands for services that scale by themselves, with a manager.</summary>
+/// <summary>Tests the autoscaling commands against a manager.</summary>
 public sealed class ScalingCommandTests : IDisposable
 {
     private const string Create = "service create --name web --image nginx --no-resolve-image ";
@@ -85,7 +85,7 @@ public sealed class ScalingCommandTests : IDisposable
         await DecideAsync(manager, 0, 1);
         for (int i = 0; i < repetitions; i++)
         {
-            // "docker stack deploy" also writes a spec that has not changed.
+            // "docker stack deploy" writes the spec even if it has not changed.
             await UpdateAsync(manager, Web(manager).Spec.Clone());
         }
 
@@ -142,7 +142,7 @@ public sealed class ScalingCommandTests : IDisposable
 
         foreach (string image in (string[])["nginx:2", "nginx:3"])
         {
-            // The docker command sends the spec of the file, without the labels of the managers.
+            // The Docker CLI sends the spec from the file, without the labels that the managers added.
             sent.Task.Container.Image = image;
             await (isRaw ? UpdateAsync(manager, sent) : DeployAsync(image, 3, label));
             Assert.Equal((image, replicas, range), Read());

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests what the commands of SwarmKit's tool show about services and their tasks.</summary>
+/// <summary>Tests the service and task output of the commands inherited from SwarmKit's swarmctl.</summary>
 public sealed class ServiceAndTaskOutputTests
 {
     [Fact]

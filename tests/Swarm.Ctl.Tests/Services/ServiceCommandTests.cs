@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands that <c>docker service</c> has and SwarmKit's tool does not have.</summary>
+/// <summary>Tests the commands that <c>docker service</c> has but SwarmKit's swarmctl lacks.</summary>
 public sealed class ServiceCommandTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Checks that swarmctl knows every command and option of SwarmKit's swarmctl, so that scripts continue to work.</summary>
+/// <summary>Checks that swarmctl supports every command and option of SwarmKit's swarmctl, so that existing scripts keep working.</summary>
 public sealed class SwarmKitFlagTests
 {
     [Theory]
@@ -190,7 +190,7 @@ public sealed class SwarmKitFlagTests
     [Fact]
     public void Lists_ThatTakeFreeText_KeepTheirCommas()
     {
-        // A comma is never part of these values, so it can separate them. Values of all other flags stay intact.
+        // These values never contain a comma, so it can serve as a separator. Other flags' values are not split.
         string[] separated =
         [
             "--add-capability",

@@ -8,7 +8,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands <c>swarmctl stack …</c> with a manager.</summary>
+/// <summary>Tests the <c>swarmctl stack</c> commands against a manager.</summary>
 public sealed class StackCommandTests : IDisposable
 {
     private const string File = """
@@ -45,7 +45,7 @@ public sealed class StackCommandTests : IDisposable
         );
     }
 
-    // The data of a secret never changes, so the stack uses a new version.
+    // Secret data is immutable, so the stack uses a new version.
     [Fact]
     public async Task Deploy_NewDataOfASecret_UpdatesItsServices()
     {
@@ -65,7 +65,7 @@ public sealed class StackCommandTests : IDisposable
         Assert.Equal("Stack st has not changed\n", (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded().Output);
     }
 
-    // The name of the second version is longer than the name of the first version.
+    // The second version's name is longer than the first's.
     [Fact]
     public async Task Deploy_NewDataOfASecretWithALongName_SaysWhatToDo()
     {
@@ -108,7 +108,7 @@ public sealed class StackCommandTests : IDisposable
         Assert.Equal((1, 0), (manager.Writer.Committed.Count<Service>(), manager.Writer.Committed.Count<Secret>()));
     }
 
-    // If the update fails, the service returns to its previous spec, which needs the secret.
+    // If the update fails, the service rolls back to its previous spec, which needs the secret.
     [Fact]
     public async Task Deploy_PruneWhileAServiceIsUpdated_KeepsWhatItUsedBefore()
     {
@@ -128,7 +128,7 @@ public sealed class StackCommandTests : IDisposable
         );
         Assert.Equal(1, manager.Writer.Committed.Count<Secret>());
 
-        // Without tasks, the update is complete.
+        // With no tasks, the update completes immediately.
         Write("c.yml", "services: { web: { image: nginx, deploy: { replicas: 0 } } }");
         (await manager.CtlAsync("stack", "deploy", "-c", path, "--prune", "--wait", "st")).Succeeded();
         Assert.Equal(0, manager.Writer.Committed.Count<Secret>());
@@ -175,7 +175,7 @@ public sealed class StackCommandTests : IDisposable
         Assert.Equal(services == 2, result.Error.Contains("will both write", StringComparison.Ordinal));
     }
 
-    // The cluster matches the file, although the last change of the service has failed.
+    // The cluster matches the file, even though the service's last update failed.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -209,7 +209,7 @@ public sealed class StackCommandTests : IDisposable
             Assert.Contains($"Error: service {name}: 0/1 tasks are running after", result.Error, StringComparison.Ordinal)
         );
 
-        // The clock is simulated. One limit for each service would take 300 seconds.
+        // The clock is simulated. A separate timeout per service would take 300 seconds.
         Assert.InRange(manager.Time.GetUtcNow() - start, TimeSpan.FromSeconds(100), TimeSpan.FromSeconds(299));
     }
 

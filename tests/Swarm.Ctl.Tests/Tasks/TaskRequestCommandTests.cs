@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands <c>task exec</c> and <c>stats</c>.</summary>
+/// <summary>Tests the <c>task exec</c> and <c>stats</c> commands.</summary>
 public sealed class TaskRequestCommandTests
 {
     private readonly FakeExecs _execs = new();

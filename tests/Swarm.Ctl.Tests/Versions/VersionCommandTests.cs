@@ -5,7 +5,7 @@ using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Runs the commands for versions, the history of services, and moves of tasks.</summary>
+/// <summary>Tests the commands for versions, service revisions and rebalancing.</summary>
 public sealed class VersionCommandTests
 {
     [Fact]

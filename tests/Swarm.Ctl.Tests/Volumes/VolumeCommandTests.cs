@@ -7,7 +7,6 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
 namespace Swarm.Ctl.Tests;
 
-/// <summary>Tests the commands for cluster volumes.</summary>
 public sealed class VolumeCommandTests
 {
     [Fact]

@@ -46,7 +46,7 @@ public sealed class ServiceActionsTests
         Assert.StartsWith("2 new tasks will wait: no suitable node (", Assert.Single(preview.Warnings), StringComparison.Ordinal);
     }
 
-    // For example after a deployment: no host has the old version of the program any longer.
+    // For example, after a deployment, when no host has the old version of the application anymore.
     [Fact]
     public void RollBack_ToSettingsThatNoNodeMeets_Warns()
     {

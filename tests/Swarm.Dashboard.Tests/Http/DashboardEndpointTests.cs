@@ -113,7 +113,7 @@ public sealed class DashboardEndpointTests : IAsyncLifetime
         Assert.Equal("""{"canChange":true,"canReadArguments":true}""", (await open.SendAsync(HttpMethod.Get, "api/access", null)).Body);
     }
 
-    /// <summary>The owner of a domain can direct its name to this machine. Then its page has the same site as the dashboard.</summary>
+    /// <summary>A domain owner can point the domain at this machine, which makes their page same-site with the dashboard.</summary>
     [Theory]
     [InlineData("other.example:5000", true, 403)]
     [InlineData("other.example:8080", true, 403)]

@@ -30,7 +30,7 @@ public sealed class SiteCheckTests
         Assert.Equal(isAllowed, SiteCheck.FindProblem(request) is null);
     }
 
-    // Browsers omit the default port of the scheme. The proxy can use another scheme for its own requests.
+    // Browsers omit the scheme's default port. The proxy may use a different scheme for its own requests.
     [Theory]
     [InlineData("https://swarm.example", true)]
     [InlineData("http://swarm.example", true)]
@@ -44,7 +44,7 @@ public sealed class SiteCheckTests
         Assert.Equal(isAllowed, SiteCheck.FindProblem(request) is null);
     }
 
-    // Tools with pages of their own forward the language of the browser.
+    // Tools that serve their own web UI forward the browser's language.
     [Theory]
     [InlineData(false, true)]
     [InlineData(true, false)]

@@ -39,7 +39,7 @@ public sealed class LiveStateTests
         ReadState(first);
         _state.Apply(static rows => rows.Put(Samples.Node(2)));
 
-        // The second page reads first, so it takes the changes of the rows.
+        // The second page reads first, so it consumes the row changes.
         Assert.True(ReadState(second).IsComplete);
         ClusterState change = ReadState(first);
 
@@ -87,7 +87,7 @@ public sealed class LiveStateTests
         Assert.Equal(expected, ReadState(page).Nodes.Single(static n => n.Id == "n3").State);
     }
 
-    /// <summary>After a change of the leader, no node changes in the store.</summary>
+    /// <summary>A leader change doesn't modify any node in the store.</summary>
     [Fact]
     public void NewLeader_ReachesThePage()
     {

@@ -26,7 +26,7 @@ public sealed class LoginTests : IAsyncLifetime
         await _cluster.DisposeAsync();
     }
 
-    /// <summary>Browsers cannot send the session when they open a page. So the page itself leads to the login.</summary>
+    /// <summary>Browsers cannot send the session when they navigate to a page, so the page itself redirects to the login.</summary>
     [Fact]
     public async Task WithoutASession_EveryoneGetsTheFiles_AndTheApiRejects()
     {
@@ -44,7 +44,7 @@ public sealed class LoginTests : IAsyncLifetime
         }
     }
 
-    /// <summary>Browsers send the cookies of a machine to all its ports, so also to the services of the cluster.</summary>
+    /// <summary>Browsers send a host's cookies to all of its ports, including those of the cluster's services.</summary>
     [Fact]
     public async Task Link_OpensASessionWithoutACookie_Once()
     {

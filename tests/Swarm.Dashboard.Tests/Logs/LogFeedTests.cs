@@ -13,7 +13,7 @@ using Swarm.Dashboard.Tests.Support;
 
 namespace Swarm.Dashboard.Tests.Logs;
 
-/// <summary>Reads output whose end has already arrived, as for a task that has ended.</summary>
+/// <summary>Reads output that has already arrived in full, as it has for a finished task.</summary>
 public sealed class LogFeedTests
 {
     private const string Interruption = "the manager has stopped";
@@ -41,7 +41,7 @@ public sealed class LogFeedTests
         Assert.Contains(Interruption, error, StringComparison.Ordinal);
     }
 
-    /// <summary>The manager reports the missing lines of a removed node. Such a line has no task.</summary>
+    /// <summary>The manager reports that lines from a removed node are missing. That line has no task.</summary>
     [Fact]
     public async Task LineWithoutATask_DoesNotHideTheOthers()
     {
@@ -58,7 +58,7 @@ public sealed class LogFeedTests
         Assert.Null(error);
     }
 
-    /// <summary>Proxies close connections that are silent for a minute.</summary>
+    /// <summary>Proxies close connections that are idle for a minute.</summary>
     [Fact]
     public async Task NoOutput_SendsKeepAlives()
     {
@@ -100,7 +100,7 @@ public sealed class LogFeedTests
         return (lines, JsonSerializer.Deserialize(events[^1].Data, DashboardJson.Default.LogEnd)!.Error);
     }
 
-    /// <summary>A connection that has already received the complete responses of a manager. So no read waits.</summary>
+    /// <summary>A connection that has already received all of a manager's responses, so reads never wait.</summary>
     private sealed class ReceivedOutput(string[] output, StatusCode? end, params LogContext[] contexts) : CallInvoker
     {
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
@@ -139,7 +139,7 @@ public sealed class LogFeedTests
             );
         }
 
-        // The feed requests the names of the nodes and of the task.
+        // The feed looks up the node names and the task name.
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
             Method<TRequest, TResponse> method,
             string? host,

@@ -117,7 +117,7 @@ public sealed class ClusterRowsTests
         _rows.Put(next);
         Assert.Contains("swarmctl node rm n1", _rows.Read(_rows.TakeChanges(), null).Nodes[0].Problem, StringComparison.Ordinal);
 
-        // This node had another name before. So the name still belongs to the former node.
+        // This node used to have a different name, so the name still belongs to the former node.
         Node renamed = next.Clone();
         renamed.Description.Engine = new EngineDescription { Labels = { [NodeHostnames.OwnerLabel] = "n1 renamed" } };
         _rows.Put(renamed);

@@ -150,7 +150,7 @@ public sealed class RowTests
         Assert.Equal(("heartbeat failure", "ssd, zone=b"), (row.Problem, row.Labels));
     }
 
-    /// <summary>A node that cannot join the managers gets the role, but never takes part in their group.</summary>
+    /// <summary>A node that cannot join the managers gets the role, but never becomes a member of their Raft group.</summary>
     [Fact]
     public void Node_ThatHasNotJoinedTheManagers_IsAWorker()
     {

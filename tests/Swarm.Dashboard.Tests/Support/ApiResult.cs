@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>A response of the dashboard.</summary>
+/// <summary>A dashboard response.</summary>
 internal sealed record ApiResult(int Status, string Body, IReadOnlyDictionary<string, string> Headers)
 {
     /// <summary>Gets the body as JSON.</summary>
@@ -16,7 +16,7 @@ internal sealed record ApiResult(int Status, string Body, IReadOnlyDictionary<st
         }
     }
 
-    /// <summary>Gets the text for people in a response with an error.</summary>
+    /// <summary>Gets the human-readable message of an error response.</summary>
     public string Error => GetText("error");
 
     public string GetText(string name) => Json.GetProperty(name).GetString()!;

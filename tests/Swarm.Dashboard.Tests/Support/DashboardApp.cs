@@ -12,7 +12,7 @@ using Swarm.Client;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>A web application with the dashboard at <c>/swarm</c>, on a free port of this machine.</summary>
+/// <summary>A web application with the dashboard at <c>/swarm</c>, on a free local port.</summary>
 internal sealed class DashboardApp : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -27,9 +27,7 @@ internal sealed class DashboardApp : IAsyncDisposable
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    /// <summary>
-    /// Starts the application. The header <c>User</c> of a request has the name of the user. Only "ana" may change the cluster.
-    /// </summary>
+    /// <summary>Starts the application. The <c>User</c> request header names the user. Only "ana" may change the cluster.</summary>
     public static Task<DashboardApp> StartAsync(SwarmClient client, Action<SwarmDashboardOptions>? configure = null) =>
         StartAsync(client, AddUsers, app => app.MapSwarmDashboard(configure: options =>
                 {
@@ -38,14 +36,13 @@ internal sealed class DashboardApp : IAsyncDisposable
                 })
                 .RequireAuthorization(static policy => policy.RequireAuthenticatedUser()));
 
-    /// <summary>Adds the authentication by the header <c>User</c>, and the policy of the operators.</summary>
+    /// <summary>Adds authentication based on the <c>User</c> header, and the operator policy.</summary>
     public static void AddUsers(IServiceCollection services)
     {
         services.AddAuthentication(HeaderUsers.Name).AddScheme<AuthenticationSchemeOptions, HeaderUsers>(HeaderUsers.Name, null);
         services.AddAuthorization(static o => o.AddPolicy(HeaderUsers.Operators, static p => p.RequireRole(HeaderUsers.Operators)));
     }
 
-    /// <summary>Starts an application.</summary>
     public static async Task<DashboardApp> StartAsync(
         SwarmClient client,
         Action<IServiceCollection> addServices,
@@ -87,7 +84,7 @@ internal sealed class DashboardApp : IAsyncDisposable
         );
     }
 
-    /// <summary>Reads a stream of events until the caller stops.</summary>
+    /// <summary>Reads an event stream until the caller stops.</summary>
     public async IAsyncEnumerable<(string Type, JsonElement Data)> ReadEventsAsync(string path, (string Name, string Value)? user = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(Address, path));
@@ -106,7 +103,7 @@ internal sealed class DashboardApp : IAsyncDisposable
     /// <summary>Opens a WebSocket. The caller disposes it.</summary>
     public Task<ClientWebSocket> ConnectAsync(string path, params (string Name, string Value)[] headers) => ConnectAsync(path, [], headers);
 
-    /// <summary>Opens a WebSocket with protocols. The caller disposes it.</summary>
+    /// <summary>Opens a WebSocket with subprotocols. The caller disposes it.</summary>
     public async Task<ClientWebSocket> ConnectAsync(string path, string[] protocols, params (string Name, string Value)[] headers)
     {
         var socket = new ClientWebSocket();

@@ -20,8 +20,8 @@ public sealed class DashboardCluster : IAsyncLifetime
         App = await DashboardApp.StartAsync(Cluster.Client);
     }
 
-    /// <summary>Creates a service, and waits until its tasks run.</summary>
-    /// <returns>The id of the service.</returns>
+    /// <summary>Creates a service and waits until its tasks are running.</summary>
+    /// <returns>The service ID.</returns>
     internal async Task<string> RunAsync(string name, ulong replicas, Action<ServiceSpec>? configure = null)
     {
         ServiceHandle service = await Client.Services.CreateAsync(TestWorkload.Service(name, replicas, configure));

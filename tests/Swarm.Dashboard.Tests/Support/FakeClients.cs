@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>The clients of a manager. There is only "alice", until the test revokes her.</summary>
+/// <summary>A manager's clients. The only one is "alice", until the test revokes her.</summary>
 internal sealed class FakeClients : Api.Ext.Clients.ClientsBase
 {
     public const string AliceId = "c1";

@@ -10,7 +10,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Dashboard.Tests.Support;
 
 /// <summary>
-/// A manager whose tasks have a program that repeats its input. It prints the size of its terminal, and ends with the code after "exit".
+/// A manager whose tasks run a program that echoes its input, prints its terminal size, and exits with the code that follows "exit".
 /// </summary>
 internal sealed class FakeTasks : TaskStreams.TaskStreamsBase, IAsyncDisposable
 {
@@ -43,13 +43,12 @@ internal sealed class FakeTasks : TaskStreams.TaskStreamsBase, IAsyncDisposable
 
     public SwarmClient Client { get; }
 
-    /// <summary>Gets the clients of the manager.</summary>
     public FakeClients Clients { get; } = new();
 
     /// <summary>Gets the last program that was started.</summary>
     public ExecStart? Started { get; private set; }
 
-    /// <summary>Completes when a program has ended, also without an exit code.</summary>
+    /// <summary>Completes when a program terminates, even without an exit code.</summary>
     public Task Ended => _ended.Task;
 
     public override async Task Open(

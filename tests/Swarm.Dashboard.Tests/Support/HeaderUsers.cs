@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>The authentication of an application: the header <c>User</c> has the name of the user. The user "ana" is an operator.</summary>
+/// <summary>Stands in for an application's authentication: the <c>User</c> header names the user. The user "ana" is an operator.</summary>
 internal sealed class HeaderUsers(IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logger, UrlEncoder encoder)
     : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
 {

@@ -3,7 +3,7 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>The objects that a page knows after some messages, as the README of Swarm.Dashboard describes it.</summary>
+/// <summary>The objects that a page knows after a series of messages, as described in the Swarm.Dashboard README.</summary>
 internal sealed class PageModel
 {
     private SortedDictionary<string, object> _rows = new(StringComparer.Ordinal);

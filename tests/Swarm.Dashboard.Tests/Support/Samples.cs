@@ -6,7 +6,7 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>Creates stored objects. The ids of nodes are n1, n2 and so on, and their names node-1, node-2 and so on.</summary>
+/// <summary>Creates stored objects. Nodes have the IDs n1, n2 and so on, and are named node-1, node-2 and so on.</summary>
 internal static class Samples
 {
     public const ulong StoredVersion = 7;
@@ -32,9 +32,9 @@ internal static class Samples
         };
     }
 
-    /// <summary>Creates a service with containers.</summary>
-    /// <param name="name">The name, which is also the id.</param>
-    /// <param name="replicas">The number of replicas. Null for a global service.</param>
+    /// <summary>Creates a container service.</summary>
+    /// <param name="name">The name, which is also the ID.</param>
+    /// <param name="replicas">The replica count, or null for a global service.</param>
     public static Service Service(string name, ulong? replicas)
     {
         var spec = new ServiceSpec
@@ -61,10 +61,10 @@ internal static class Samples
     }
 
     /// <summary>Creates a task.</summary>
-    /// <param name="slot">The slot. 0 for a global service.</param>
-    /// <param name="node">The number of the node. 0 for none.</param>
+    /// <param name="slot">The slot, or 0 for a global service.</param>
+    /// <param name="node">The node number, or 0 for none.</param>
     /// <param name="state">The observed state.</param>
-    /// <param name="age">The order of the tasks of a slot. A higher number is newer.</param>
+    /// <param name="age">Orders the tasks in a slot. Higher is newer.</param>
     /// <param name="error">The error in the status.</param>
     public static ClusterTask Task(
         Service service,

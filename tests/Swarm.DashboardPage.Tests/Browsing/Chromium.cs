@@ -4,16 +4,18 @@ using PuppeteerSharp;
 
 namespace Swarm.DashboardPage.Tests.Browsing;
 
-/// <summary>The installed Chromium, without a window. If it has ended, the next test gets a new one. Not thread-safe.</summary>
+/// <summary>The installed Chromium, in headless mode. If it exits, the next test gets a new instance. Not thread-safe.</summary>
 internal sealed class Chromium : IAsyncDisposable
 {
-    /// <summary>A name of this machine. Browsers trust it less than <c>localhost</c>, as they do a server in the local network.</summary>
+    /// <summary>
+    /// An alias for this machine. Browsers treat it like a server on the local network, with less trust than <c>localhost</c>.
+    /// </summary>
     public const string OtherName = "shop.test";
 
-    // The exit code of a program that a signal ended is this number and the number of the signal.
+    // A process killed by a signal exits with this value plus the signal number.
     private const int SignalBase = 128;
 
-    // Without the last argument, Chromium ends if the process that draws has failed three times. This can happen on a busy machine.
+    // Without the last argument, Chromium exits after its GPU process fails three times, which can happen on a busy machine.
     private static readonly string[] Arguments =
     [
         "--disable-gpu",
@@ -25,7 +27,7 @@ internal sealed class Chromium : IAsyncDisposable
 
     private IBrowser? _browser;
 
-    /// <summary>Describes how the program of a browser has ended. A timeout of a script ends all its processes with signal 15.</summary>
+    /// <summary>Describes how the browser process exited. A script that times out kills all of its processes with signal 15.</summary>
     /// <param name="browser">A browser that is no longer connected.</param>
     public static async Task<string> DescribeEndAsync(IBrowser browser)
     {
@@ -37,7 +39,7 @@ internal sealed class Chromium : IAsyncDisposable
             : $"Chromium ended during the test, with exit code {program.ExitCode}.";
     }
 
-    /// <summary>Gets the browser. Starts it if it does not run.</summary>
+    /// <summary>Gets the browser, starting it if necessary.</summary>
     public async Task<IBrowser> GetAsync()
     {
         if (_browser is { IsConnected: false } ended)
@@ -59,7 +61,7 @@ internal sealed class Chromium : IAsyncDisposable
         );
     }
 
-    /// <summary>Ends the browser, and deletes its files.</summary>
+    /// <summary>Closes the browser and deletes its files.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_browser is not null)

@@ -5,10 +5,8 @@ using PuppeteerSharp;
 
 namespace Swarm.DashboardPage.Tests.Browsing;
 
-/// <summary>A tab of the browser. Its methods do what a user does: look, click and type. They wait until the page is ready for it.</summary>
-/// <remarks>
-/// Methods of the library that wait inside the page create functions from texts. The content security policy of the page forbids this.
-/// </remarks>
+/// <summary>A browser tab. Its methods look, click and type like a user, waiting until the page is ready for each action.</summary>
+/// <remarks>The library's in-page wait methods build functions from strings, which the page's content security policy forbids.</remarks>
 internal sealed class Tab : IAsyncDisposable
 {
     private const string Find = """
@@ -16,7 +14,7 @@ internal sealed class Tab : IAsyncDisposable
           .find(element => element.checkVisibility({ visibilityProperty: true }) && !element.disabled && element.textContent.includes(text))
         """;
 
-    // Gets the middle of an element. The page can move before the click arrives, or a dialog can cover it. Such a click has no effect.
+    // Finds the center of an element. The click misses if the page shifts before it lands, or if a dialog covers the element.
     private const string Aim = $$"""
         (selector, text) => {
           const element = ({{Find}})(selector, text);
@@ -46,16 +44,13 @@ internal sealed class Tab : IAsyncDisposable
         page.Console += (_, e) => Keep(e.Message);
     }
 
-    /// <summary>Gets the errors of the scripts, the missing files, and what the content security policy has rejected.</summary>
+    /// <summary>Gets script errors, missing files and content security policy violations.</summary>
     public IReadOnlyCollection<string> Errors => _errors;
 
-    /// <summary>Gets the addresses of the page and its frames.</summary>
+    /// <summary>Gets the URLs of the page and its frames.</summary>
     public IEnumerable<string> Frames => _page.Frames.Select(static f => f.Url);
 
-    /// <summary>Opens a page.</summary>
-    /// <param name="chromium">The browser.</param>
-    /// <param name="screen">The screen. Default: <see cref="Screens.Laptop"/>.</param>
-    /// <param name="isDark">True if the user prefers dark colors.</param>
+    /// <summary>Opens a page in a new tab. The default screen is <see cref="Screens.Laptop"/>.</summary>
     public static async Task<Tab> OpenAsync(Chromium chromium, string address, ViewPortOptions? screen = null, bool isDark = false)
     {
         IBrowser browser = await chromium.GetAsync();
@@ -72,7 +67,7 @@ internal sealed class Tab : IAsyncDisposable
     }
 
     /// <summary>Runs a function in the page.</summary>
-    /// <exception cref="InvalidOperationException">The browser has ended. The message contains the reason.</exception>
+    /// <exception cref="InvalidOperationException">The browser has exited. The message says why.</exception>
     public async Task<T> RunAsync<T>(string function, params object[] arguments)
     {
         try
@@ -85,23 +80,21 @@ internal sealed class Tab : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until an element with a text is visible.</summary>
-    /// <param name="selector">A CSS selector.</param>
-    /// <param name="text">A part of the text.</param>
+    /// <summary>Waits until an element that matches the CSS selector and contains the text is visible.</summary>
     public Task SeeAsync(string selector, string text = "") =>
         UntilAsync($"{selector} with '{text}' is visible", $"({Find})(selector, text) !== undefined", selector, text);
 
-    /// <summary>Waits until no element with a text is visible.</summary>
+    /// <summary>Waits until no visible element matches the CSS selector and contains the text.</summary>
     public Task SeeNoneAsync(string selector, string text = "") =>
         UntilAsync($"{selector} with '{text}' is not visible", $"({Find})(selector, text) === undefined", selector, text);
 
     /// <summary>Waits until an expression is true in the page.</summary>
-    /// <param name="what">The condition in words, for the error.</param>
-    /// <param name="expression">An expression in JavaScript.</param>
+    /// <param name="what">A description of the condition, for the failure message.</param>
+    /// <param name="expression">A JavaScript expression.</param>
     public Task WaitAsync(string what, string expression) =>
         Eventually.TrueAsync(what, () => CheckAsync($"() => {expression}"), DescribeAsync);
 
-    /// <summary>Clicks an element with a text, until a click has reached it.</summary>
+    /// <summary>Clicks the element that contains the text, retrying until a click lands on it.</summary>
     public async Task ClickAsync(string selector, string text = "")
     {
         await SeeAsync(selector, text);
@@ -119,14 +112,13 @@ internal sealed class Tab : IAsyncDisposable
         await TypeAsync(text);
     }
 
-    /// <summary>Types a text.</summary>
     public Task TypeAsync(string text) => _page.Keyboard.TypeAsync(text);
 
     /// <summary>Presses a key, for example <c>Enter</c> or <c>ArrowDown</c>.</summary>
     public Task PressAsync(string key) => _page.Keyboard.PressAsync(key);
 
-    /// <summary>Goes to another page of the dashboard, and waits until all its parts are loaded.</summary>
-    /// <returns>The time for this, in milliseconds.</returns>
+    /// <summary>Navigates to another dashboard page and waits until it has fully loaded.</summary>
+    /// <returns>The load time, in milliseconds.</returns>
     public Task<double> ShowAsync(string page) =>
         RunAsync<double>(
             """
@@ -148,14 +140,14 @@ internal sealed class Tab : IAsyncDisposable
             page
         );
 
-    /// <summary>Moves the reader to another time zone.</summary>
+    /// <summary>Changes the browser's time zone.</summary>
     public async Task TravelAsync(string timeZone)
     {
         await _page.EmulateTimezoneAsync(timeZone);
         await _page.ReloadAsync();
     }
 
-    /// <summary>Finds everything that people with disabilities cannot use, by the rules of WCAG 2.2 AA.</summary>
+    /// <summary>Finds accessibility violations according to WCAG 2.2 AA.</summary>
     public async Task<string[]> FindBarriersAsync()
     {
         await _page.EvaluateExpressionAsync(AccessibilityRules.Value + "; 0");
@@ -170,7 +162,7 @@ internal sealed class Tab : IAsyncDisposable
         );
     }
 
-    /// <summary>Saves a picture of the visible part of the page.</summary>
+    /// <summary>Saves a screenshot of the viewport.</summary>
     public async Task SaveAsync(string file)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
@@ -192,7 +184,7 @@ internal sealed class Tab : IAsyncDisposable
 
         await _page.Mouse.ClickAsync(x, y);
 
-        // A click that opens another page has arrived, too.
+        // A click that navigated away also counts as having landed.
         return !await CheckAsync("() => window.aim?.signal.aborted === false");
     }
 
@@ -204,7 +196,7 @@ internal sealed class Tab : IAsyncDisposable
         }
         catch (PuppeteerException e) when (e.Message.Contains("context", StringComparison.OrdinalIgnoreCase))
         {
-            // The browser opens another page now.
+            // The browser is navigating to another page.
             return false;
         }
     }
@@ -217,7 +209,7 @@ internal sealed class Tab : IAsyncDisposable
         return $"{text[..Math.Min(text.Length, 4000)]}\nErrors: {string.Join('\n', _errors)}\nPicture: {file}";
     }
 
-    // The page shows the errors of the API to the user.
+    // API errors are ignored here because the page shows them to the user.
     private void Keep(ConsoleMessage message)
     {
         if (message.Type == ConsoleType.Error && message.Location?.URL?.Contains("/api/", StringComparison.Ordinal) != true)

@@ -6,7 +6,7 @@ import { equal } from './equal.js';
 const minute = 60_000;
 const time = (minutes) => new Date(Date.UTC(2026, 0, 1) + minutes * minute).toISOString();
 
-// The history has only the last periods of a report.
+// The history covers only the report's most recent periods.
 const report = (all, known) => ({
   from: time(0), now: time(all - 0.5), stepMs: minute, kinds: [{ oldest: time(all - 3.5) }],
   periods: Array.from({ length: known }, (_, i) => ({ at: time(all - known + i), succeeded: 2, waiting: i })),

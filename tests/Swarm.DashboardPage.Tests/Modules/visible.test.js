@@ -2,7 +2,7 @@
 import { whileVisible } from '/page/scripts/visible.js';
 import { equal } from './equal.js';
 
-// Replaces the timers and the visibility of this page.
+// Fakes the page's timers and visibility state.
 function start(isHidden = false) {
   const seen = [];
   const timers = new Map();

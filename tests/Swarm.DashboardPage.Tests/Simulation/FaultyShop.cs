@@ -13,7 +13,9 @@ using Swarm.Testing;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 
-/// <summary>Three hosts of an application in this process, with real jobs and some planted faults. The last manager serves the dashboard.</summary>
+/// <summary>
+/// Three in-process hosts of an application, with real jobs and some injected faults. The last manager serves the dashboard.
+/// </summary>
 public sealed class FaultyShop : IAsyncLifetime
 {
     private readonly Chromium _browser = new();
@@ -71,7 +73,7 @@ public sealed class FaultyShop : IAsyncLifetime
             condition(await Cluster.Client.Work.ResolveAsync(queue))
         );
 
-    /// <summary>Invents the numbers of the last hour, for pictures.</summary>
+    /// <summary>Generates statistics for the past hour, for screenshots.</summary>
     internal Task AddPastAsync() => Cluster.Writer.SubmitAsync("test", static tx =>
         {
             long now = ClaimRecords.FindWork(tx, "job/sendmail")!.Minute.StartMs;

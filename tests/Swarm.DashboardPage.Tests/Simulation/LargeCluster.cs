@@ -13,8 +13,8 @@ using Swarm.Testing;
 namespace Swarm.DashboardPage.Tests.Simulation;
 
 /// <summary>
-/// A cluster of 50 nodes with 2,000 simulated containers, its dashboard, and a browser. Test classes share it. Tests that change something create
-/// their own services.
+/// A shared fixture with a 50-node cluster, 2,000 simulated containers, the dashboard and a browser. Tests that make changes create their
+/// own services.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifetime
@@ -75,10 +75,10 @@ public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifet
     }
 
     /// <summary>Opens the dashboard.</summary>
-    /// <param name="hash">The part of the page, for example <c>/services</c>.</param>
-    /// <param name="screen">The screen. Default: <see cref="Screens.Laptop"/>.</param>
-    /// <param name="isDark">True if the user prefers dark colors.</param>
-    /// <param name="isReadOnly">True if the user may not change the cluster.</param>
+    /// <param name="hash">The route, for example <c>/services</c>.</param>
+    /// <param name="screen">The viewport. Defaults to <see cref="Screens.Laptop"/>.</param>
+    /// <param name="isDark">Whether the user prefers a dark color scheme.</param>
+    /// <param name="isReadOnly">Whether the user has read-only access.</param>
     internal async Task<Tab> OpenAsync(string hash = "/", ViewPortOptions? screen = null, bool isDark = false, bool isReadOnly = false)
     {
         Tab tab = await Tab.OpenAsync(Browser, $"{_site.Urls.Single()}/{(isReadOnly ? "view" : "swarm")}/#{hash}", screen, isDark);
@@ -86,7 +86,7 @@ public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifet
         return tab;
     }
 
-    /// <summary>Creates a service, waits until its tasks run, and gets the address of its page.</summary>
+    /// <summary>Creates a service, waits until its tasks are running, and returns it with the route of its page.</summary>
     internal async Task<(ServiceHandle Service, string Page)> CreateAsync(ServiceBuilder spec)
     {
         ServiceHandle service = await Client.Services.CreateAsync(spec);
@@ -94,10 +94,10 @@ public sealed class LargeCluster : ICollectionFixture<LargeCluster>, IAsyncLifet
         return (service, $"/services/{service.Id}");
     }
 
-    /// <summary>Gets the address of the page of a node.</summary>
+    /// <summary>Gets the route of a node's page.</summary>
     internal async Task<string> FindNodeAsync(string name) => $"/nodes/{(await Client.Nodes.ResolveAsync(name)).Id}";
 
-    /// <summary>Gets the address of the page of a service.</summary>
+    /// <summary>Gets the route of a service's page.</summary>
     internal async Task<string> FindServiceAsync(string name) => $"/services/{(await Client.Services.ResolveAsync(name)).Id}";
 
     private static WebApplication CreateSite(SwarmClient client)

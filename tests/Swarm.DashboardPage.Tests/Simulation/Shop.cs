@@ -6,7 +6,7 @@ namespace Swarm.DashboardPage.Tests.Simulation;
 /// <summary>The services of a large web shop: 2,000 tasks on 50 nodes.</summary>
 internal static class Shop
 {
-    /// <summary>The number of nodes for which the services are made.</summary>
+    /// <summary>The number of nodes that the services are sized for.</summary>
     public const int Nodes = 50;
 
     /// <summary>The number of running tasks on <see cref="Nodes"/> nodes.</summary>
@@ -44,7 +44,7 @@ internal static class Shop
         ("node-metrics", "node-exporter:1.10"),
     ];
 
-    /// <summary>Gets the services. All their tasks can run.</summary>
+    /// <summary>Gets the healthy services.</summary>
     public static IEnumerable<ServiceBuilder> Services =>
         [
             .. Replicated.Select(static s =>
@@ -56,7 +56,7 @@ internal static class Shop
             .. Global.Select(static s => ServiceBuilder.Global(s.Name).Image(s.Image)),
         ];
 
-    /// <summary>Gets two services with problems: one ends again and again, and no node has enough memory for the other.</summary>
+    /// <summary>Gets two broken services: one is in a crash loop, and the other needs more memory than any node has.</summary>
     public static IEnumerable<ServiceBuilder> Problems =>
         [
             ServiceBuilder

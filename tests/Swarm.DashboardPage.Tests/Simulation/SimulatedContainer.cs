@@ -5,9 +5,9 @@ using Swarm.Runtime;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 
-/// <summary>A container that exists only in memory: its output, its end, and its use of CPUs and memory. Thread-safe.</summary>
-/// <param name="serviceId">The id of its service.</param>
-/// <param name="number">A number that decides how much it uses.</param>
+/// <summary>An in-memory container with output, an exit code, and CPU and memory usage. Thread-safe.</summary>
+/// <param name="serviceId">The ID of its service.</param>
+/// <param name="number">A seed that determines its resource usage.</param>
 internal sealed class SimulatedContainer(string serviceId, int number)
 {
     private static readonly TimeProvider Time = TimeProvider.System;
@@ -18,7 +18,6 @@ internal sealed class SimulatedContainer(string serviceId, int number)
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _start;
 
-    /// <summary>Gets the id of the service.</summary>
     public string ServiceId => serviceId;
 
     /// <summary>Gets a task that completes with the exit code.</summary>
@@ -28,7 +27,6 @@ internal sealed class SimulatedContainer(string serviceId, int number)
     /// <returns>False if it was already started.</returns>
     public bool Start() => Interlocked.CompareExchange(ref _start, Time.GetTimestamp(), 0) == 0;
 
-    /// <summary>Ends the container.</summary>
     public void Stop(int exitCode)
     {
         _end.TrySetResult(exitCode);
@@ -46,7 +44,7 @@ internal sealed class SimulatedContainer(string serviceId, int number)
         Notify();
     }
 
-    /// <summary>Reads the lines from a position, and gets a task that completes after the next change.</summary>
+    /// <summary>Returns the lines starting at an index, and a task that completes on the next change.</summary>
     public (TaskLogLine[] Lines, Task Changed) Read(int from)
     {
         lock (_lock)
@@ -55,7 +53,7 @@ internal sealed class SimulatedContainer(string serviceId, int number)
         }
     }
 
-    /// <summary>Measures the container. Its use changes slowly, as in a real cluster.</summary>
+    /// <summary>Samples the container's resource usage, which drifts slowly as in a real cluster.</summary>
     public TaskResourceUsage? Measure()
     {
         if (_start == 0 || End.IsCompleted)

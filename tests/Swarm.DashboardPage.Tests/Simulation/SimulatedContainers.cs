@@ -7,12 +7,12 @@ using Swarm.Runtime;
 namespace Swarm.DashboardPage.Tests.Simulation;
 
 /// <summary>
-/// Runs containers that exist only in memory, so that one machine can simulate a large cluster. All nodes can share this object. Containers of
-/// images with the tag <see cref="BrokenTag"/> end with an error.
+/// Runs in-memory containers, so that one machine can simulate a large cluster. All nodes can share one instance. Containers whose image is
+/// tagged <see cref="BrokenTag"/> exit with an error.
 /// </summary>
 internal sealed class SimulatedContainers() : ExecutorBase(RuntimePlugins.Docker)
 {
-    /// <summary>The tag of images whose containers end immediately, with exit code 3.</summary>
+    /// <summary>The image tag that makes a container exit immediately with code 3.</summary>
     public const string BrokenTag = ":broken";
 
     private readonly ConcurrentDictionary<string, SimulatedContainer> _containers = new(StringComparer.Ordinal);

@@ -75,7 +75,7 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
         await _cluster.DisposeAsync();
     }
 
-    /// <summary>Opens a part of the dashboard. A service has its name instead of its id: <c>/services/shop_web</c>.</summary>
+    /// <summary>Opens a dashboard route. Services are identified by name instead of ID: <c>/services/shop_web</c>.</summary>
     internal async Task<Tab> OpenAsync(string hash, ViewPortOptions? screen = null, bool isDark = false)
     {
         IEnumerable<string> parts = hash.Split('/')
@@ -134,7 +134,7 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     private static ServiceBuilder Create(string name, int replicas, string image) =>
         ServiceBuilder.Replicated(name, replicas).Image(image).Label(ObjectNaming.StackLabel, name.Split('_')[0]);
 
-    // The dashboard did not run for one hour of this day.
+    // The day includes a one-hour gap during which the dashboard was down.
     private static LoadHistory CreateDay(Node[] nodes)
     {
         var day = new LoadHistory();
@@ -161,7 +161,7 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     }
 }
 
-/// <summary>Responds with decisions of scaling and with a certificate. Real ones would need hours of load, and a CA.</summary>
+/// <summary>Returns canned scaling decisions and a certificate. Real ones would take hours of load and a CA.</summary>
 internal sealed class EarlierDay(string serviceId) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

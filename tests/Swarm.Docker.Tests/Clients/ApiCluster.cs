@@ -1,22 +1,22 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.DockerClients.Tests;
 
-/// <summary>Machines that a cable connects. The first machine is node1 with the address 10.99.0.1.</summary>
+/// <summary>Machines connected by a virtual cable. The first is node1, at 10.99.0.1.</summary>
 internal sealed class ApiCluster : IAsyncDisposable
 {
     private readonly List<ApiNode> _nodes = [];
 
     private ApiCluster() => Directory = System.IO.Directory.CreateTempSubdirectory("swarm-clients-").FullName;
 
-    /// <summary>Gets the directory in which clients run.</summary>
+    /// <summary>Gets the clients' working directory.</summary>
     public string Directory { get; }
 
-    /// <summary>Gets the machine with a number. The first number is 1.</summary>
+    /// <summary>Gets a machine by its one-based number.</summary>
     public ApiNode this[int number] => _nodes[number - 1];
 
-    /// <summary>Starts one or two machines. They belong to no cluster.</summary>
+    /// <summary>Starts one or two machines that are not yet in a cluster.</summary>
     /// <param name="count">The number of machines.</param>
-    /// <param name="arguments">Gets more arguments of swarmd for the machine with a number.</param>
+    /// <param name="arguments">Returns additional swarmd arguments for a machine number.</param>
     public static async Task<ApiCluster> StartAsync(int count, Func<int, string[]>? arguments = null)
     {
         var cluster = new ApiCluster();
@@ -55,7 +55,7 @@ internal sealed class ApiCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates a cluster with the docker command, and lets the other machine join.</summary>
+    /// <summary>Creates a cluster with the Docker CLI, and joins the other machine to it.</summary>
     public async Task CreateSwarmAsync()
     {
         await this[1].SucceedAsync("docker swarm init --advertise-addr 10.99.0.1");

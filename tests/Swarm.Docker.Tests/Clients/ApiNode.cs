@@ -5,8 +5,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>
-/// A machine with a private Docker Engine, and with swarmd in the network of this engine. Clients use the Docker API of swarmd. The node
-/// belongs to no cluster until a client creates or joins one.
+/// A machine with a private Docker Engine and a swarmd in that engine's network namespace. Clients talk to swarmd's Docker API. The node is
+/// not in a cluster until a client creates or joins one.
 /// </summary>
 internal sealed class ApiNode : IAsyncDisposable
 {
@@ -39,31 +39,30 @@ internal sealed class ApiNode : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gets the line that scripts need before <c>docker swarm join</c>. On a busy machine, the command then waits until the node has joined.
+    /// Gets the line that scripts must run before <c>docker swarm join</c> so that it waits for the join to finish on a busy machine.
     /// </summary>
     public static string WaitForJoin { get; } = $". '{Path.Combine(Tool.Root, "eng", "lib", "docker.sh")}'";
 
-    /// <summary>Gets the host name of the machine.</summary>
     public string Name { get; }
 
     /// <summary>Gets the engine that runs the containers.</summary>
     public PrivateEngine Engine { get; }
 
-    /// <summary>Gets the path of the socket with the Docker API of swarmd.</summary>
+    /// <summary>Gets the path of swarmd's Docker API socket.</summary>
     public string Socket { get; }
 
-    /// <summary>Gets the log of swarmd.</summary>
+    /// <summary>Gets swarmd's log.</summary>
     public string Log => _process?.Output ?? "";
 
-    /// <summary>Starts the engine. The machine gets its address later, and then <see cref="StartAsync"/> starts swarmd.</summary>
+    /// <summary>Starts the engine. Once the machine has an address, call <see cref="StartAsync"/> to start swarmd.</summary>
     /// <param name="name">The host name.</param>
     /// <param name="directory">A directory for files, which several machines can share.</param>
-    /// <param name="label">A label of the engine.</param>
-    /// <param name="arguments">More arguments of swarmd.</param>
+    /// <param name="label">An engine label.</param>
+    /// <param name="arguments">Additional swarmd arguments.</param>
     public static async Task<ApiNode> CreateAsync(string name, string directory, string? label = null, params string[] arguments) =>
         new(name, directory, await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = name, Label = label }), arguments);
 
-    /// <summary>Gives the machine an address that others could reach, although there are no others. Each node needs one.</summary>
+    /// <summary>Gives the machine a non-loopback address, which a node needs even if it has no peers.</summary>
     public async Task AddAddressAsync()
     {
         string[] command = Script(
@@ -90,14 +89,14 @@ internal sealed class ApiNode : IAsyncDisposable
         );
     }
 
-    /// <summary>Stops swarmd and starts it again.</summary>
+    /// <summary>Restarts swarmd.</summary>
     public async Task RestartAsync()
     {
         await _process!.DisposeAsync();
         await StartAsync();
     }
 
-    /// <summary>Gets the environment variables with which clients find the API. They use no settings of the user.</summary>
+    /// <summary>Gets the environment variables that point clients at the API and isolate them from the user's settings.</summary>
     public Dictionary<string, string> Environment =>
         new()
         {
@@ -106,10 +105,10 @@ internal sealed class ApiNode : IAsyncDisposable
             ["LC_ALL"] = "C.UTF-8",
         };
 
-    /// <summary>Gets the command line that runs a script for bash on this machine.</summary>
+    /// <summary>Gets the command line that runs a bash script on this machine.</summary>
     public string[] Script(string text) => Engine.CommandInNetwork("bash", "-c", text);
 
-    /// <summary>Runs a script for bash on this machine, with <see cref="Environment"/>.</summary>
+    /// <summary>Runs a bash script on this machine, with <see cref="Environment"/>.</summary>
     public Task<ToolResult> RunAsync(string script, params (string Name, string Value)[] variables)
     {
         Dictionary<string, string> environment = Environment;

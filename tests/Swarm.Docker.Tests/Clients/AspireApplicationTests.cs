@@ -5,7 +5,8 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>
-/// Deploys the sample Orders to two machines: a web page, a worker and a cache. The .NET SDK builds the images, and no registry stores them.
+/// Deploys the Orders sample (a web front end, a worker and a cache) to two machines. The .NET SDK builds the images, and no registry is
+/// involved.
 /// </summary>
 public sealed partial class AspireApplicationTests : IAsyncLifetime
 {
@@ -25,7 +26,7 @@ public sealed partial class AspireApplicationTests : IAsyncLifetime
         string[] engines = [_cluster[1].Engine.Endpoint.OriginalString, _cluster[2].Engine.Endpoint.OriginalString];
         (await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "eng", "labs", "images.sh"), null, engines)).Succeeded();
 
-        // The nodes cannot reach the registry of this image.
+        // The nodes cannot reach this image's registry.
         await RunAsync("publish", "1");
         string file = await File.ReadAllTextAsync(Path.Combine(_cluster.Directory, "compose.yaml"), TestContext.Current.CancellationToken);
         string cache = CacheImage().Match(file).Groups[1].Value;
@@ -77,7 +78,7 @@ public sealed partial class AspireApplicationTests : IAsyncLifetime
     private async Task<string> GetTasksAsync(string service) =>
         (await Swarmctl.RunAsync(Socket, "service", "ps", service, "--quiet")).Succeeded().Output;
 
-    // Runs the application as the command of Aspire does.
+    // Runs the application the way the Aspire CLI does.
     private async Task RunAsync(string step, string version)
     {
         var environment = new Dictionary<string, string>

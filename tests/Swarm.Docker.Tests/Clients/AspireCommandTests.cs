@@ -5,15 +5,15 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>
-/// Follows docs/guides/aspire.md as a new user does: installs the command <c>aspire</c>, and adds the packages of this repository to a new
-/// application. Its services are the sample Orders. Aspire's own packages come from NuGet.
+/// Follows docs/guides/aspire.md like a new user: installs the <c>aspire</c> CLI and adds this repository's packages to a new application.
+/// The services come from the Orders sample, and Aspire's own packages come from NuGet.
 /// </summary>
 [Collection(PackedPackages.Name)]
 public sealed partial class AspireCommandTests(PackedPackages packages) : IAsyncLifetime
 {
     private const string Address = "http://10.99.0.1:8080/";
 
-    // The base image of the test contains neither .NET nor the data for cultures.
+    // The test's base image contains neither .NET nor globalization data.
     private const string ServiceProject = """
         <Project Sdk="Microsoft.NET.Sdk.Web">
           <PropertyGroup>
@@ -29,7 +29,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         </Project>
         """;
 
-    // The templates of .NET create this file in each web project. Aspire reads it.
+    // The .NET templates add this file to every web project, and Aspire reads it.
     private const string LaunchSettings = """
         { "profiles": { "https": { "commandName": "Project", "applicationUrl": "https://localhost:7080;http://localhost:5080" } } }
         """;
@@ -90,7 +90,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         Assert.Contains("\n# CACHE_PASSWORD=\n", variables, StringComparison.Ordinal);
         Assert.Contains("\n# WEB_IMAGE=\n", variables, StringComparison.Ordinal);
 
-        // The nodes cannot reach the registry of this image.
+        // The nodes cannot reach this image's registry.
         string cache = CacheImage().Match(await ReadPublishedAsync("compose.yaml")).Groups[1].Value;
         foreach (string engine in Engines)
         {
@@ -103,7 +103,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
             (await Swarmctl.RunAsync(Socket, "service", "logs", "shop_worker")).Output + Node.Log
         );
 
-        // The cache has no volume. With another password, a new task without the order would replace its task.
+        // The cache has no volume, so if the password changed, its task would be replaced and the order would be lost.
         await RunAsync("aspire deploy --non-interactive");
         Assert.True(await HasOneOrderAsync());
 
@@ -152,7 +152,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         );
     }
 
-    // Runs commands in the directory of the AppHost project. If a command of Aspire fails, it prints the path of its log.
+    // Runs commands in the AppHost project directory. A failing Aspire command prints the path of its log.
     private async Task RunAsync(string commands)
     {
         var environment = new Dictionary<string, string>(packages.ProjectVariables)
@@ -163,7 +163,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
             ["ASPIRE_CLI_TELEMETRY_OPTOUT"] = "true",
             ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "true",
 
-            // Otherwise, each command searches for new versions of Aspire.
+            // Otherwise, every command checks for Aspire updates.
             ["features__updateNotificationsEnabled"] = "false",
 
             // MSBuild reads these properties from the environment.

@@ -4,10 +4,10 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.DockerClients.Tests;
 
-/// <summary>Builds images through the socket of a real node, with the docker command and its plugins. All images are local.</summary>
+/// <summary>Builds images through a real node's socket, using the Docker CLI and its plugins. All images are local.</summary>
 public sealed class BuildTests(OneNode machine) : IClassFixture<OneNode>, IAsyncLifetime
 {
-    // test.sh downloads the plugins. The command finds them in its configuration.
+    // test.sh downloads the plugins. The CLI looks for them in its configuration directory.
     private static readonly string Files = $$"""
         mkdir -p "$DOCKER_CONFIG" build && ln -sfn '{{Tool.Root}}/artifacts/tools/docker/usr/libexec/docker/cli-plugins' "$DOCKER_CONFIG/cli-plugins"
         cat >build/Dockerfile <<'END'
@@ -43,7 +43,7 @@ public sealed class BuildTests(OneNode machine) : IClassFixture<OneNode>, IAsync
     [InlineData("docker compose build")]
     public async Task Build_ThroughTheSocket_CreatesTheImage(string command)
     {
-        // Another text prevents that the command finds the result of an earlier build.
+        // Different content keeps the CLI from reusing the result of an earlier build.
         string output = await machine.Node.SucceedAsync(
             $"""
             set -e

@@ -4,11 +4,11 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.DockerClients.Tests;
 
-/// <summary>Uses Ansible and Docker's client for Python on a real node.</summary>
+/// <summary>Runs Ansible and the Docker SDK for Python against a real node.</summary>
 [Needs("ansible-playbook", "/usr/lib/python3/dist-packages/docker", "/usr/lib/python3/dist-packages/jsondiff")]
 public sealed partial class ClientToolTests(OneNode machine) : IClassFixture<OneNode>
 {
-    private const string Python = "/usr/bin/python3"; // Debian's packages are only for this one.
+    private const string Python = "/usr/bin/python3"; // Debian's packages only work with this interpreter.
 
     private static string Folder { get; } = Path.Combine(Tool.Root, "tests", "Swarm.Docker.Tests", "Clients", "Tools");
 

@@ -4,7 +4,7 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>
-/// Deploys an application with six services on two machines, with the docker command. Its images are the real nginx, redis and postgres.
+/// Deploys a six-service application to two machines with the Docker CLI, using the real nginx, redis and postgres images.
 /// </summary>
 public sealed class ComposeApplicationTests : IAsyncLifetime
 {
@@ -45,7 +45,7 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
         await DeployAsync("2");
         await UntilAsync(1, "version 2, 2 orders");
 
-        // The docker command reads the service, and then sends its version. The end of the update changes this version, as in Docker's swarm.
+        // The Docker CLI reads the service and then sends its version back. As in Docker Swarm, completing an update changes that version.
         await Eventually.TrueAsync(
             "the update is completed",
             async () => await Node.SucceedAsync("docker service inspect shop_api --format '{{.UpdateStatus.State}}'") == "completed\n",
@@ -81,7 +81,7 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
     private Task<string> DeployAsync(string version) =>
         Node.SucceedAsync("docker stack deploy --resolve-image never -c compose.yml shop", ("VERSION", version));
 
-    // Each machine responds at the published port. During an update, both versions can respond, so the page must come several times.
+    // Every machine serves the published port. Both versions can respond during an update, so require the page several times.
     private async Task UntilAsync(int machine, string page)
     {
         string last = "";

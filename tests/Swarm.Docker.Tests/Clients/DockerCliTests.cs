@@ -4,12 +4,12 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.DockerClients.Tests;
 
-/// <summary>Runs the demonstration of the docker command, as run.sh does, and the commands of its page.</summary>
+/// <summary>Runs the Docker CLI demo the way run.sh does, and the commands in its guide.</summary>
 public sealed class DockerCliTests
 {
     private const string Page = "docs/guides/docker-cli.md";
 
-    // The node of a script must end with it.
+    // A node started by a script must exit with it.
     private const string EndBatchJobs = "trap 'kill $(jobs -p); wait' EXIT\n";
 
     private static readonly string WaitUntil = $$$"""
@@ -46,7 +46,7 @@ public sealed class DockerCliTests
             ("image: nginx", $"image: {PrivateEngine.Image}\n    command: web")
         );
 
-        // The page starts the node itself, with the engine in DOCKER_HOST.
+        // The guide starts the node itself, using the engine in DOCKER_HOST.
         await File.WriteAllTextAsync(Path.Combine(directory.FullName, "bin", "swarmd"), $"#!/bin/sh\nexec {Swarmd(directory)} \"$@\"\n");
         await machine.SucceedAsync(
             EndBatchJobs + script,
@@ -79,7 +79,7 @@ public sealed class DockerCliTests
         string token = (await docker.SucceedAsync(blocks[0], ("DOCKER_HOST", dockerHost))).Trim();
         Assert.StartsWith("SWMTKN-1-", token, StringComparison.Ordinal);
 
-        // The node that replaces the engine as a worker. It runs on the machine of this engine, until the script below ends.
+        // This node takes over from the engine as a worker. It runs on the engine's machine until the script below exits.
         DirectoryInfo own = directory.CreateSubdirectory("docker-1");
         string replacement = Path.Combine(directory.FullName, "replacement.sh");
         await File.WriteAllTextAsync(

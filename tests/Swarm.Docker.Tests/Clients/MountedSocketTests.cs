@@ -10,8 +10,8 @@ using Swarm.EndToEnd.Testing;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>
-/// Deploys the stacks of tools that mount Docker's socket, and sends the requests of these tools through the socket in their containers.
-/// Prometheus is real.
+/// Deploys the stacks of tools that mount the Docker socket, and sends each tool's requests through the socket in its container. Prometheus
+/// is real.
 /// </summary>
 [Needs("prometheus")]
 public sealed class MountedSocketTests : IAsyncLifetime
@@ -21,7 +21,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
 
     private ApiNode Node => _node!;
 
-    // The mounts of a usual machine are shared. In this directory, this is also true on machines without systemd.
+    // Most machines use shared mount propagation. Enable it for this directory so that machines without systemd behave the same.
     public async ValueTask InitializeAsync()
     {
         (await Tool.RunProgramAsync("mount", null, "-t", "tmpfs", "tmpfs", _directory)).Succeeded();
@@ -102,7 +102,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
         return found;
     }
 
-    // The kernel resolves this path with the mounts of the container.
+    // The kernel resolves this path through the container's mounts.
     private async Task<string> GetSocketAsync(string container)
     {
         string engine = (await File.ReadAllTextAsync(Path.Combine(Node.Engine.Root, "holder.pid"))).Trim();
@@ -112,7 +112,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
 
     private async Task UseAsync(string agent, string proxy, int replicas)
     {
-        // Portainer's agent asks for the role of its node, and for the networks of its own container.
+        // Portainer's agent queries its node's role and its own container's networks.
         using (HttpClient client = Connect(await GetSocketAsync(agent)))
         {
             Assert.Equal("OK", await client.GetStringAsync("/_ping"));
@@ -131,7 +131,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
             }
         }
 
-        // Traefik asks for the version, and then repeats these lists.
+        // Traefik queries the version, and then polls these lists.
         string socket = await GetSocketAsync(proxy);
         using HttpClient tool = Connect(socket);
         Assert.NotEmpty(Text((await ReadAsync(tool, "/v1.24/version"))["ApiVersion"]));
@@ -142,7 +142,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
         JsonArray tasks = (await ReadAsync(tool, "/v1.24/tasks?filters=" + Filter("service", Text(service["ID"])))).AsArray();
         Assert.Equal(replicas, tasks.Count(static t => Text(t!["DesiredState"]) == "running"));
 
-        // swarm-cronjob waits for events of services, and starts their tasks again.
+        // swarm-cronjob watches service events and restarts the services' tasks.
         using Stream events = await tool.GetStreamAsync("/v1.41/events?filters=" + Filter("type", "service"));
         JsonNode spec = service["Spec"]!;
         spec["TaskTemplate"]!["ForceUpdate"] = (int)spec["TaskTemplate"]!["ForceUpdate"]! + 1;
@@ -154,7 +154,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
         using var reader = new StreamReader(events);
         Assert.Contains("\"Action\":\"update\"", await reader.ReadLineAsync(), StringComparison.Ordinal);
 
-        // Shepherd uses the docker command.
+        // Shepherd uses the Docker CLI.
         string output = await Node.SucceedAsync(
             """
             export DOCKER_HOST=$TOOL

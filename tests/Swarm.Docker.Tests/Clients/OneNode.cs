@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.DockerClients.Tests;
 
-/// <summary>One machine that several tests use, one after the other.</summary>
+/// <summary>A machine that several tests use sequentially.</summary>
 public sealed class OneNode : IAsyncLifetime
 {
     private ApiCluster? _cluster;
@@ -18,6 +18,6 @@ public sealed class OneNode : IAsyncLifetime
         }
     }
 
-    /// <summary>Ends the cluster of the previous test.</summary>
+    /// <summary>Tears down the previous test's cluster.</summary>
     internal Task ResetAsync() => Node.RunAsync("docker swarm leave --force");
 }

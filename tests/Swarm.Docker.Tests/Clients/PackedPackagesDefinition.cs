@@ -3,6 +3,6 @@ using Swarm.EndToEnd.Testing;
 
 namespace Swarm.DockerClients.Tests;
 
-// xunit finds only the collections of the assembly that it runs.
+// xunit only discovers collection definitions in the assembly under test.
 [CollectionDefinition(PackedPackages.Name)]
 public sealed class PackedPackagesDefinition : ICollectionFixture<PackedPackages>;

@@ -7,8 +7,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests.Conformance;
 
 /// <summary>
-/// Runs all conformance cases on one engine. Several cases run at the same time, each with its own node id. The test of a case waits for
-/// its result. The engine also has containers of other owners, which no case may change.
+/// Runs all conformance cases on one engine, several at a time and each with its own node ID. Each test awaits the result of its case. The
+/// engine also has unrelated containers, which no case may touch.
 /// </summary>
 public sealed class ConformanceOnEngine : IAsyncLifetime
 {
@@ -27,7 +27,7 @@ public sealed class ConformanceOnEngine : IAsyncLifetime
 
     internal DockerClient Others => _others!;
 
-    /// <summary>The containers of other owners, in their state before the first case.</summary>
+    /// <summary>The unrelated containers, as they were before the first case.</summary>
     internal List<ContainerInspectResponse> Foreign { get; } = [];
 
     /// <summary>Waits for the result of one case.</summary>

@@ -17,7 +17,7 @@ public sealed class ConformanceTests(ConformanceOnEngine engine) : IClassFixture
     {
         foreach (string name in ConformanceOnEngine.Names)
         {
-            // The result of each case is checked by its own test.
+            // Each case's result is checked by its own test.
             await engine.EndOfAsync(name).ContinueWith(static _ => { }, TaskScheduler.Default);
         }
 
@@ -31,7 +31,7 @@ public sealed class ConformanceTests(ConformanceOnEngine engine) : IClassFixture
             Assert.Equal((true, before.State!.StartedAt, before.State.Pid), (now.State!.Running, now.State.StartedAt, now.State.Pid));
         }
 
-        // No container of the executor may remain.
+        // The executor must leave no containers behind.
         var all = new ContainersListParameters { All = true };
         Assert.Equal(
             engine.Foreign.Select(static container => container.ID).Order(),

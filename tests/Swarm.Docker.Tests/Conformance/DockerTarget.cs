@@ -19,8 +19,8 @@ using TaskSpec = Swarm.Api.TaskSpec;
 namespace Swarm.Docker.Tests.Conformance;
 
 /// <summary>
-/// The target for the Docker executor. Uses its own node id on a shared engine. The work is a shell script that writes each start to a
-/// file, which the container shares with this machine.
+/// The conformance target for the Docker executor. Uses its own node ID on a shared engine. The workload is a shell script that records
+/// each start in a file shared with the host.
 /// </summary>
 internal sealed class DockerTarget(Uri endpoint, DockerClient others, string place, string nodeId) : IExecutorConformanceTarget
 {
@@ -114,7 +114,7 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
             string file = Path.Combine(place, "starts", task.Id, "all");
             int starts = File.Exists(file) ? File.ReadAllLines(file).Length : 0;
 
-            // A program that was just started needs a moment to write to the file. Only then is it set up.
+            // A program that has just started takes a moment to write to the file, and isn't ready until it has.
             if (starts >= running)
             {
                 return new WorkObservation(running, starts, there.Count > 0 || Directory.Exists(Path.Combine(Secrets, task.Id)));
@@ -126,7 +126,7 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
 
     private static string Script(ConformanceWork work, string startsFile)
     {
-        // The first process of a container ignores signals without a handler.
+        // PID 1 in a container ignores signals that have no handler.
         var script = new StringBuilder(work.IgnoresStop ? "trap '' TERM\n" : "trap 'exit 0' TERM\n");
         script.Append(work.EchoesInput ? "cat\n" : "");
         script.Append(work.PrintsFile is { } file ? $"cat {file}\n" : "");

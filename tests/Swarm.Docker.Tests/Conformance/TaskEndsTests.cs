@@ -12,7 +12,7 @@ using Resources = Swarm.Api.Resources;
 
 namespace Swarm.Docker.Tests.Conformance;
 
-/// <summary>Tests of health checks, limits and failing programs on a real engine. Checks what the task reports.</summary>
+/// <summary>Checks what a task reports for health checks, resource limits and failing programs on a real engine.</summary>
 public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFixture<TaskEndsTests.SharedEngine>, IDisposable
 {
     private readonly DirectoryInfo _place = Directory.CreateTempSubdirectory("swarm-ends-");
@@ -72,7 +72,7 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
     [Fact]
     public async Task WaitAsync_MoreMemoryThanItsLimit_ReasonIsOutOfMemory()
     {
-        // The engine watches the memory of a container only after its start is complete. If the container is killed earlier, the reason is
+        // The engine only watches for out-of-memory events once the container has fully started. If it is killed earlier, the reason is
         // lost.
         ClusterTask hungry = EngineUnderTest.TaskOf("hungry", c =>
         {
@@ -134,7 +134,7 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
     private Task WaitUntilAsync(Func<State, bool> holds) =>
         Eventually.TrueAsync("the container has the expected state", async () => holds(await On.StateAsync("web.1.health")));
 
-    // Reads the raw response of the engine, without the client library of the executor.
+    // Reads the engine's raw response, bypassing the executor's client library.
     private async Task<JsonElement> RawAsync(string path)
     {
         var answer = await On.Engine.InNetworkAsync(
@@ -149,7 +149,7 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
         return document.RootElement.Clone();
     }
 
-    /// <summary>The engine that all tests of the class share.</summary>
+    /// <summary>The engine shared by all tests in the class.</summary>
     public sealed class SharedEngine : IAsyncLifetime
     {
         internal EngineUnderTest? On { get; private set; }

@@ -16,8 +16,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests.Gossip;
 
 /// <summary>
-/// A manager in this process and Docker Engines as its workers, in one network. The first engine has the bridge. All links disappear with the
-/// engines.
+/// An in-process manager with Docker Engines as its workers, all on one network. The first engine hosts the bridge. The links are removed
+/// along with the engines.
 /// </summary>
 internal sealed class EngineCluster : IAsyncDisposable
 {
@@ -31,7 +31,7 @@ internal sealed class EngineCluster : IAsyncDisposable
 
     private EngineCluster()
     {
-        // Other test programs can run at the same time.
+        // Other test processes may be running concurrently.
         int number = (Environment.ProcessId * 4) + Interlocked.Increment(ref s_count);
         _prefix = $"10.{220 + (number / 250 % 30)}.{number % 250}.";
         _link = $"swt{number}";
@@ -73,11 +73,11 @@ internal sealed class EngineCluster : IAsyncDisposable
 
     public string LogOf(int engine) => File.ReadAllText(Path.Combine(_engines[engine].Root, "dockerd.log"));
 
-    /// <summary>Adds an engine to the cluster, as a worker.</summary>
+    /// <summary>Joins an engine to the cluster as a worker.</summary>
     public Task JoinAsync(int engine) =>
         _swarms[engine].JoinAsync($"{ManagerAddress}:4242", Cluster.RootCa.JoinTokens.Worker, AddressOf(engine));
 
-    /// <summary>Replaces the oldest keys, as the leader does every 12 hours.</summary>
+    /// <summary>Rotates the oldest keys, as the leader does every 12 hours.</summary>
     public Task ReplaceOldestKeysAsync()
     {
         IReadOnlyList<ByteString> secrets = Manager.NetworkKeyRing.CreateSecrets(static () => RandomNumberGenerator.GetBytes(16));
@@ -88,7 +88,7 @@ internal sealed class EngineCluster : IAsyncDisposable
         );
     }
 
-    /// <summary>Waits until an engine has another member in its gossip.</summary>
+    /// <summary>Waits until an engine knows the given gossip member.</summary>
     public Task KnowsAsync(int engine, string address) =>
         Eventually.TrueAsync(
             $"engine{engine} knows {address}",

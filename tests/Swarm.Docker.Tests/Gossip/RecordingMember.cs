@@ -7,7 +7,7 @@ using Swarm.Api;
 
 namespace Swarm.Docker.Tests.Gossip;
 
-/// <summary>A member that keeps all messages which Docker Engines send to it.</summary>
+/// <summary>A gossip member that records every message that Docker Engines send it.</summary>
 internal sealed class RecordingMember : IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -19,15 +19,15 @@ internal sealed class RecordingMember : IAsyncDisposable
     private readonly Task[] _loops;
 
     /// <summary>Starts the member.</summary>
-    /// <param name="address">Its own address.</param>
-    /// <param name="keys">All network keys of the cluster.</param>
-    /// <param name="engine">The engine through which it joins the others.</param>
-    /// <param name="hasOldestKey">False to understand only engines that no longer encrypt with the oldest key.</param>
+    /// <param name="address">The member's address.</param>
+    /// <param name="keys">All of the cluster's network keys.</param>
+    /// <param name="engine">The engine to join through.</param>
+    /// <param name="hasOldestKey">False to decrypt only messages from engines that no longer encrypt with the oldest key.</param>
     public RecordingMember(IPEndPoint address, IReadOnlyList<EncryptionKey> keys, IPEndPoint engine, bool hasOldestKey = true)
     {
         EncryptionKey[] gossip = [.. keys.Where(static k => k.Subsystem == "networking:gossip").OrderBy(static k => k.LamportTime)];
 
-        // The first key encrypts. All members use the second oldest key for this.
+        // The first key is used for encryption. All members encrypt with the second-oldest key.
         ReadOnlyMemory<byte>[] newest = [gossip[1].Key.Memory, gossip[2].Key.Memory];
         _cipher = new GossipCipher(hasOldestKey ? [.. newest, gossip[0].Key.Memory] : newest);
         _machine = new GossipMachine(new GossipOptions { Name = $"recorder{address.Port}", Address = address }, seed: 1);
@@ -75,7 +75,7 @@ internal sealed class RecordingMember : IAsyncDisposable
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or IOException or ObjectDisposedException)
         {
-            // The connection failed, or the test ends.
+            // The connection failed, or the test is over.
         }
     }
 

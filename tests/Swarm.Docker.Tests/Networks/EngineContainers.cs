@@ -5,17 +5,17 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Networks;
 
-/// <summary>The containers of an engine, as its users see them.</summary>
+/// <summary>Accesses an engine's containers the way a user would.</summary>
 public sealed class EngineContainers(PrivateEngine engine) : IDisposable
 {
     private readonly DockerClient _client = new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts a container, as <c>docker run --detach --network NETWORK --ip ADDRESS</c> does.</summary>
-    /// <param name="network">The name of the network.</param>
-    /// <param name="address">The address. Empty for any address.</param>
-    /// <returns>The id of the container.</returns>
+    /// <summary>Starts a container, like <c>docker run --detach --network NETWORK --ip ADDRESS</c>.</summary>
+    /// <param name="network">The network name.</param>
+    /// <param name="address">The address, or empty for any address.</param>
+    /// <returns>The container ID.</returns>
     public async Task<string> RunAsync(string network, string address = "")
     {
         var parameters = new CreateContainerParameters
@@ -37,9 +37,7 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
         return created.ID;
     }
 
-    /// <summary>Starts a container that the engine starts again after each of its own starts.</summary>
-    /// <param name="name">The name of the container.</param>
-    /// <param name="network">The name of the network.</param>
+    /// <summary>Starts a container that restarts whenever the engine starts.</summary>
     public async Task RunAlwaysAsync(string name, string network)
     {
         var parameters = new CreateContainerParameters
@@ -58,7 +56,7 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
     public Task RemoveAsync(string container) =>
         _client.Containers.RemoveContainerAsync(container, new ContainerRemoveParameters { Force = true }, Cancel);
 
-    /// <summary>Gets the address of a container in a network.</summary>
+    /// <summary>Gets a container's address on a network.</summary>
     public async Task<string> AddressOfAsync(string container, string network) =>
         (await _client.Containers.InspectContainerAsync(container, Cancel)).NetworkSettings!.Networks[network].IPAddress;
 
@@ -73,7 +71,7 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
                 .Select(static c => c.ID),
         ];
 
-    /// <summary>Deletes the network link of a container that has an address.</summary>
+    /// <summary>Deletes the container's network interface that has the given address.</summary>
     public async Task DeleteLinkAsync(string container, string address)
     {
         string sandbox = (await _client.Containers.InspectContainerAsync(container, Cancel)).NetworkSettings!.SandboxKey;
@@ -88,7 +86,7 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
         Assert.Equal((0, ""), (deleted.ExitCode, deleted.Error));
     }
 
-    /// <summary>Describes the network of a container, and its requests to a service by name and by address.</summary>
+    /// <summary>Describes a container's network configuration, and the results of calling a service by name and by address.</summary>
     public async Task<string> DescribeAsync(string container, string service, string address)
     {
         ContainerInspectResponse found = await _client.Containers.InspectContainerAsync(container, Cancel);

@@ -45,7 +45,7 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
         Assert.Equal(Allowed, await RunAsync(Box.AllowInternet(), Probe(Everything)));
         Assert.Equal($"{Allowed} 10.1.0.1", await RunAsync(Box.AllowInternet().AllowEgress("10.1.0.0/16"), Probe(Everything)));
 
-        // The name stands for 11.0.0.2, so it is missing only because the query never leaves.
+        // The name resolves to 11.0.0.2, so it is missing only because the query never leaves.
         Assert.Equal("11.0.0.2 fd00::1", await RunAsync(Box.AllowEgress("11.0.0.2", "fd00::/64"), Probe(Everything)));
         SandboxBuilder withDns = Box.AllowEgress("11.0.0.2", "10.1.0.1").Container(static c => c.Dns("10.1.0.1"));
         Assert.Equal(Name, await RunAsync(withDns, Probe(Name)));

@@ -18,9 +18,9 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests.Networks;
 
 /// <summary>
-/// Two nodes in this process, each with a private engine. The networks of each node are those of its engine, so both are like separate
-/// machines. A cable connects them. The first node is the manager. The cluster has the attachable network <c>back</c>, and the service
-/// <c>web</c> with one task on each node.
+/// Two in-process nodes, each using its private engine's network namespace so that they act as separate machines, connected by a virtual
+/// cable. The first node is the manager. The cluster has an attachable network, <c>back</c>, and a service, <c>web</c>, with one task on
+/// each node.
 /// </summary>
 public sealed class NetworkedCluster : IAsyncLifetime
 {
@@ -95,7 +95,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
 
     public async ValueTask DisposeAsync()
     {
-        // The containers still run. So without this call, the networks would stay on this machine.
+        // The containers are still running, so without this call the networks would be left behind on this machine.
         foreach (IHost host in _hosts.OfType<IHost>())
         {
             await host.Services.GetRequiredService<INodeNetworks>().ClearAsync();
@@ -115,14 +115,14 @@ public sealed class NetworkedCluster : IAsyncLifetime
         Directory.Delete(_home, recursive: true);
     }
 
-    /// <summary>Restarts the program of a node. Its containers continue.</summary>
+    /// <summary>Restarts a node. Its containers keep running.</summary>
     public async Task RestartNodeAsync(int node)
     {
         await StopNodeAsync(node);
         await StartNodeAsync(node);
     }
 
-    /// <summary>Waits until each node runs a task of the service.</summary>
+    /// <summary>Waits until every node is running one of the service's tasks.</summary>
     public Task UntilServiceRunsAsync() =>
         Eventually.TrueAsync(
             "both tasks of the service run",
@@ -137,10 +137,10 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 )
         );
 
-    /// <summary>Gets the number of tasks that only hold the addresses of users' containers.</summary>
+    /// <summary>Counts the attachment tasks, which only reserve addresses for standalone containers.</summary>
     public async Task<int> CountAttachmentsAsync() => (await TasksAsync()).Count(static t => t.Spec.Attachment is not null);
 
-    /// <summary>Waits until the managers know the id of a user's container.</summary>
+    /// <summary>Waits until the managers know a standalone container's ID.</summary>
     public Task UntilKnownAsync(string container) =>
         Eventually.TrueAsync($"the managers know the container {container}", async () =>
             (await TasksAsync()).Any(t => t.Spec.Attachment is not null && t.Status.Container?.ContainerId == container)
@@ -154,8 +154,8 @@ public sealed class NetworkedCluster : IAsyncLifetime
             ).Output
         );
 
-    /// <summary>Waits until requests from a container to the name of the service reach both tasks.</summary>
-    /// <remarks>The option -T of wget crashes in Debian 12.</remarks>
+    /// <summary>Waits until a container's requests to the service name reach both tasks.</summary>
+    /// <remarks>wget's -T option crashes on Debian 12.</remarks>
     public Task UntilReachableAsync(int node, string container) =>
         UntilBothRespondAsync($"{Web} in container {container}", () =>
             Containers(node).ExecuteAsync(container, "timeout", "5", "wget", "-q", "-O", "-", $"http://{Web}/")
@@ -233,7 +233,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
             });
         builder.Services.AddSingleton<INodeNetworks>(services =>
         {
-            // The machine of the node is the network namespace in which the object is created.
+            // The node treats the network namespace in which this object is created as its machine.
             using NetworkNamespace machine = NetworkNamespace.Open(Engine(node).NetworkNamespace);
             var options = new NodeNetworksOptions
             {

@@ -4,7 +4,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Networks;
 
-/// <summary>Tests with real containers in networks that span two engines.</summary>
+/// <summary>Tests real containers on networks that span two engines.</summary>
 public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixture<NetworkedCluster>
 {
     private const string Received = " 0% packet loss";
@@ -39,7 +39,7 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
         Assert.Equal(22, addresses.Distinct().Count());
         Assert.DoesNotContain("", addresses);
 
-        // A container reaches a container of the other node.
+        // A container can reach a container on the other node.
         (int node0, string first) = containers[0];
         int other = Array.FindIndex(containers, c => c.Node != node0);
         await Eventually.TrueAsync("a container on the other node responds", async () =>

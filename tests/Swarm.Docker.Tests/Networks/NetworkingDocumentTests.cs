@@ -4,7 +4,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Networks;
 
-/// <summary>Runs the commands of docs/guides/networking.md on one node with a private engine.</summary>
+/// <summary>Runs the commands in docs/guides/networking.md on one node with a private engine.</summary>
 public sealed class NetworkingDocumentTests : IAsyncLifetime
 {
     private const string Document = "docs/guides/networking.md";
@@ -66,7 +66,7 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
     [Fact]
     public async Task Commands_InOrder_DoWhatThePageSays()
     {
-        // These commands work only before a service publishes a port. The following commands then use the larger network.
+        // These commands only work before any service publishes a port. Later commands then use the larger network.
         await RunAsync("Configure address pools");
 
         string created = await RunAsync("Create a network and connect services");
@@ -95,7 +95,7 @@ public sealed class NetworkingDocumentTests : IAsyncLifetime
         Assert.True(result.ExitCode == 0, result.Error);
     }
 
-    // The engines of tests contain only one image. New ports and networks need a moment, so these commands are repeated.
+    // Test engines contain only one image. New ports and networks take a moment to come up, so these commands are retried.
     private async Task<string> RunAsync(string heading)
     {
         string commands = string.Join('\n', DocumentedShell.Blocks(Document, heading))

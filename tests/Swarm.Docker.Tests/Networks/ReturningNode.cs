@@ -13,8 +13,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests.Networks;
 
 /// <summary>
-/// A manager as a process, and a worker in this process whose machine is the network of a private engine. The worker runs a container and a
-/// process, both with a published port. A user's container is in a network of the cluster.
+/// A manager process, and an in-process worker that uses a private engine's network namespace as its machine. The worker runs a container
+/// and a process, each with a published port. A standalone container is attached to a cluster network.
 /// </summary>
 public sealed class ReturningNode : IAsyncLifetime
 {
@@ -42,7 +42,7 @@ public sealed class ReturningNode : IAsyncLifetime
         _containers = new EngineContainers(_engine);
         await _engine.InNetworkAsync(Cancel, "ip", "address", "add", Address + "/32", "dev", "lo");
 
-        // The managers must notice that a node does not return.
+        // The managers must notice when a node doesn't come back.
         _cluster = await ProcessCluster.StartAsync(
             workers: 0,
             static _ => ["--executor", "process", "--networks", "off", "--process-user", Environment.UserName],
@@ -152,7 +152,7 @@ public sealed class ReturningNode : IAsyncLifetime
         await _host.StartAsync(Cancel);
     }
 
-    /// <summary>Stops the node. Its tasks continue.</summary>
+    /// <summary>Stops the node. Its tasks keep running.</summary>
     public async Task StopAsync()
     {
         IHost host = _host!;
@@ -168,10 +168,10 @@ public sealed class ReturningNode : IAsyncLifetime
         await StopAsync();
     }
 
-    /// <summary>Deletes the state of the node, as a new disk does.</summary>
+    /// <summary>Deletes the node's state, as if its disk had been replaced.</summary>
     public void LoseDisk() => Directory.Delete(State, recursive: true);
 
-    /// <summary>Replaces the cluster by a new one with the services of the backup.</summary>
+    /// <summary>Replaces the cluster with a new one that has the services from the backup.</summary>
     public async Task RestoreClusterAsync()
     {
         await _cluster!.ManagerProcess.StopAsync();
@@ -193,8 +193,10 @@ public sealed class ReturningNode : IAsyncLifetime
         await CtlAsync("restore", Backup);
     }
 
-    /// <summary>Waits until both published ports lead to the tasks of the current node, and the user's container is in its network.</summary>
-    /// <param name="hasLeft">Whether the node has left its cluster. As in Docker, this disconnects the containers of users.</param>
+    /// <summary>
+    /// Waits until both published ports route to the current node's tasks, and the standalone container is attached to its network.
+    /// </summary>
+    /// <param name="hasLeft">Whether the node has left its cluster. As in Docker, leaving disconnects standalone containers.</param>
     public async Task UntilEverythingWorksAsync(bool hasLeft = false)
     {
         string node = _host!.Services.GetRequiredService<SwarmNode>().Status.NodeId;

@@ -2,8 +2,8 @@
 namespace Swarm.Docker.Tests.Networks;
 
 /// <summary>
-/// Tests that published ports work again without a command after a node returns, whatever it lost. Its containers and networks of earlier
-/// times are still in the engine.
+/// Tests that published ports recover automatically when a node comes back, no matter what it lost. Its old containers and networks are
+/// still in the engine.
 /// </summary>
 public sealed class ReturningNodeTests(ReturningNode node) : IClassFixture<ReturningNode>
 {
@@ -58,7 +58,7 @@ public sealed class ReturningNodeTests(ReturningNode node) : IClassFixture<Retur
         await _events[name](node);
         await node.UntilEverythingWorksAsync(hasLeft: name.StartsWith("leave", StringComparison.Ordinal));
 
-        // An engine that starts first writes this line, and then waits, for each network and container.
+        // An engine that starts before the node logs this line, and then waits, for every network and container.
         Assert.DoesNotContain(
             "Unable to locate plugin",
             await File.ReadAllTextAsync(Path.Combine(node.Engine.Root, "dockerd.log"), TestContext.Current.CancellationToken),

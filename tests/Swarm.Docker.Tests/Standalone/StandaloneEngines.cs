@@ -5,8 +5,7 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests.Standalone;
 
 /// <summary>
-/// Two private engines with the names node-1 and node-2, and <c>swarmd --standalone</c> in front of them. All test classes of the collection
-/// share them.
+/// Two private engines, node-1 and node-2, behind <c>swarmd --standalone</c>. Shared by all test classes in the collection.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class StandaloneEngines : IAsyncLifetime, ICollectionFixture<StandaloneEngines>
@@ -15,25 +14,24 @@ public sealed class StandaloneEngines : IAsyncLifetime, ICollectionFixture<Stand
 
     private NodeProcess? _swarmd;
 
-    /// <summary>Gets the engines.</summary>
     public PrivateEngine[] Engines { get; private set; } = [];
 
-    /// <summary>Gets a directory for the files of the tests.</summary>
+    /// <summary>Gets a directory for test files.</summary>
     public string Directory { get; } = System.IO.Directory.CreateTempSubdirectory("swarm-standalone-").FullName;
 
-    /// <summary>Gets the socket of swarmd.</summary>
+    /// <summary>Gets the path of swarmd's socket.</summary>
     public string SocketPath => Path.Combine(Directory, "docker.sock");
 
-    /// <summary>Gets the output of swarmd.</summary>
+    /// <summary>Gets swarmd's output.</summary>
     public string Output => _swarmd?.Output ?? "";
 
-    /// <summary>Gets the environment for the <c>docker</c> command.</summary>
+    /// <summary>Gets the environment variables for the Docker CLI.</summary>
     public Dictionary<string, string> Environment => new() { ["DOCKER_HOST"] = $"unix://{SocketPath}" };
 
-    /// <summary>Runs a shell command with the <c>docker</c> command of this machine.</summary>
+    /// <summary>Runs a shell command that uses this machine's Docker CLI.</summary>
     public Task<ToolResult> RunAsync(string command) => Tool.RunProgramAsync("bash", Environment, "-c", command);
 
-    /// <summary>Runs a shell command that must succeed, and returns its output without the last line end.</summary>
+    /// <summary>Runs a shell command that must succeed, and returns its output without the trailing newline.</summary>
     public async Task<string> SucceedAsync(string command) => (await RunAsync(command)).Succeeded().Output.TrimEnd('\n');
 
     /// <summary>Waits until a shell command succeeds.</summary>
@@ -48,7 +46,7 @@ public sealed class StandaloneEngines : IAsyncLifetime, ICollectionFixture<Stand
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;
 
-        // An engine waits 15 s for the plugin of a node that another test has killed. That is longer than swarmd waits for the engine.
+        // An engine waits 15 s for the plugin of a node that another test has killed, which is longer than swarmd waits for the engine.
         Engines = await Task.WhenAll(
             PrivateEngine.StartAsync(new() { Name = "node-1", HasPrivateRunDirectory = true }, cancel),
             PrivateEngine.StartAsync(new() { Name = "node-2", HasPrivateRunDirectory = true }, cancel)

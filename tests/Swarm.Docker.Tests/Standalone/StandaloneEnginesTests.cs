@@ -5,7 +5,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Standalone;
 
-/// <summary>Controls two real engines with the <c>docker</c> command. Each test uses its own containers.</summary>
+/// <summary>Controls two real engines with the Docker CLI. Each test uses its own containers.</summary>
 [Collection(StandaloneEngines.Name)]
 public sealed class StandaloneEnginesTests(StandaloneEngines engines)
 {

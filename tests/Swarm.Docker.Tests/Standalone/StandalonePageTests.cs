@@ -5,8 +5,7 @@ using Swarm.Tests.Engines;
 namespace Swarm.Docker.Tests.Standalone;
 
 /// <summary>
-/// Runs the commands of the pages that need several engines without a cluster. The engines have only one image, which replaces the images of
-/// the pages.
+/// Runs the commands in the guides that need several standalone engines. The engines' only image stands in for the images in the guides.
 /// </summary>
 [Collection(StandaloneEngines.Name)]
 public sealed class StandalonePageTests(StandaloneEngines engines)

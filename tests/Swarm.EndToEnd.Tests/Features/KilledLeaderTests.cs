@@ -6,8 +6,8 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 namespace Swarm.EndToEnd.Tests.Features;
 
 /// <summary>
-/// Real processes write what they do into a file. The leader is killed during a job, an update and a move of tasks. The next leader finishes
-/// the work, and starts nothing twice.
+/// Kills the leader during a job, an update and a task migration, while real processes log what they do to a file. The next leader must
+/// finish the work without starting anything twice.
 /// </summary>
 [Collection(ThreeManagers.Name)]
 public sealed class KilledLeaderTests(ThreeManagers cluster) : IAsyncLifetime
@@ -115,7 +115,7 @@ public sealed class KilledLeaderTests(ThreeManagers cluster) : IAsyncLifetime
         await cluster.UntilAsync("six tasks run", static r => r.Output.Contains("6/6", StringComparison.Ordinal), "service", "ls");
     }
 
-    // The tasks run on workers, because the executor of a killed manager cannot start tasks for some time.
+    // The tasks run on workers, because a killed manager's executor can't start tasks for a while.
     private async Task CreateAsync(string name, string script, params string[] more) =>
         (
             await cluster.CtlAsync([

@@ -6,8 +6,8 @@ using Swarm.Core;
 namespace Swarm.EndToEnd.Tests.Features;
 
 /// <summary>
-/// Three managers and two workers as processes. Tests kill the leader while the cluster works. Several test classes share the cluster, and
-/// must remove everything that they create.
+/// Three manager processes and two worker processes, for tests that kill the leader mid-operation. Several test classes share the cluster,
+/// so each must remove everything that it creates.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLifetime
@@ -15,7 +15,7 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
     /// <summary>The name of the test collection.</summary>
     public const string Name = "three managers";
 
-    /// <summary>A constraint for tasks that must not end with the leader.</summary>
+    /// <summary>A constraint for tasks that must not be affected by killing the leader.</summary>
     public const string OnWorkers = "node.role==worker";
 
     private const int Managers = 3;
@@ -50,7 +50,8 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
 
         await Cluster.WaitForNodesAsync(Managers + Workers);
 
-        // A node is ready before its manager is a full member. Without these members, the cluster would have no leader after the first failure.
+        // A node is ready before its manager is a full Raft member. Without these members, the first failure would leave the cluster
+        // leaderless.
         foreach (Manager manager in _managers.Values)
         {
             await Eventually.TrueAsync(
@@ -66,7 +67,7 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
     /// <summary>Runs swarmctl on a running manager.</summary>
     internal Task<ToolResult> CtlAsync(params string[] args) => Swarmctl.RunAsync(Running.Socket, args);
 
-    /// <summary>Runs swarmctl until its output satisfies a condition. While there is no leader, the command fails.</summary>
+    /// <summary>Runs swarmctl until its output satisfies a condition. The command fails while there is no leader.</summary>
     internal async Task<ToolResult> UntilAsync(string what, Func<ToolResult, bool> condition, params string[] args)
     {
         ToolResult? result = null;
@@ -86,8 +87,8 @@ public sealed class ThreeManagers : ICollectionFixture<ThreeManagers>, IAsyncLif
     }
 
     /// <summary>
-    /// Kills the leader with SIGKILL, waits until another manager leads, and starts the killed manager again. Its tasks continue, because
-    /// they are processes of their own.
+    /// Kills the leader with SIGKILL, waits for a new leader, and restarts the killed manager. Its tasks are separate processes, so they
+    /// keep running.
     /// </summary>
     internal async Task KillLeaderAsync()
     {

@@ -7,14 +7,13 @@ namespace Swarm.Managers.Tests;
 
 /// <summary>
 /// A network of simulated machines. Each machine is a network namespace with its own address, and a bridge in another namespace connects
-/// them. To interrupt one direction, frames are sent to a hardware address that does not exist. They are lost without an error, as with a
-/// broken switch.
+/// them. To cut one direction, frames are sent to a nonexistent MAC address, so they are silently dropped as if by a broken switch.
 /// </summary>
 internal sealed class MachineNetwork : IAsyncDisposable
 {
     private const string Nobody = "02:00:00:00:00:ff";
 
-    // Each process keeps one namespace alive. It ends when this process ends, because its standard input is closed then.
+    // Each process keeps one namespace alive. It exits with this process, because its standard input is then closed.
     private readonly List<Process> _holders = [];
     private readonly List<Process> _tools = [];
 
@@ -43,7 +42,7 @@ internal sealed class MachineNetwork : IAsyncDisposable
             await network.IpAsync(wire, commands);
             for (int i = 0; i < machines; i++)
             {
-                // Without segmentation offload, the bridge sees packets of their real size.
+                // Without segmentation offload, the bridge sees packets at their real size.
                 await network.IpAsync(
                     i,
                     [
@@ -66,14 +65,12 @@ internal sealed class MachineNetwork : IAsyncDisposable
 
     public static string Address(int machine) => string.Create(CultureInfo.InvariantCulture, $"10.77.0.{machine + 1}");
 
-    /// <summary>
-    /// Returns the first arguments of a command that runs on a machine. The command does not create an additional process.
-    /// </summary>
+    /// <summary>Returns the prefix that runs a command on a machine, without creating an additional process.</summary>
     public string[] On(int machine) =>
         ["--target", _holders[machine].Id.ToString(CultureInfo.InvariantCulture), .. UserNamespace(), "--net", "--"];
 
-    /// <summary>Interrupts some directions between machines, and restores all others.</summary>
-    /// <param name="isCut">Returns true if frames from the first machine to the second must be lost.</param>
+    /// <summary>Cuts some directions between machines, and restores all others.</summary>
+    /// <param name="isCut">Returns true to drop frames from the first machine to the second.</param>
     public async Task DisconnectAsync(Func<int, int, bool> isCut)
     {
         for (int i = 0; i < _holders.Count - 1; i++)

@@ -6,18 +6,18 @@ using Swarm.Core.Internal;
 namespace Swarm.Managers.Tests;
 
 /// <summary>
-/// Kills, stops and disconnects manager processes while clients write and read. All acknowledged writes must exist at the end, and one
-/// order of the calls must explain all results.
+/// Kills, pauses and disconnects manager processes while clients read and write. Every acknowledged write must survive, and the history
+/// must be linearizable.
 /// </summary>
 /// <remarks>
-/// SWARM_SEED repeats the same faults and calls. <c>eng/checks/soak.sh manager-kills</c> sets SWARM_MANAGER_KILLS and SWARM_MANAGERS.
+/// SWARM_SEED reproduces the same faults and calls. <c>eng/checks/soak.sh manager-kills</c> sets SWARM_MANAGER_KILLS and SWARM_MANAGERS.
 /// </remarks>
 [Collection(nameof(ManagerFaultTests))]
-[CollectionDefinition(nameof(ManagerFaultTests), DisableParallelization = true)] // The tests measure times.
+[CollectionDefinition(nameof(ManagerFaultTests), DisableParallelization = true)] // The tests measure timing.
 [Needs(TestMachine.Root, "ip", "nsenter")]
 public sealed class ManagerFaultTests
 {
-    // The memory use of the checker grows with the length of the history. So each history ends after this number of kills.
+    // The checker's memory use grows with the history length, so each history is limited to this many kills.
     private const int KillsOfAHistory = 10;
 
     public static TheoryData<int, int> Groups =>

@@ -5,10 +5,10 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Managers.Tests;
 
-/// <summary>Causes one fault at a time, so that a majority of managers always works. Measures how long writes stop.</summary>
+/// <summary>Injects one fault at a time, so that a quorum of managers is always healthy. Measures how long writes stall.</summary>
 internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom random, Action<string> tell)
 {
-    // The number of writes that must succeed during a fault, because the other managers continue.
+    // The number of writes that must succeed during a fault, since the other managers keep working.
     private const int WritesMeanwhile = 15;
 
     private static readonly Kind[] Kinds = Enum.GetValues<Kind>();
@@ -16,37 +16,36 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
 
     private enum Kind
     {
-        /// <summary>The leader process is stopped, and later continues as if it were still the leader.</summary>
+        /// <summary>The leader process is paused, and later resumes believing that it is still the leader.</summary>
         LeaderPaused,
 
-        /// <summary>The leader has no network.</summary>
+        /// <summary>The leader is cut off from the network.</summary>
         LeaderDisconnected,
 
-        /// <summary>A follower is killed.</summary>
         FollowerKilled,
 
-        /// <summary>The leader cannot receive, but it can send.</summary>
+        /// <summary>The leader can send but not receive.</summary>
         LeaderCannotReceive,
 
-        /// <summary>A follower process is stopped, and later continues.</summary>
+        /// <summary>A follower process is paused, and later resumes.</summary>
         FollowerPaused,
 
-        /// <summary>The leader cannot send, but it can receive.</summary>
+        /// <summary>The leader can receive but not send.</summary>
         LeaderCannotSend,
 
-        /// <summary>A follower has no network. When it connects again, it starts an election.</summary>
+        /// <summary>A follower is cut off from the network. When it reconnects, it starts an election.</summary>
         FollowerDisconnected,
 
         /// <summary>
-        /// A follower is killed and loses its state directory. It joins again with its usual options, and replaces its former member.
+        /// A follower is killed and loses its state directory. It rejoins with its usual options and replaces its old member.
         /// </summary>
         FollowerLosesDirectory,
 
-        /// <summary>The leader and one follower cannot reach each other. All other managers reach both.</summary>
+        /// <summary>The leader and one follower cannot reach each other, but all other managers can reach both.</summary>
         PairDisconnected,
     }
 
-    /// <summary>The times from each <c>kill -9</c> of a leader to the response of the next write.</summary>
+    /// <summary>The time from each <c>kill -9</c> of a leader until the next write is acknowledged.</summary>
     public List<TimeSpan> AfterKills { get; } = [];
 
     /// <summary>Kills one leader after another, with a different fault before each kill.</summary>
@@ -54,7 +53,7 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
     /// <param name="kills">The number of leaders to kill.</param>
     public async Task RunAsync(ManagerLoad load, int kills)
     {
-        // Start with a random fault, then use all faults in order.
+        // Cycle through all faults, starting at a random one.
         int first = random.Next(Kinds.Length);
         for (int i = 0; i < kills; i++)
         {
@@ -122,7 +121,7 @@ internal sealed class ManagerFaults(ManagerProcesses managers, SeededRandom rand
         );
     }
 
-    /// <returns>A function that ends the fault.</returns>
+    /// <returns>A function that heals the fault.</returns>
     private async Task<Func<Task>> BeginAsync(Kind kind, int leader, int follower)
     {
         switch (kind)

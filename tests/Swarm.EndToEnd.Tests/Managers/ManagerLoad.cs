@@ -13,9 +13,9 @@ using Swarm.Rpc;
 namespace Swarm.Managers.Tests;
 
 /// <summary>
-/// Clients that read and write and record the responses. Each client uses one manager until a call fails, or changes it at random. Some
-/// clients change a label of a few configs, based on the version that they read last. Some clients read these configs. One client creates
-/// new configs.
+/// Clients that read and write, and record the responses. Each client sticks to one manager until a call fails, or switches at random. Some
+/// clients update a label on a few configs, based on the version that they last read. Others read those configs, and one creates new
+/// configs.
 /// </summary>
 internal sealed class ManagerLoad
 {
@@ -26,10 +26,10 @@ internal sealed class ManagerLoad
 
     private const int CallsOfAManager = 64;
 
-    // The delay between two calls of a client. It leaves CPU time for the managers.
+    // The delay between a client's calls, which leaves CPU time for the managers.
     private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(40);
 
-    // This timeout is shorter than in normal tools, so that a client quickly leaves a stopped manager.
+    // Shorter than in normal tools, so that a client quickly moves on from a paused manager.
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(4);
 
     private readonly ManagerProcesses _managers;
@@ -61,7 +61,7 @@ internal sealed class ManagerLoad
     /// <summary>The number of writes with an unknown outcome.</summary>
     public long Unknown => Interlocked.Read(ref _unknown);
 
-    /// <summary>The configs that were certainly created, as id → name.</summary>
+    /// <summary>The configs that are known to have been created, as ID → name.</summary>
     public IReadOnlyDictionary<string, string> Created => _created;
 
     /// <summary>The names of configs that were rejected. The cluster must not contain them.</summary>
@@ -78,7 +78,7 @@ internal sealed class ManagerLoad
             Config config = await managers.CreateConfigAsync(i % managers.Count, load.Spec($"{name}-object-{i}", 0));
             load._ids = [.. load._ids, config.Id];
 
-            // For the checker, each object exists from the start. Its first version is the first update.
+            // The checker assumes that every object always exists, so record its first version as the first update.
             load._history.Return(load._history.Call(0, new VersionedInput(config.Id, true)), ValueOf(config));
         }
 
@@ -91,8 +91,8 @@ internal sealed class ManagerLoad
         return load;
     }
 
-    /// <summary>Measures the time from a moment to the response of the first successful write that started after it.</summary>
-    /// <param name="moment">The moment, as a timestamp of <see cref="Stopwatch"/>.</param>
+    /// <summary>Measures the time from a given moment until the first write that started after it is acknowledged.</summary>
+    /// <param name="moment">A <see cref="Stopwatch"/> timestamp.</param>
     /// <exception cref="TimeoutException">No write succeeded within <see cref="TestLimits.Hang"/>.</exception>
     public async Task<TimeSpan> NextWriteAsync(long moment)
     {
@@ -112,7 +112,7 @@ internal sealed class ManagerLoad
         }
     }
 
-    /// <summary>Waits until a number of additional writes were acknowledged.</summary>
+    /// <summary>Waits until the given number of additional writes have been acknowledged.</summary>
     public async System.Threading.Tasks.Task WritesAsync(int count)
     {
         for (int i = 0; i < count; i++)
@@ -121,8 +121,8 @@ internal sealed class ManagerLoad
         }
     }
 
-    /// <summary>Stops the clients. One order of the calls must explain all results, and a fault must explain each error.</summary>
-    /// <returns>The number of calls, as a text.</returns>
+    /// <summary>Stops the clients, and checks that the history is linearizable and that a fault explains every error.</summary>
+    /// <returns>A summary of the call counts.</returns>
     public async Task<string> StopAndCheckAsync()
     {
         IReadOnlyList<HistoryOperation<VersionedInput, VersionedValue>> history = await StopAsync();
@@ -137,15 +137,15 @@ internal sealed class ManagerLoad
     }
 
     /// <summary>
-    /// Stops all managers and reads their disks, because managers could return the leader's state. All disks must have the same content, with
-    /// all acknowledged writes.
+    /// Stops all managers and reads their disks directly, because a running manager could answer with the leader's state. All disks must
+    /// have the same content, including every acknowledged write.
     /// </summary>
     public static async System.Threading.Tasks.Task AssertOnAllDisksAsync(ManagerProcesses managers, IReadOnlyList<ManagerLoad> loads)
     {
         ulong last = 0;
         for (int i = 0; i < 2; i++)
         {
-            // The second write shows the other managers that the first write is committed.
+            // The second write tells the other managers that the first one is committed.
             Config config = await managers.CreateConfigAsync(
                 i,
                 new()
@@ -167,7 +167,7 @@ internal sealed class ManagerLoad
         }
     }
 
-    // Reads each object through each manager at the end, and returns the complete history.
+    // Finishes by reading every object through every manager, and returns the complete history.
     private async Task<IReadOnlyList<HistoryOperation<VersionedInput, VersionedValue>>> StopAsync()
     {
         _stops = true;
@@ -235,7 +235,7 @@ internal sealed class ManagerLoad
         }
     }
 
-    // Sometimes a client sends two updates after one read. The second update then has an old version.
+    // A client sometimes sends two updates after one read, so the second has a stale version.
     private async System.Threading.Tasks.Task WriteAsync(Client client)
     {
         string id = _ids[client.Random.Next(Objects)];
@@ -308,7 +308,7 @@ internal sealed class ManagerLoad
         }
     }
 
-    /// <returns>True if the write may have happened despite the error. Only some errors leave the outcome open.</returns>
+    /// <returns>True if the write may have been applied despite the error. Only some errors leave the outcome unknown.</returns>
     private bool HandleError(string what, Client client, RpcException e)
     {
         SwarmErrorCode code = RpcErrors.ToSwarmException(e).Code;

@@ -8,12 +8,12 @@ using Swarm.Rpc;
 namespace Swarm.Managers.Tests;
 
 /// <summary>
-/// Manager processes, each on its own simulated machine, and workers on more machines. Tests use the control sockets, which are files, so
-/// they work during network faults.
+/// Manager and worker processes, each on its own simulated machine. Tests use the control sockets, which are files and so keep working
+/// during network faults.
 /// </summary>
 internal sealed class ManagerProcesses : IAsyncDisposable
 {
-    // The deadline of one call. Calls are repeated, because a busy machine can also delay elections.
+    // The timeout for one call. Calls are retried, because a busy machine can also delay elections.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
     private readonly MachineNetwork _network;
     private readonly NodeProcess?[] _processes;
@@ -36,7 +36,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         ];
     }
 
-    /// <summary>The number of managers. The workers have the next numbers.</summary>
+    /// <summary>The number of managers. Workers are numbered after them.</summary>
     public int Count { get; }
 
     public MachineNetwork Network => _network;
@@ -44,10 +44,10 @@ internal sealed class ManagerProcesses : IAsyncDisposable
     /// <summary>The directory with the state of all nodes.</summary>
     public string Root { get; } = Directory.CreateTempSubdirectory("swarm-managers-").FullName;
 
-    /// <summary>Starts managers and workers, and waits until all managers reach each other.</summary>
+    /// <summary>Starts managers and workers, and waits until all managers can reach each other.</summary>
     /// <param name="count">The number of managers.</param>
     /// <param name="workers">The number of workers.</param>
-    /// <param name="program">The program of the nodes. Default: swarmd of the last build.</param>
+    /// <param name="program">The program that the nodes run. Defaults to swarmd from the latest build.</param>
     public static async Task<ManagerProcesses> StartAsync(int count, int workers = 0, NodeProgram? program = null)
     {
         MachineNetwork network = await MachineNetwork.CreateAsync(count + workers);
@@ -84,12 +84,12 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         }
     }
 
-    /// <summary>Returns a client for the control API of one manager.</summary>
+    /// <summary>Returns a client for one manager's control API.</summary>
     public Control.ControlClient Control(int manager) => new(_connections[manager].Invoker);
 
     public string StateDirectory(int manager) => Path.Combine(Root, $"manager-{manager + 1}");
 
-    // Other users have no access to the temporary directory. So tasks run as the user of the test.
+    // Other users can't access the temporary directory, so tasks run as the current user.
     public void Start(int manager, params string[] more) =>
         _processes[manager] = NodeProcess.StartProgram(
             "nsenter",
@@ -114,7 +114,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
             ]
         );
 
-    /// <summary>Deletes the state directory of a manager, and starts it with the options with which it joins the others again.</summary>
+    /// <summary>Deletes a manager's state directory, and starts it with the options it needs to rejoin.</summary>
     public void StartWithoutState(int manager)
     {
         Directory.Delete(StateDirectory(manager), recursive: true);
@@ -131,12 +131,12 @@ internal sealed class ManagerProcesses : IAsyncDisposable
     /// <summary>Kills a manager with <c>kill -9</c>.</summary>
     public Task KillAsync(int manager) => EndAsync(manager, static process => process.KillAsync());
 
-    /// <summary>Stops a node, and starts it with another program. Its tasks continue. Waits until the node runs.</summary>
+    /// <summary>Restarts a node with another program, and waits until it is up. Its tasks keep running.</summary>
     /// <param name="node">The number of a manager or worker.</param>
     /// <param name="program">The new program.</param>
     public async Task ReplaceProgramAsync(int node, NodeProgram program)
     {
-        // A version without the option --keep-tasks ends its tasks when it stops. So it must be killed.
+        // A version without --keep-tasks stops its tasks on shutdown, so it has to be killed.
         await EndAsync(node, _programs[node].KeepsTasks ? static process => process.StopAsync() : static process => process.KillAsync());
         _programs[node] = program;
         Start(node);
@@ -164,13 +164,13 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         return leader;
     }
 
-    /// <summary>Creates a config. Repeats the call until it succeeds.</summary>
+    /// <summary>Creates a config, retrying until the call succeeds.</summary>
     public async Task<Config> CreateConfigAsync(int manager, ConfigSpec spec)
     {
         Config? config = null;
         await WaitUntilAsync($"manager {manager + 1} creates config {spec.Annotations.Name}", async () =>
         {
-            // An earlier call may have created the config, although it received no response.
+            // An earlier attempt may have created the config even though it got no response.
             var known = new ListConfigsRequest { Filters = new() { Names = { spec.Annotations.Name } } };
             config = (await Control(manager).ListConfigsAsync(known, deadline: Soon())).Configs.SingleOrDefault()
                 ?? (await Control(manager).CreateConfigAsync(new CreateConfigRequest { Spec = spec }, deadline: Soon())).Config;
@@ -196,7 +196,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
             var watch = new Watch.WatchClient(_connections[i].Invoker);
             await WaitUntilAsync($"manager {i + 1} has applied entry {index}", async () =>
             {
-                // The first message of a watch contains the index that this manager has reached.
+                // A watch's first message contains the index that the manager has reached.
                 var entry = new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate };
                 using AsyncServerStreamingCall<WatchMessage> call = watch.Watch(new WatchRequest { Entries = { entry } }, deadline: Soon());
                 return await call.ResponseStream.MoveNext(CancellationToken.None) && call.ResponseStream.Current.Version.Index >= index;
@@ -204,7 +204,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         }
     }
 
-    /// <summary>Stops all managers, and reads the content of each store from disk.</summary>
+    /// <summary>Stops all managers, and reads each store from disk.</summary>
     public async Task<string[]> StopAndReadAsync(string kind)
     {
         await System.Threading.Tasks.Task.WhenAll(_processes.Select(p => p!.StopAsync()));
@@ -219,7 +219,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         return found;
     }
 
-    /// <summary>Waits until a condition is true. Repeats calls that fail.</summary>
+    /// <summary>Waits until a condition is true, retrying failed calls.</summary>
     public Task WaitUntilAsync(string what, Func<Task<bool>> condition)
     {
         string last = "";
@@ -277,7 +277,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
         Directory.Delete(Root, recursive: true);
     }
 
-    /// <summary>Gets the deadline of one call.</summary>
+    /// <summary>Gets the deadline for one call.</summary>
     public static DateTime Soon() => DateTime.UtcNow + Patience;
 
     private async Task EndAsync(int node, Func<NodeProcess, Task> end)
@@ -293,7 +293,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
 
     private static string RemoteApi(int manager) => MachineNetwork.Address(manager) + ":4242";
 
-    /// <summary>Gets the control socket of a manager.</summary>
+    /// <summary>Gets a manager's control socket.</summary>
     public string Socket(int manager) => Path.Combine(StateDirectory(manager), "swarm.sock");
 
     private Task WaitUntilServingAsync(int manager) => WaitUntilAsync($"manager {manager + 1} reaches all managers", async () =>

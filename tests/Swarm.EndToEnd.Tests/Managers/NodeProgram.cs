@@ -2,21 +2,19 @@
 namespace Swarm.Managers.Tests;
 
 /// <summary>A version of swarmd.</summary>
-/// <param name="Path">The path of the program.</param>
-/// <param name="KeepsTasks">
-/// Whether this version has the option --keep-tasks. With this option, tasks continue while the node is stopped.
-/// </param>
+/// <param name="Path">The path of the executable.</param>
+/// <param name="KeepsTasks">Whether this version supports --keep-tasks, which leaves tasks running while the node is stopped.</param>
 internal sealed record NodeProgram(string Path, bool KeepsTasks)
 {
     private const string KeepTasks = "--keep-tasks";
 
-    /// <summary>Gets swarmd of the last build.</summary>
+    /// <summary>Gets swarmd from the latest build.</summary>
     public static NodeProgram Current { get; } = new(Tool.Path("swarmd"), KeepsTasks: true);
 
-    /// <summary>Gets the arguments for each start.</summary>
+    /// <summary>Gets the arguments to pass on every start.</summary>
     public string[] Arguments => KeepsTasks ? [KeepTasks] : [];
 
-    /// <summary>Builds swarmd from the commit in <c>eng/previous-version</c>. A second call uses the existing program.</summary>
+    /// <summary>Builds swarmd from the commit in <c>eng/previous-version</c>. Later calls reuse the build.</summary>
     public static async Task<NodeProgram> BuildPreviousAsync()
     {
         string script = System.IO.Path.Combine(Tool.Root, "eng", "labs", "previous-build.sh");

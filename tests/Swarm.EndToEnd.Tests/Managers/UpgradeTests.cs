@@ -4,9 +4,7 @@ using Swarm.Client;
 
 namespace Swarm.Managers.Tests;
 
-/// <summary>
-/// Upgrades a running cluster from the commit in <c>eng/previous-version</c>, one node after the other, while clients read and write.
-/// </summary>
+/// <summary>Performs a rolling upgrade from the commit in <c>eng/previous-version</c> while clients read and write.</summary>
 [Collection(nameof(ManagerFaultTests))]
 [Needs(TestMachine.Root, "ip", "nsenter", "git")]
 public sealed class UpgradeTests
@@ -16,7 +14,7 @@ public sealed class UpgradeTests
     private const int Replicas = 8;
     private const ulong Seed = 1;
 
-    // The number of writes that must succeed between two upgrades. Meanwhile, the managers have different versions.
+    // The number of writes that must succeed between node upgrades, while the managers run different versions.
     private const int WritesMeanwhile = 15;
 
     [Fact]
@@ -50,7 +48,7 @@ public sealed class UpgradeTests
         Assert.Equal(Replicas, processes.Length);
         ManagerLoad load = await ManagerLoad.StartAsync(nodes, "upgrade", Seed);
 
-        // The second round restarts the nodes of the current version.
+        // The second round restarts nodes that already run the current version.
         for (int i = 0; i < 2 * Nodes; i++)
         {
             await nodes.ReplaceProgramAsync(i % Nodes, NodeProgram.Current);
@@ -62,7 +60,7 @@ public sealed class UpgradeTests
 
         TestContext.Current.TestOutputHelper?.WriteLine(await load.StopAndCheckAsync());
 
-        // The new managers control the old tasks.
+        // The upgraded managers control the existing tasks.
         await ControlAsync(nodes, "service", "scale", $"sleep={Replicas + 1}");
         Assert.Superset(tasks.ToHashSet(), (await WaitForTasksAsync(nodes, Replicas + 1)).ToHashSet());
         await ControlAsync(nodes, "service", "rm", "sleep");
@@ -99,7 +97,7 @@ public sealed class UpgradeTests
         return tasks;
     }
 
-    // A replaced task stays in this list with another state. So the list also shows restarts.
+    // A replaced task stays in this list with a different state, so the list also reveals restarts.
     private static async Task<string[]> ListTasksAsync(ManagerProcesses nodes)
     {
         ListTasksResponse response = await nodes.Control(0).ListTasksAsync(new ListTasksRequest(), deadline: ManagerProcesses.Soon());

@@ -3,17 +3,16 @@
 namespace Swarm.Managers.Tests;
 
 /// <summary>
-/// A model of objects with optimistic concurrency: an update succeeds only if it contains the current version of the object. Each object is
-/// a separate key.
+/// A model of objects with optimistic concurrency: an update succeeds only if it carries the object's current version. Each object is a
+/// separate key.
 /// </summary>
 /// <remarks>
-/// The output is the object after the read or update. The model cannot predict new versions, because they are log indexes. So after an
-/// update with an unknown outcome, the version is <see cref="UnknownVersion"/>. The next operation that reads the value shows the real
-/// version.
+/// The output is the object after the read or update. The model cannot predict new versions, because they are log indexes. After an update
+/// with an unknown outcome, the version is therefore <see cref="UnknownVersion"/> until the next operation that reads the value reveals it.
 /// </remarks>
 internal sealed class VersionedModel : ISequentialModel<VersionedValue, VersionedInput, VersionedValue>
 {
-    /// <summary>The version of an object after an update without a response.</summary>
+    /// <summary>An object's version after an update that got no response.</summary>
     public const ulong UnknownVersion = ulong.MaxValue;
 
     /// <inheritdoc/>
@@ -46,7 +45,7 @@ internal sealed class VersionedModel : ISequentialModel<VersionedValue, Versione
     }
 }
 
-/// <summary>An operation on an object with a version: a read, or an update that contains the version on which it is based.</summary>
+/// <summary>A read or a conditional update of a versioned object.</summary>
 /// <param name="Key">The name of the object.</param>
 /// <param name="IsUpdate">True for an update, false for a read.</param>
 /// <param name="BasedOn">The version on which the update is based.</param>

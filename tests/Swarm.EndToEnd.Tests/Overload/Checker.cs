@@ -26,15 +26,15 @@ internal enum Violation
 
 internal sealed record Finding(Violation Violation, string Text);
 
-/// <summary>Compares a history with the guarantees. Each method returns the violations of one rule, or of a set of rules.</summary>
+/// <summary>Checks a history against the guarantees. Each method returns the violations of one rule or set of rules.</summary>
 internal static class Checker
 {
     private const int LeaseLostEvent = 42;
 
-    // A host needs a moment after a pause to notice that its lease has ended.
+    // After a pause, a host takes a moment to notice that its lease has expired.
     private const double SecondsToWakeUp = 2;
 
-    /// <summary>Checks the rules that hold under each fault. The queue must have had the time to finish its requests.</summary>
+    /// <summary>Checks the rules that must hold under any fault. The queue must have had time to drain.</summary>
     public static IEnumerable<Finding> Safety(History history) =>
         [.. TwoOwners(history), .. ReusedTokens(history), .. GroupOrder(history), .. LostCheckpoints(history), .. LostRequests(history)];
 
@@ -63,7 +63,7 @@ internal static class Checker
         }
     }
 
-    /// <summary>Checks that a request was enqueued after a time, and has succeeded.</summary>
+    /// <summary>Checks that a request enqueued after a given time has succeeded.</summary>
     public static IEnumerable<Finding> Standstill(History history, double after)
     {
         if (!history.CompletedRequests(after).Any())
@@ -75,13 +75,13 @@ internal static class Checker
         }
     }
 
-    /// <summary>Checks that a host cancels its replaced holds at once when its pause ends.</summary>
+    /// <summary>Checks that a host cancels its superseded holds as soon as it resumes from a pause.</summary>
     public static IEnumerable<Finding> TwoOwnersAfterPause(History history) =>
         from overlap in Overlaps(history)
         where overlap.Old.Stop > FindEndOfPause(history, overlap) + SecondsToWakeUp
         select new Finding(Violation.TwoOwnersAfterPause, Describe(history, overlap));
 
-    /// <summary>Finds acknowledged requests that have not succeeded. An endless request must run instead.</summary>
+    /// <summary>Finds acknowledged requests that have not succeeded. An endless request must be running instead.</summary>
     public static IEnumerable<Finding> LostRequests(History history)
     {
         HashSet<string> endless = history.Running("endless");
@@ -131,7 +131,7 @@ internal static class Checker
             $"host {receiver} received nothing from host {sender}, starting {At(history, after)}"
         );
 
-    /// <summary>Lists the number of findings of each kind, with some examples.</summary>
+    /// <summary>Lists the number of findings of each kind, with a few examples.</summary>
     public static string Report(IEnumerable<Finding> findings) =>
         string.Concat(
             from finding in findings
@@ -144,7 +144,7 @@ internal static class Checker
         where hold.Kind == "key" && hold.Start >= history.FaultTime
         select new Finding(Violation.KeyRestarted, $"{hold} started {At(history, hold.Start)}");
 
-    // No process can cancel a token while it is paused.
+    // A paused process can't cancel a token.
     private static IEnumerable<Finding> TwoOwners(History history) =>
         from overlap in Overlaps(history)
         where FindEndOfPause(history, overlap) is null
@@ -159,7 +159,7 @@ internal static class Checker
 
     private static IEnumerable<Finding> GroupOrder(History history)
     {
-        // An attempt that starts after its successor is the subject of another rule.
+        // An attempt that starts after its successor is covered by another rule.
         HashSet<Hold> replaced = [.. Overlaps(history).Where(static o => o.Successor.Start < o.Old.Start).Select(static o => o.Old)];
         return from hold in history.Holds
             where hold.Group.Length > 0 && hold.Stop > hold.Start && !replaced.Contains(hold)
@@ -182,7 +182,7 @@ internal static class Checker
             select new Finding(Violation.CheckpointLost, $"{hold} read {hold.Value}, but token {lost.Number} had saved {lost.Value}");
     }
 
-    // Finds each hold whose token was not canceled when a hold with a higher fencing token had started.
+    // Finds holds whose token was still uncanceled when a hold with a higher fencing token started.
     private static IEnumerable<Overlap> Overlaps(History history) =>
         from holds in history.Holds.GroupBy(static hold => hold.Resource)
         from old in holds
@@ -191,7 +191,7 @@ internal static class Checker
         where successor is not null && successor.Start < old.Stop
         select new Overlap(old, successor);
 
-    // Gets the end of the pause that explains an overlap. Null if no pause does.
+    // Returns the end of the pause that explains an overlap, or null if there is none.
     private static double? FindEndOfPause(History history, Overlap overlap)
     {
         LabEvent? pause = history.Of(EventKind.Pause).LastOrDefault(e => e.Host == overlap.Old.Host && e.Time <= overlap.Successor.Start);

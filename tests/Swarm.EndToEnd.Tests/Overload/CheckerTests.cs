@@ -3,7 +3,7 @@ using Swarm.Overload.Host;
 
 namespace Swarm.EndToEnd.Tests.Overload;
 
-/// <summary>Shows with small histories that the checker finds each kind of violation.</summary>
+/// <summary>Uses small histories to verify that the checker detects each kind of violation.</summary>
 [Level(TestLevel.Fast)]
 public sealed class CheckerTests
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests.Overload;
 
-/// <summary>A cgroup that limits the CPU time of one process. It needs root. Dispose it after the process has ended.</summary>
+/// <summary>A cgroup that limits one process's CPU time. Requires root. Dispose it after the process has exited.</summary>
 internal sealed class CpuLimit(int pid) : IDisposable
 {
     private const string Root = "/sys/fs/cgroup";

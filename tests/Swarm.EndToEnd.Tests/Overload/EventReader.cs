@@ -4,7 +4,7 @@ using Swarm.Overload.Host;
 
 namespace Swarm.EndToEnd.Tests.Overload;
 
-/// <summary>Reads event files while their hosts write them.</summary>
+/// <summary>Reads event files while the hosts are still writing them.</summary>
 internal sealed class EventReader(IReadOnlyList<string> paths)
 {
     private readonly long[] _offsets = new long[paths.Count];
@@ -13,7 +13,7 @@ internal sealed class EventReader(IReadOnlyList<string> paths)
     /// <summary>Reads the new events up to the time of this call.</summary>
     public List<LabEvent> ReadNew()
     {
-        // The files are read one after the other. Without this limit, the result could have an effect without its cause.
+        // The files are read sequentially, so without this cutoff the result could include an effect but not its cause.
         double limit = LabEvent.Now;
         for (int i = 0; i < paths.Count; i++)
         {

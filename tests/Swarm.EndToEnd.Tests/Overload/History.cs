@@ -3,7 +3,7 @@ using Swarm.Overload.Host;
 
 namespace Swarm.EndToEnd.Tests.Overload;
 
-/// <summary>One attempt of a request, one term of a key or of leader-only work, or one use of a lock.</summary>
+/// <summary>One attempt at a request, one term of a key or leader-only work, or one acquisition of a lock.</summary>
 internal sealed class Hold(LabEvent start)
 {
     public string Resource => start.Name;
@@ -22,7 +22,7 @@ internal sealed class Hold(LabEvent start)
 
     public double Start => start.Time;
 
-    /// <summary>Gets or sets when the token was canceled or the work ended, whichever was first.</summary>
+    /// <summary>Gets or sets when the token was canceled or the work completed, whichever came first.</summary>
     public double Stop { get; set; } = double.PositiveInfinity;
 
     public bool IsRunning => double.IsPositiveInfinity(Stop);
@@ -30,7 +30,7 @@ internal sealed class Hold(LabEvent start)
     public override string ToString() => $"{Resource} with token {FencingToken} on host {Host}";
 }
 
-/// <summary>The events of all hosts of one test.</summary>
+/// <summary>The events from all hosts in one test.</summary>
 internal sealed class History
 {
     private readonly List<Hold> _holds = [];
@@ -41,7 +41,7 @@ internal sealed class History
 
     public IReadOnlyList<Hold> Holds => _holds;
 
-    /// <summary>Gets when the fault began. 0 before that.</summary>
+    /// <summary>Gets when the fault began, or 0 if it hasn't yet.</summary>
     public double FaultTime => Of(EventKind.Fault) is [var fault, ..] ? fault.Time : 0;
 
     /// <summary>Gets the host with the highest term.</summary>
@@ -53,7 +53,7 @@ internal sealed class History
 
     public bool HasSucceeded(string resource) => _succeeded.Contains(resource);
 
-    /// <summary>Gets the acknowledged requests that were enqueued after a time, and that have succeeded.</summary>
+    /// <summary>Gets the acknowledged requests that were enqueued after a given time and have succeeded.</summary>
     public IEnumerable<LabEvent> CompletedRequests(double after) =>
         Of(EventKind.Enqueued).Where(e => e.Time > after && HasSucceeded(e.Name));
 

@@ -9,7 +9,7 @@ using Swarm.Overload.Host;
 
 namespace Swarm.EndToEnd.Tests.Overload;
 
-/// <summary>Runs processes of <c>Swarm.Overload.Host</c> under a steady load, and causes faults. Three of the hosts are managers.</summary>
+/// <summary>Runs <c>Swarm.Overload.Host</c> processes under a steady load, and injects faults. Three of the hosts are managers.</summary>
 internal sealed class LabCluster : IAsyncDisposable
 {
     private const int Managers = 3;
@@ -17,7 +17,7 @@ internal sealed class LabCluster : IAsyncDisposable
     private const int EndlessRequests = 6;
     private const int NoHost = -1;
 
-    // A blocked pool adds up to six threads per second. These requests keep all new threads for more than a minute.
+    // A starved pool injects up to six threads per second. This many requests tie up all new threads for over a minute.
     private const int BlockedRequests = 600;
 
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("overload-");
@@ -47,10 +47,10 @@ internal sealed class LabCluster : IAsyncDisposable
 
     public int Keys { get; init; } = 1000;
 
-    /// <summary>Gets the memory that .NET can use on each host. 0 means no limit.</summary>
+    /// <summary>Gets the GC heap limit of each host, or 0 for no limit.</summary>
     public long HeapBytes { get; init; }
 
-    /// <summary>Gets whether <see cref="DelayDisks"/> works. It needs gcc.</summary>
+    /// <summary>Gets whether <see cref="DelayDisks"/> is enabled. Requires gcc.</summary>
     public bool CanDelayDisks { get; init; }
 
     /// <summary>Gets whether each host runs in its own namespace of <see cref="Network"/>, with no route out. Requires root.</summary>
@@ -75,10 +75,10 @@ internal sealed class LabCluster : IAsyncDisposable
 
     private string SlowDiskLibrary => PathOf("slowdisk.so");
 
-    /// <summary>Lets a fault last. The hosts have real clocks, so no virtual time can shorten it.</summary>
+    /// <summary>Waits while a fault persists. The hosts use real clocks, so virtual time can't shorten the wait.</summary>
     public static Task LastAsync(int seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), TimeProvider.System);
 
-    /// <summary>Starts all hosts, and waits until all work runs. Everything after that counts as the fault.</summary>
+    /// <summary>Starts all hosts, and waits until all work is running. Everything after that counts as part of the fault.</summary>
     public async Task StartAsync()
     {
         if (CanDelayDisks)
@@ -109,7 +109,7 @@ internal sealed class LabCluster : IAsyncDisposable
         Record(EventKind.Fault);
     }
 
-    /// <summary>Starts hosts with the disks that they had before, and waits until they are ready.</summary>
+    /// <summary>Starts hosts with their existing disks, and waits until they are ready.</summary>
     public async Task StartHostsAsync(params IReadOnlyList<int> hosts)
     {
         foreach (int host in hosts)
@@ -123,7 +123,7 @@ internal sealed class LabCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Changes the knobs of all hosts, and waits until they use them.</summary>
+    /// <summary>Changes the knobs on all hosts, and waits until they take effect.</summary>
     public Task SetAsync(Func<Knobs, Knobs> change)
     {
         WriteKnobs(change(_knobs));
@@ -139,10 +139,10 @@ internal sealed class LabCluster : IAsyncDisposable
         return await response.Content.ReadAsStringAsync();
     }
 
-    /// <summary>Sends many HTTP requests that keep their threads until <see cref="ReleasePoolsAsync"/>.</summary>
+    /// <summary>Sends many HTTP requests that block their threads until <see cref="ReleasePoolsAsync"/>.</summary>
     public async Task BlockPoolsAsync(BlockMode mode, params IReadOnlyList<int> hosts)
     {
-        // A blocked host accepts no connection, so all connections come first.
+        // A blocked host can't accept connections, so open them all first.
         var sockets = new List<Socket>();
         foreach (int host in Enumerable.Repeat(hosts, BlockedRequests).SelectMany(static all => all))
         {
@@ -159,7 +159,9 @@ internal sealed class LabCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Waits until one work item has waited so long in the pool of each host. This proves that the pools are blocked.</summary>
+    /// <summary>
+    /// Waits until a work item has been queued this long in each host's thread pool, which proves that the pools are blocked.
+    /// </summary>
     public Task UntilPoolsWereBlockedAsync(int seconds, params IReadOnlyList<int> hosts) =>
         UntilAsync($"the pools are blocked for {seconds} s", history =>
             hosts.All(host => history.SinceFault(EventKind.PoolBlocked).Any(e => e.Host == host && e.Number >= seconds))
@@ -167,7 +169,7 @@ internal sealed class LabCluster : IAsyncDisposable
 
     public Task ReleasePoolsAsync() => SetAsync(static knobs => knobs with { AreRequestsReleased = true });
 
-    /// <summary>Sets the time that each <c>fsync</c> needs. It also applies to calls that already wait.</summary>
+    /// <summary>Sets how long each <c>fsync</c> takes, including calls that are already waiting.</summary>
     public void DelayDisks(int milliseconds, params IReadOnlyList<int> hosts)
     {
         foreach (int host in hosts)
@@ -176,7 +178,7 @@ internal sealed class LabCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Limits the CPU time of each host until the end of the test. It needs root.</summary>
+    /// <summary>Limits each host's CPU time for the rest of the test. Requires root.</summary>
     public void LimitCpus(double cpus)
     {
         foreach (NodeProcess process in _running.Values)
@@ -242,7 +244,7 @@ internal sealed class LabCluster : IAsyncDisposable
         await RemoveAsync(host);
     }
 
-    /// <summary>Sends SIGTERM, and waits until the process ends.</summary>
+    /// <summary>Sends SIGTERM, and waits for the process to exit.</summary>
     public async Task StopAsync(int host)
     {
         await _running[host].StopAsync();
@@ -274,25 +276,27 @@ internal sealed class LabCluster : IAsyncDisposable
     /// <summary>Checks a rule now. <see cref="FinishAsync"/> reports the findings.</summary>
     public void Check(Func<History, IEnumerable<Finding>> rule) => _findings.AddRange(rule(Read()));
 
-    /// <summary>Checks a rule now, and ends the test if there are findings.</summary>
+    /// <summary>Checks a rule now, and fails the test if there are findings.</summary>
     public void AssertNone(Func<History, IEnumerable<Finding>> rule)
     {
         Check(rule);
         Assert.True(_findings.Count == 0, Describe());
     }
 
-    /// <summary>Waits until all work runs again, and until the queue is empty. Then it checks the safety rules, and the rules of the test.</summary>
+    /// <summary>
+    /// Waits until all work is running again and the queue is empty, then checks the safety rules and the test's own rules.
+    /// </summary>
     public async Task FinishAsync(params Func<History, IEnumerable<Finding>>[] rules)
     {
         Record(EventKind.Healed);
 
-        // Some effects of a fault come after its end.
+        // Some effects only appear after the fault is over.
         await LastAsync(seconds: 3);
         await UntilAllWorkRunsAsync();
         await SetAsync(static knobs => knobs with { IsProducing = false });
         await UntilAsync("all acknowledged requests have succeeded", static history => !Checker.LostRequests(history).Any());
 
-        // No further read: it could find a new request that has not had its time yet.
+        // Don't read again: that could pick up a new request that hasn't had time to complete.
         _findings.AddRange(rules.SelectMany(rule => rule(_history)));
         Assert.True(_findings.Count == 0 && !Checker.Safety(_history).Any(), Describe());
     }
@@ -317,7 +321,7 @@ internal sealed class LabCluster : IAsyncDisposable
     private static long? LastNumber(History history, EventKind kind, int host) =>
         history.Of(kind).LastOrDefault(e => e.Host == host)?.Number;
 
-    // A host must never read half of a file.
+    // A host must never read a partially written file.
     private static void ReplaceFile(string path, string text)
     {
         File.WriteAllText($"{path}.new", text);

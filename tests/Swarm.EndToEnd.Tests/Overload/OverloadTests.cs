@@ -4,8 +4,8 @@ using Swarm.Overload.Host;
 namespace Swarm.EndToEnd.Tests.Overload;
 
 /// <summary>
-/// Overloads real processes of a web application that runs jobs, keys, locks and leader-only work. Each test also checks the rules of
-/// <see cref="Checker.Safety"/>, and that all work runs at its end.
+/// Overloads real processes of a web application that runs jobs, keys, locks and leader-only work. Each test also checks
+/// <see cref="Checker.Safety"/>, and that all work is running at the end.
 /// </summary>
 public sealed class OverloadTests
 {
@@ -29,7 +29,7 @@ public sealed class OverloadTests
         await lab.StartAsync();
         int leader = lab.Leader;
 
-        // The keys save some checkpoints first.
+        // Let the keys save a few checkpoints first.
         await LabCluster.LastAsync(seconds: 5);
         await lab.KillAsync(leader);
         await LabCluster.LastAsync(seconds: 8);
@@ -201,7 +201,7 @@ public sealed class OverloadTests
         await lab.PauseAsync(seconds: 6, lab.Leader, lab.Follower);
         await LabCluster.LastAsync(seconds: 60);
 
-        // Hosts that lose lease after lease never recover. The test does not wait for them.
+        // Hosts that lose lease after lease never recover, so fail early instead of waiting for them.
         lab.AssertNone(Checker.SecondLostLeases);
         await lab.FinishAsync(Checker.SecondLostLeases);
     }
@@ -233,7 +233,7 @@ public sealed class OverloadTests
         string first = await lab.PostAsync($"/trial?count=1000000&bytes={bytes}&delay=1:00:00");
         await lab.StopAsync(follower);
 
-        // The follower then needs a snapshot, while it has the old state in memory.
+        // This forces the follower to install a snapshot while it still has the old state in memory.
         await lab.PostAsync("/trial/rewrite");
         await lab.StartHostsAsync(follower);
         int leader = lab.Leader;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Delays fsync and fdatasync by the milliseconds in the file $SLOW_DISK_FILE. It reads the file again while it waits, so a stall can end.
+// Delays fsync and fdatasync by the number of milliseconds in $SLOW_DISK_FILE. The file is reread while waiting, so a stall can be lifted.
 #define _GNU_SOURCE
 #include <stdio.h>
 #include <stdlib.h>

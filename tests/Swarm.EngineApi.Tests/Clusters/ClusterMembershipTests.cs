@@ -36,7 +36,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     [Fact]
     public async Task Leave_WhileTheNodeJoins_CancelsTheJoin()
     {
-        // Nothing listens at the address. The clock stands still, so the node never gives up.
+        // Nothing is listening at the address. The clock is frozen, so the node never gives up.
         EngineApp app = await _kit.StartAsync(configure: WithoutPatience, time: new FakeTimeProvider());
         string token = ClusterCa.Create(TestIssuer.Instance, DateTimeOffset.UtcNow).CreateToken().Text;
         Assert.Equal(ClusterMembership.JoinTimedOut, (await app.JoinAsync(token, "10.0.0.9:2377")).Error);
@@ -207,7 +207,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     private static bool IsReachable(ManagerMember member) => member.Reachability == RaftMemberStatus.Types.Reachability.Reachable;
 
     /// <summary>
-    /// Holds a join when the node belongs to the cluster, but before the join has ended. The join reads the timeout at this moment.
+    /// Pauses a join after the node has entered the cluster but before the join completes, which is when the join reads the timeout.
     /// </summary>
     private sealed class HoldingOptions : IOptions<DockerEngineApiOptions>
     {
@@ -215,7 +215,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         private readonly TaskCompletionSource _continue = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _startingThread;
 
-        /// <summary>Gets a task that completes when the node belongs to the cluster.</summary>
+        /// <summary>Gets a task that completes when the node has entered the cluster.</summary>
         public Task Joined => _joined.Task;
 
         public DockerEngineApiOptions Value
@@ -232,7 +232,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
             }
         }
 
-        /// <summary>Starts the join. It also reads the timeout at its start, which must not wait.</summary>
+        /// <summary>Starts the join. The join also reads the timeout when it starts, and that read must not block.</summary>
         public Task Start(Func<Task> join)
         {
             _startingThread = Environment.CurrentManagedThreadId;

@@ -3,10 +3,10 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 
-/// <summary>The requests with which clients create and join clusters.</summary>
+/// <summary>The requests that clients send to create and join clusters.</summary>
 internal static class ClusterRequests
 {
-    /// <summary>The spec that the docker command sends if the user sets no option.</summary>
+    /// <summary>The spec that the Docker CLI sends when no options are set.</summary>
     private const string EmptySpec = """
         {"Labels":null,"Orchestration":{},"Raft":{"ElectionTick":0,"HeartbeatTick":0},"Dispatcher":{},"CAConfig":{},"TaskDefaults":{},
         "EncryptionConfig":{"AutoLockManagers":false}}
@@ -35,7 +35,7 @@ internal static class ClusterRequests
     public static Task<EngineResponse> UnlockAsync(this EngineApp app, string key) =>
         app.PostAsync("/v1.50/swarm/unlock", $$"""{"UnlockKey":"{{key}}"}""");
 
-    /// <summary>Gets the state of the node, as the docker command sees it.</summary>
+    /// <summary>Gets the node's state as the Docker CLI sees it.</summary>
     public static async Task<string> GetStateAsync(this EngineApp app) => (await app.GetAsync("/_ping")).Headers["Swarm"];
 
     /// <summary>Gets a join token.</summary>

@@ -9,7 +9,7 @@ using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 
-/// <summary>Creates, changes and leaves clusters through the API.</summary>
+/// <summary>Creates, updates and leaves clusters through the API.</summary>
 public sealed class ClusterRoutesTests : IAsyncDisposable
 {
     private readonly EngineKit _kit = new();
@@ -237,7 +237,7 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
             $"&rotateManagerUnlockKey={rotate}"
         );
 
-    // The leader also writes the cluster object, so another version can be current at the next moment.
+    // The leader also writes the cluster object, so the version can go stale at any moment.
     private static Task UpdateAsync(EngineApp app, string spec, string query = "") =>
         Eventually.TrueAsync("the cluster accepts the update", async () =>
         {

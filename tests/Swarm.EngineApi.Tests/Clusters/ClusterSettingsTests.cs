@@ -6,7 +6,7 @@ namespace Swarm.EngineApi.Tests.Clusters;
 
 public sealed class ClusterSettingsTests
 {
-    // The docker command sends 0.0.0.0:2377 if the user has selected no address.
+    // The Docker CLI sends 0.0.0.0:2377 if the user doesn't specify an address.
     [Theory]
     [InlineData("0.0.0.0:2377", "", "0.0.0.0:2377")]
     [InlineData("0.0.0.0:2377", "10.0.0.1:4242", "10.0.0.1:4242")]

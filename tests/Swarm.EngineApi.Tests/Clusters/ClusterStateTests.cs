@@ -8,7 +8,7 @@ using Swarm.Rpc;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 
-/// <summary>Tests the responses of a node in each state, and that each state survives a restart.</summary>
+/// <summary>Tests a node's responses in each state, and that each state survives a restart.</summary>
 public sealed class ClusterStateTests : IAsyncDisposable
 {
     private readonly EngineKit _kit = new();
@@ -40,7 +40,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
         Assert.Equal((200, $"\"{app.Node.NodeId}\"\n"), (created.Status, created.Body));
         string cluster = app.Node.ClusterId;
 
-        // 'docker swarm init' reads this status next, for the address in the join command.
+        // 'docker swarm init' reads this status next, to get the address for the join command.
         JsonElement manager = (await app.GetAsync($"/nodes/{app.Node.NodeId}")).Json.GetProperty("ManagerStatus");
         Assert.Equal((true, "10.0.0.1:2377"), (manager.GetProperty("Leader").GetBoolean(), manager.GetProperty("Addr").GetString()));
 
@@ -145,7 +145,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
         Assert.Equal(200, (await app.InitAsync()).Status);
         EngineApp other = await _kit.StartAsync("node2");
 
-        // While the node is off, another program takes its address.
+        // While the node is down, another program takes its address.
         app = await _kit.RestartAsync(app, () =>
             other.Node.CreateClusterAsync(static o => o.Listen = "10.0.0.1:2377", TestContext.Current.CancellationToken)
         );

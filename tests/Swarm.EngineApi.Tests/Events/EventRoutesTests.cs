@@ -10,7 +10,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Events;
 
-/// <summary>Reads the events of a cluster and of a fake engine.</summary>
+/// <summary>Reads events from a cluster and a fake engine.</summary>
 public sealed class EventRoutesTests : IAsyncDisposable
 {
     private readonly EngineKit _kit = new();
@@ -56,7 +56,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
         await app.Node.CreateClusterAsync(Cancellation);
         await CreateSecretAsync(app, "key");
 
-        // The event follows a moment after the change.
+        // The event lags slightly behind the change.
         string[] lines = [];
         await Eventually.TrueAsync("the events contain the secret", async () =>
         {
@@ -70,7 +70,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
         Assert.StartsWith("filters=&since=1.000000000&until=", request.Query, StringComparison.Ordinal);
     }
 
-    // 'docker network ls' does not show the network of the engine.
+    // 'docker network ls' does not show the engine's network.
     [Fact]
     public async Task Events_OfANetworkForTasks_HaveTheNetworkOfTheCluster()
     {
@@ -99,7 +99,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
         var queries = new ConcurrentQueue<string>();
         await using FakeEngine engine = FakeEngines.Create(async call =>
         {
-            // Each response ends, as if the engine stops. The last line is incomplete.
+            // Each response ends as if the engine had stopped, with an incomplete last line.
             queries.Enqueue(call.Query);
             string e = $$"""{"timeNano":{{queries.Count}}999999999999999999}""";
             await call.RawAsync($"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{e}\n{{\"Type\":");

@@ -47,7 +47,7 @@ public sealed class DockerEngineTests : IAsyncDisposable
         Assert.Equal("""{"Image":"nginx"}""", engine.Calls.Single(static c => c.Method == "POST").Body);
     }
 
-    // A client has created the containers of tasks. So the engine does not know that they belong to tasks.
+    // Task containers are created through the client API, so the engine doesn't know that they belong to tasks.
     [Theory]
     [InlineData("true", "", "t1 t2", """all=0&size=0&filters={"status":["running"]}""")]
     [InlineData("false", "&limit=1&size=1", "c1", """all=1&size=1&filters={"status":["running"]}""")]
@@ -70,7 +70,7 @@ public sealed class DockerEngineTests : IAsyncDisposable
         Assert.Equal(query, engine.Calls.Single(static c => c.Path == "/containers/json").Query);
     }
 
-    // 'docker run' starts the container only after these headers.
+    // 'docker run' waits for these headers before it starts the container.
     [Fact]
     public async Task Response_WithoutABodyYet_SendsItsHeaders()
     {
@@ -167,7 +167,7 @@ public sealed class DockerEngineTests : IAsyncDisposable
             Assert.Contains("is not responding. Swarm commands still work.", response.Error, StringComparison.Ordinal);
         });
 
-        // The late response to the first check ends the problem.
+        // The late response to the first health check clears the error.
         continues.SetResult();
         while ((await app.GetAsync("/containers/json")).Status != 200) { }
     }

@@ -5,14 +5,14 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Forwarding;
 
-/// <summary>Sends requests for an engine to nodes without an engine.</summary>
+/// <summary>Sends engine requests to nodes that have no engine.</summary>
 public sealed class NoEngineTests : IAsyncDisposable
 {
     private readonly EngineKit _kit = new();
 
     public ValueTask DisposeAsync() => _kit.DisposeAsync();
 
-    // 'docker inspect NAME' asks for each kind, until the status is not 404.
+    // 'docker inspect NAME' tries each object type until it gets a status other than 404.
     [Theory]
     [InlineData("/v1.50/containers/web/json", "No such container: web")]
     [InlineData("/images/web/json", "No such image: web:latest")]

@@ -5,7 +5,7 @@ using System.Text;
 
 namespace Swarm.EngineApi.Tests.Forwarding;
 
-/// <summary>A client that sends the bytes of the test. HTTP clients cannot end only one direction of a connection.</summary>
+/// <summary>A client that sends raw bytes, because HTTP clients cannot half-close a connection.</summary>
 internal sealed class RawClient : IDisposable
 {
     private readonly CancellationTokenSource _limit = new(TestLimits.Hang);
@@ -20,17 +20,17 @@ internal sealed class RawClient : IDisposable
 
     public async Task SendAsync(string text) => await _socket.SendAsync(Encoding.UTF8.GetBytes(text), _limit.Token);
 
-    /// <summary>Sends a request that upgrades the connection, as the docker command does.</summary>
+    /// <summary>Sends a connection upgrade request, as the Docker CLI does.</summary>
     public Task SendUpgradeAsync(string path, string body = "", string protocol = "tcp") =>
         SendAsync(
             $"POST {path} HTTP/1.1\r\nHost: api.moby.localhost\r\nConnection: Upgrade\r\nUpgrade: {protocol}\r\n"
                 + $"Content-Type: application/json\r\nContent-Length: {body.Length}\r\n\r\n{body}"
         );
 
-    /// <summary>Ends the direction of the client. It still receives.</summary>
+    /// <summary>Half-closes the connection. The client can still receive.</summary>
     public void EndInput() => _socket.Shutdown(SocketShutdown.Send);
 
-    /// <summary>Reads until the text ends with another text, for example with the end of the headers.</summary>
+    /// <summary>Reads up to a terminator, such as the end of the headers.</summary>
     public async Task<string> ReadUntilAsync(string end)
     {
         var text = new StringBuilder();
@@ -44,10 +44,10 @@ internal sealed class RawClient : IDisposable
         return text.ToString();
     }
 
-    /// <summary>Reads until the server ends the connection.</summary>
+    /// <summary>Reads until the server closes the connection.</summary>
     public async Task<string> ReadToEndAsync()
     {
-        // A stream does not accept a socket with only one open direction.
+        // A stream can't be created over a half-closed socket.
         var text = new List<byte>();
         byte[] buffer = new byte[4096];
         while (await _socket.ReceiveAsync(buffer, _limit.Token) is var count and > 0)

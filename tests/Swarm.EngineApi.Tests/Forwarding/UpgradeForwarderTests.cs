@@ -72,7 +72,7 @@ public sealed class UpgradeForwarderTests : IAsyncDisposable
         EngineApp app = await FakeEngines.StartAsync(_kit, engine);
         using RawClient client = await RawClient.ConnectAsync(app.Address);
 
-        // An earlier request on the same connection, as some clients send it.
+        // Some clients send another request on the same connection first.
         await client.SendAsync("GET /_ping HTTP/1.1\r\nHost: x\r\n\r\n");
         await client.ReadUntilAsync("\r\n\r\nOK");
         await client.SendUpgradeAsync("/session", protocol: "h2c");
@@ -82,8 +82,8 @@ public sealed class UpgradeForwarderTests : IAsyncDisposable
         Assert.Equal("done", await client.ReadToEndAsync());
     }
 
-    // 'docker build' names the services of its session in one header for each service, and sends the name of its directory. Other requests
-    // have no such headers, but they are forwarded in another way.
+    // 'docker build' sends one header per session service, and its directory name. Other requests have no such headers, but they take a
+    // different forwarding path.
     [Theory]
     [InlineData("Connection: Upgrade\r\nUpgrade: h2c\r\n")]
     [InlineData("")]
@@ -132,7 +132,7 @@ public sealed class UpgradeForwarderTests : IAsyncDisposable
             await call.ReadToEndAsync();
             try
             {
-                // A container that always writes.
+                // A container that never stops writing.
                 while (true)
                 {
                     await call.RawAsync(new string('x', 10_000));

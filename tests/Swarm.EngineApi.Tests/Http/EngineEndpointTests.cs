@@ -9,7 +9,7 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Http;
 
-/// <summary>Sends requests to routes of the test through a real web server.</summary>
+/// <summary>Sends requests to test routes through a real web server.</summary>
 public sealed class EngineEndpointTests : IAsyncLifetime
 {
     private const int MaxBodyBytes = 64 * 1024;

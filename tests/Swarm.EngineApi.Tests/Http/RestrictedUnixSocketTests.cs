@@ -31,7 +31,7 @@ public sealed class RestrictedUnixSocketTests : IDisposable
     [Level(TestLevel.Long)]
     public async Task Bind_WithAGroup_ItsMembersCanConnect()
     {
-        // Each user can give files to its own group.
+        // Any user can assign files to their own group.
         using var id = Process.Start(new ProcessStartInfo("id", "-gn") { RedirectStandardOutput = true })!;
         string group = (await id.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken)).Trim();
 
@@ -63,7 +63,7 @@ public sealed class RestrictedUnixSocketTests : IDisposable
             Assert.Contains("--docker-api", error.Message, StringComparison.Ordinal);
         }
 
-        // A socket deletes its own file, but not under another name.
+        // A socket deletes its file when closed, unless the file has been renamed.
         using (var dead = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
         {
             dead.Bind(new UnixDomainSocketEndPoint(Address + ".other"));

@@ -5,7 +5,7 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Http;
 
-/// <summary>Reads the state of a cluster that has lost the majority of its managers.</summary>
+/// <summary>Reads the state of a cluster that has lost quorum.</summary>
 [Level(TestLevel.Long)]
 public sealed class StaleReadTests
 {
@@ -34,7 +34,7 @@ public sealed class StaleReadTests
             Assert.Equal("unknown", node.GetProperty("Status").GetProperty("State").GetString());
         }
 
-        // Other clients, and all changes, need the current state. So do clients that limit its age.
+        // Other clients and all writes need the current state, as do clients that limit staleness.
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         http.DefaultRequestHeaders.TryAddWithoutValidation("Cache-Control", "max-stale=30");
         using HttpResponseMessage strict = await http.GetAsync(new Uri(remaining.Address, "/nodes"), TestContext.Current.CancellationToken);

@@ -10,7 +10,7 @@ using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Tests.Json;
 
-/// <summary>Compares JSON texts with the output of Go's package encoding/json.</summary>
+/// <summary>Compares JSON output with that of Go's encoding/json package.</summary>
 public sealed class EngineJsonTests
 {
     private static readonly JsonSerializerOptions Options = EngineJson.CreateOptions(SampleJson.Default);

@@ -49,7 +49,7 @@ public sealed class LogContextsTests
         );
     }
 
-    // The docker command ends with an error if the task was removed.
+    // The Docker CLI fails if the task has been removed.
     [Fact]
     public void Complete_LineAboutANodeAfterAnUpdate_HasATaskThatExists()
     {
@@ -65,7 +65,7 @@ public sealed class LogContextsTests
 
         Assert.Equal("t4", _contexts.Complete(new LogContext { NodeId = "n2" }).TaskId);
 
-        // The command knows this task from an earlier line.
+        // The CLI knows this task from an earlier line.
         _state = StoreView.FromObjects(3, []);
         Assert.Equal("t1", _contexts.Complete(new LogContext { NodeId = "n2" }).TaskId);
     }

@@ -8,7 +8,7 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Logs;
 
-/// <summary>Reads the output of tasks that run in this process.</summary>
+/// <summary>Reads the output of in-process tasks.</summary>
 public sealed class LogRoutesTests : IAsyncDisposable
 {
     private readonly EngineKit _kit = new();

@@ -59,7 +59,7 @@ public sealed class NetworkRoutesTests : IAsyncLifetime
         JsonElement[] all = [.. (await App.GetAsync("/networks")).Json.EnumerateArray()];
         JsonElement matching = (await App.GetAsync("/networks" + EngineCluster.Filters("""{"name":["^mer"],"scope":["swarm"]}"""))).Json;
 
-        // The list does not contain the network of the engine through which containers join the network of the cluster.
+        // The list omits the engine network through which containers join the cluster network.
         Assert.Single(all, static n => GetName(n) == "merged");
         Assert.Single(all, static n => GetName(n) == "bridge");
         Assert.Equal(("bridge", "e1"), (GetName(all[^1]), all[^1].GetProperty("Id").GetString()));
@@ -174,7 +174,7 @@ public sealed class NetworkRoutesTests : IAsyncLifetime
         );
     }
 
-    // Engines keep only the networks that have all these labels. So another label would remove networks that the user keeps.
+    // Engines only keep networks that have all of these labels, so adding a label would prune networks that the user wants to keep.
     [Fact]
     public async Task Prune_KeepsALabel_TheEngineGetsOnlyThisLabel()
     {
@@ -214,7 +214,7 @@ public sealed class NetworkRoutesTests : IAsyncLifetime
         );
         await App.PostAsync($"/v1.41/networks/{id}/connect", """{"Container":"new","EndpointConfig":{"Aliases":["b"]}}""");
 
-        // An engine would ignore the alias, because the container is already in the network.
+        // An engine would ignore the alias, because the container is already on the network.
         Assert.Equal(
             [
                 "/containers/create "
@@ -228,7 +228,7 @@ public sealed class NetworkRoutesTests : IAsyncLifetime
         );
     }
 
-    // Such a node knows only the networks of its engine.
+    // Such a node only knows its engine's networks.
     [Fact]
     public async Task Container_OnANodeThatIsNoManager_FindsItsNetworkByTheNameFirst()
     {

@@ -20,7 +20,7 @@ public sealed class NodeListTests
 
         Assert.Equal(["a", "b"], JsonElement.Parse(first.Span).EnumerateArray().Select(static n => n.GetProperty("ID").GetString()));
 
-        // This compares the place in memory, not the content.
+        // This compares by reference, not by content.
         Assert.True(first.Equals(second));
     }
 
@@ -37,7 +37,7 @@ public sealed class NodeListTests
         Assert.Equal(1, alone.GetArrayLength());
     }
 
-    // A new copy, as for each request.
+    // A fresh copy, as in every request.
     private static Node CreateManager(bool isLeader) =>
         new()
         {

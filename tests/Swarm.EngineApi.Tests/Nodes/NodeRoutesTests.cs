@@ -46,7 +46,7 @@ public sealed class NodeRoutesTests : IAsyncLifetime
         Assert.Equal(1, await CountAsync("""{"node.label":{"zone=a":true},"membership":{"accepted":true}}"""));
     }
 
-    /// <summary>"docker node update" reads the node first. In the meantime, the managers can write its state.</summary>
+    /// <summary>"docker node update" reads the node first, and the managers can update its status in the meantime.</summary>
     [Fact]
     public async Task Update_AfterAChangeOfTheState_Succeeds_ButNotAfterAChangeOfTheSpec()
     {

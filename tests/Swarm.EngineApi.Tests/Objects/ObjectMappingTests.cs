@@ -13,7 +13,7 @@ using Swarm.EngineApi.Volumes;
 
 namespace Swarm.EngineApi.Tests.Objects;
 
-/// <summary>Compares the exact text with recorded responses of Docker.</summary>
+/// <summary>Compares the exact output with recorded Docker responses.</summary>
 public sealed class ObjectMappingTests
 {
     private static readonly Meta Meta = new()
@@ -205,7 +205,7 @@ public sealed class ObjectMappingTests
         );
     }
 
-    // The expected texts have line breaks only so that people can read them.
+    // The line breaks in the expected strings are only for readability.
     private static void AssertText<T>(string expected, T message) =>
         Assert.Equal(expected.ReplaceLineEndings("") + "\n", Encoding.UTF8.GetString(EngineJson.Write(message).Span));
 }

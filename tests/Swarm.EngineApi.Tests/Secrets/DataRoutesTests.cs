@@ -110,7 +110,7 @@ public sealed class DataRoutesTests : IAsyncLifetime
         );
     }
 
-    // docker stack deploy finds an object by its name, updates it by its id, and uses the id from a list for its services.
+    // docker stack deploy finds an object by name, updates it by ID, and gives its services the ID from a list response.
     [Theory]
     [InlineData("secret")]
     [InlineData("config")]
@@ -126,7 +126,7 @@ public sealed class DataRoutesTests : IAsyncLifetime
         );
         Assert.Equal($"st_pw {second}, st_pw.v1 {first}", await ListAsync());
 
-        // The docker command compares the name of a reference with the names in the list.
+        // The Docker CLI compares a reference's name with the names in the list.
         string type = kind == "secret" ? "Secret" : "Config";
         await App.PostAsync(
             "/services/create",

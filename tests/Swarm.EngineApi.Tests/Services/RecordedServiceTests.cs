@@ -12,7 +12,7 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Services;
 
-/// <summary>Compares services and tasks with the recorded responses of a Docker Engine.</summary>
+/// <summary>Compares services and tasks with recorded Docker Engine responses.</summary>
 public sealed class RecordedServiceTests
 {
     [Theory]
@@ -67,7 +67,7 @@ public sealed class RecordedServiceTests
         Assert.Equal(Recorded.Indent(response), Recorded.Indent(EngineJson.Write(TaskMapping.ToDocker(task)).Span));
     }
 
-    // The route of the service finds the ids of the networks.
+    // Normally the service route resolves the network IDs.
     private static ServiceSpec ReadRequest(string name, DockerService recorded)
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Recorded.Read($"{name}.request"));
@@ -83,7 +83,7 @@ public sealed class RecordedServiceTests
         return ServiceSpecMapping.ToSpec(request, ApiVersions.Newest);
     }
 
-    // The cluster decides these values, so the test uses the recorded values.
+    // The cluster assigns these values, so the test uses the recorded ones.
     private static Service Store(ServiceSpec spec, DockerService recorded) =>
         new()
         {

@@ -15,8 +15,8 @@ using Swarm.EngineApi.Tests.Support;
 namespace Swarm.EngineApi.Tests.Services;
 
 /// <summary>
-/// Checks the table <c>Recorded/service-flags.md</c>: each row is correct, and no flag of <c>docker service create</c> and
-/// <c>docker service update</c> is missing.
+/// Checks that every row in <c>Recorded/service-flags.md</c> is correct, and that the table covers every flag of <c>docker service
+/// create</c> and <c>docker service update</c>.
 /// </summary>
 public sealed partial class ServiceFlagTests
 {
@@ -51,7 +51,7 @@ public sealed partial class ServiceFlagTests
 
         string changes = string.Join("<br>", Compare(ToJson(before), ToJson(Store(sent, stored)), ""));
 
-        // Without changes, the table has an explanation.
+        // If a flag changes nothing, the table has an explanation instead.
         Assert.Equal(result.StartsWith('`') ? result : "", changes);
         Assert.NotEmpty(result);
         Assert.All(Test().Matches(result), static test =>

@@ -125,7 +125,7 @@ public sealed class ServiceMappingTests
     [Fact]
     public void ToSpec_SpecOfADockerManager_DoesNotChangeItsTasks()
     {
-        // Docker's managers store these values for a client that sent none.
+        // Docker's managers store these defaults if the client omits them.
         ServiceSpec stored = Convert(
             """
             {"Name":"web","TaskTemplate":{"ContainerSpec":{"Healthcheck":{"Retries":3},"Mounts":[{"Type":"tmpfs","TmpfsOptions":{}}]}}}
@@ -207,14 +207,14 @@ public sealed class ServiceMappingTests
         Assert.Equal(new DockerTmpfsOptions { SizeBytes = 1 }, MountMapping.ToDocker(mount).TmpfsOptions);
     }
 
-    // T means a simple task.
+    // T stands for a simple task.
     private static ServiceSpec Convert(string json)
     {
         string complete = json.Replace(":T,", """:{"ContainerSpec":{"Image":"nginx"}},""", StringComparison.Ordinal);
         return ServiceSpecMapping.ToSpec(EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(complete)), ApiVersions.Newest);
     }
 
-    // A service with values that the Engine API does not have.
+    // A service with values that the Engine API cannot represent.
     private static ServiceSpec CreateStored() =>
         new()
         {

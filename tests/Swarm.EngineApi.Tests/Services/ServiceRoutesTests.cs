@@ -46,7 +46,7 @@ public sealed class ServiceRoutesTests : IAsyncLifetime
         Assert.Equal((200, "nginx:1"), (rolledBack.Status, GetImage(await App.GetAsync("/services/changed"))));
     }
 
-    // 'docker service inspect --pretty' and 'docker service update' show only this text.
+    // 'docker service inspect --pretty' and 'docker service update' only show this message.
     [Fact]
     public async Task Update_ThatFitsNowhere_HasTheReasonInItsMessage()
     {
@@ -305,7 +305,7 @@ public sealed class ServiceRoutesTests : IAsyncLifetime
 
     private Task<EngineResponse> CreateAsync(string name) => App.PostAsync("/services/create", CreateSpec(name, "nginx:1"));
 
-    // The managers also write the service, for example the state of an update.
+    // The managers also write the service, for example to record the update status.
     private Task<EngineResponse> UpdateAsync(string name, string spec, string query = "") =>
         EngineKit.UpdateAsync(async () =>
         {

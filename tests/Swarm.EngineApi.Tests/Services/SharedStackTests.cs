@@ -10,7 +10,7 @@ using Swarm.EngineApi.Tests.Support;
 namespace Swarm.EngineApi.Tests.Services;
 
 /// <summary>
-/// Compares the services that <c>docker stack deploy</c> creates with the services of the same Compose file in <c>swarmctl stack deploy</c>.
+/// Compares the services that <c>docker stack deploy</c> and <c>swarmctl stack deploy</c> create from the same Compose file.
 /// </summary>
 public sealed class SharedStackTests
 {
@@ -21,7 +21,7 @@ public sealed class SharedStackTests
         {
             VariableFiles = [],
 
-            // The data of the secret and the config does not matter.
+            // The contents of the secret and the config don't matter.
             ReadFile = static path => path.EndsWith(".yml", StringComparison.Ordinal) ? File.ReadAllBytes(path) : [1],
         };
         Stack stack = ComposeFile.Load("st", [Path.Combine(AppContext.BaseDirectory, "Recorded", "stack.yml")], options);
@@ -39,7 +39,7 @@ public sealed class SharedStackTests
         );
     }
 
-    // The route of the service finds the ids of the networks.
+    // Normally the service route resolves the network IDs.
     private static Service CreateService(string name)
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Recorded.Read(name + ".request"));

@@ -10,10 +10,10 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Services;
 
-/// <summary>Checks that a client can read any spec and send it back without a change.</summary>
+/// <summary>Checks that any spec survives a round trip through a client unchanged.</summary>
 public sealed class LosslessSpecTests
 {
-    // Services with containers cannot use these properties.
+    // Container services cannot use these properties.
     private static readonly string[] Unused =
     [
         "DockerMount.ClusterOptions",
@@ -56,7 +56,7 @@ public sealed class LosslessSpecTests
 
     private static string Write(ServiceSpec spec) => Recorded.Indent(EngineJson.Write(ServiceSpecMapping.ToDocker(spec)).Span);
 
-    // The client receives and sends a text.
+    // Round-trip through JSON, as a client would.
     private static DockerServiceSpec Read(ServiceSpec stored) =>
         EngineJson.Read<DockerServiceSpec>(EngineJson.Write(ServiceSpecMapping.ToDocker(stored)).Span);
 

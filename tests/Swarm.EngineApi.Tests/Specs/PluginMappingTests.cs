@@ -11,7 +11,7 @@ namespace Swarm.EngineApi.Tests.Services;
 
 public sealed class PluginMappingTests
 {
-    // The fields 1 (name), 2 (remote) and 5 (env) of Docker's message.
+    // Fields 1 (name), 2 (remote) and 5 (env) of Docker's message.
     private static readonly byte[] Payload = [0x0a, 1, (byte)'p', 0x12, 1, (byte)'r', 0x2a, 3, (byte)'A', (byte)'=', (byte)'1'];
 
     [Fact]

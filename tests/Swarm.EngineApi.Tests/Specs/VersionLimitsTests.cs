@@ -22,7 +22,7 @@ public sealed class VersionLimitsTests
         "Mode":{"GlobalJob":{}}}
         """;
 
-    // The fields of each version that the version before does not have.
+    // The fields added in each version.
     private static readonly (int Minor, string[] Fields)[] Versions =
     [
         (40, ["Config\":\"Config", "Runtime", "Sysctls", "MaxReplicas"]),

@@ -9,7 +9,7 @@ using static Swarm.EngineApi.Tests.Standalone.Samples;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
-/// <summary>Places containers with the placement plugins of the cluster.</summary>
+/// <summary>Places containers with the cluster's placement plugins.</summary>
 public sealed class ContainerPlacementTests
 {
     private int _created;
@@ -85,7 +85,7 @@ public sealed class ContainerPlacementTests
         Assert.NotEqual(Place(state, Body), Place(state, Body));
         Assert.Contains("host-mode port already in use on 2 nodes", Reject(state, Body), StringComparison.Ordinal);
 
-        // The same port with one address, and with another protocol.
+        // The same port on a specific address, and with a different protocol.
         Place(state, Body.Replace("\"HostIp\":\"\"", "\"HostIp\":\"127.0.0.1\"", StringComparison.Ordinal));
         Place(state, Body.Replace("/tcp", "/udp", StringComparison.Ordinal));
     }

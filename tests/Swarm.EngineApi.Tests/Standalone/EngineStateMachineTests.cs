@@ -75,7 +75,7 @@ public sealed class EngineStateMachineTests
         Assert.Equal(expected, delays);
         Assert.Equal(EngineState.Gone, _machine.State);
 
-        // This connection lasts.
+        // This connection stays up.
         _machine.Connected(_now);
         _machine.Responded(_now);
         _machine.Failed(_now, "reset");

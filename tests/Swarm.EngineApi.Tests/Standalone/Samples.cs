@@ -11,7 +11,7 @@ internal static class Samples
 {
     public static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch.AddYears(50);
 
-    /// <summary>Creates the response to <c>GET /info</c> of an engine with 4 CPUs and 4 GiB of memory.</summary>
+    /// <summary>Creates the <c>GET /info</c> response of an engine with 4 CPUs and 4 GiB of memory.</summary>
     public static JsonObject Info(string name, params string[] labels) =>
         new()
         {
@@ -32,10 +32,10 @@ internal static class Samples
 
     public static EngineDetails Engine(string name, params string[] labels) => EngineDetails.Read(Info(name, labels), ipAddress: "");
 
-    /// <summary>Creates the response to an inspect request.</summary>
-    /// <param name="id">The start of the id. It gets 64 characters.</param>
-    /// <param name="host">The JSON text of the part HostConfig.</param>
-    /// <param name="labels">The JSON text of the labels.</param>
+    /// <summary>Creates an inspect response.</summary>
+    /// <param name="id">The ID prefix, which is padded to 64 characters.</param>
+    /// <param name="host">The HostConfig, as JSON.</param>
+    /// <param name="labels">The labels, as JSON.</param>
     public static JsonObject Inspect(string id, string name, string state = "running", string host = "{}", string labels = "{}") =>
         new()
         {
@@ -54,7 +54,7 @@ internal static class Samples
     public static ContainerRecord Container(string id, string name, string state = "running", string host = "{}", string labels = "{}") =>
         ContainerRecord.Read(Inspect(id, name, state, host, labels));
 
-    /// <summary>Creates a cluster with engines that are ready.</summary>
+    /// <summary>Creates a cluster of ready engines.</summary>
     public static EngineTable Cluster(PlacementStrategy strategy, params EngineDetails[] engines)
     {
         var state = new EngineTable(new ContainerPlacer(new PlacementOptions(), strategy, seed: 1));

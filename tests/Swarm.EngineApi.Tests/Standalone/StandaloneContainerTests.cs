@@ -8,7 +8,7 @@ using Swarm.Scheduler;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
-/// <summary>Sends requests for containers to several engines that look like one.</summary>
+/// <summary>Sends container requests to several engines that are presented as one.</summary>
 public sealed class StandaloneContainerTests
 {
     [Fact]
@@ -64,7 +64,7 @@ public sealed class StandaloneContainerTests
     {
         await using StandaloneApp app = await StandaloneApp.StartAsync(engines: 2);
 
-        // Each engine selects the same name for its first container.
+        // Every engine picks the same name for its first container.
         await app.CreateAsync("");
         string second = await app.CreateAsync("");
 
@@ -75,7 +75,7 @@ public sealed class StandaloneContainerTests
     [Fact]
     public async Task CreateAndRename_EngineCannotDescribeTheContainerAfterwards_Succeed()
     {
-        // The engine has the first container before the start, so no earlier event is read late.
+        // Create the first container before startup, so that no earlier event is read late.
         var first = new FakeEngine("node-1");
         string web = first.Create("web");
         await using StandaloneApp app = await StandaloneApp.StartAsync([first, new FakeEngine("node-2")]);
@@ -150,7 +150,7 @@ public sealed class StandaloneContainerTests
         Assert.Equal(503, status);
         Assert.Contains("no free seat", error, StringComparison.Ordinal);
 
-        // An event about the former container can be late.
+        // An event for the previous container can arrive late.
         Assert.Equal(204, (await app.SendAsync(HttpMethod.Delete, "/containers/one")).Status);
         await Eventually.TrueAsync("the seat is free", async () =>
             (await app.PostAsync("/containers/create?name=three", Body)).Status == 201
@@ -191,7 +191,7 @@ public sealed class StandaloneContainerTests
         await app.CreateAsync("new");
         Assert.Equal(2, first.Containers.Count);
 
-        // A container changes while the engine is not connected.
+        // A container changes while the engine is disconnected.
         second.Containers.Values.Single()["Name"] = "/renamed";
         await second.StartAsync();
         await app.WaitAsync(second, EngineState.Ready);
@@ -286,7 +286,7 @@ public sealed class StandaloneContainerTests
     private static async Task<string[]> ListAsync(StandaloneApp app, string query) =>
         [.. (await app.GetJsonAsync("/v1.50/containers/json" + query)).AsArray().Select(static c => c!["Names"]![0].AsText())];
 
-    // Each container needs a seat. The labels of the engines list them.
+    // Each container needs a seat. The engines list their seats in labels.
     private sealed class Seats : IFilterPlugin, IReservePlugin
     {
         public string Name => "seats";

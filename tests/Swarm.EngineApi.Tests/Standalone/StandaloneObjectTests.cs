@@ -6,7 +6,7 @@ using Swarm.EngineApi.Tests.Standalone.Support;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
-/// <summary>Uses images, networks, volumes and events of several engines that look like one.</summary>
+/// <summary>Uses the images, networks, volumes and events of several engines that are presented as one.</summary>
 public sealed class StandaloneObjectTests
 {
     [Fact]
@@ -86,7 +86,7 @@ public sealed class StandaloneObjectTests
         );
         Assert.Equal(409, (await app.PostAsync("/networks/create", """{"Name":"shop"}""")).Status);
 
-        // A container can use both, although the other engine has fewer containers.
+        // The volume goes to the network's engine so that a container can use both, even though the other engine has fewer containers.
         await app.PostAsync("/volumes/create", """{"Name":"files"}""");
         Assert.Single(owner.Volumes);
         await app.CreateAsync($"{other.Name}/alone");
@@ -103,7 +103,7 @@ public sealed class StandaloneObjectTests
         const string Labels = "\"Labels\":{\"com.docker.compose.project\":\"shop\"}";
         await using StandaloneApp app = await StandaloneApp.StartAsync(engines: 3);
 
-        // At the same time, as a client could do.
+        // Concurrently, as a client might.
         await Task.WhenAll(Enumerable.Range(0, 4).Select(i => app.PostAsync("/networks/create", $$"""{"Name":"n{{i}}",{{Labels}}}""")));
         await Task.WhenAll(Enumerable.Range(0, 4).Select(i => app.PostAsync("/volumes/create", $$"""{"Name":"v{{i}}",{{Labels}}}""")));
 
@@ -144,7 +144,7 @@ public sealed class StandaloneObjectTests
         await app.Engines[1].StartAsync();
         await app.WaitAsync(app.Engines[1], EngineState.Ready);
 
-        // The stream connects again a moment later. The fake engine has no history, so the event is repeated until then.
+        // The stream reconnects shortly afterward. The fake engine keeps no history, so keep publishing the event until then.
         Task<string> next = ReadEngineAsync(events);
         await Eventually.TrueAsync("the stream contains the event", () =>
         {

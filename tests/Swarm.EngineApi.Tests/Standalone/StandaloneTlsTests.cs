@@ -7,7 +7,7 @@ using Swarm.Unix;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
-/// <summary>Connects to an engine that accepts only clients with a certificate.</summary>
+/// <summary>Connects to an engine that requires a client certificate.</summary>
 public sealed class StandaloneTlsTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-tls-").FullName;

@@ -10,7 +10,7 @@ using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>A node and its Engine API on a free port of this machine.</summary>
+/// <summary>A node and its Engine API on a free local port.</summary>
 internal sealed class EngineApp : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -40,7 +40,7 @@ internal sealed class EngineApp : IAsyncDisposable
 
     public SwarmNode Node { get; }
 
-    /// <summary>Gets the address of the API, for clients of other libraries.</summary>
+    /// <summary>Gets the API's address, for third-party clients.</summary>
     public Uri Address => new(_app.Urls.Single());
 
     public async Task StartAsync()
@@ -51,14 +51,14 @@ internal sealed class EngineApp : IAsyncDisposable
 
     public Task<EngineResponse> GetAsync(string path) => SendAsync(HttpMethod.Get, path);
 
-    /// <summary>Gets an object, with the headers that each later request also has.</summary>
+    /// <summary>Gets an object with an extra header, which is also sent with all later requests.</summary>
     public Task<EngineResponse> GetAsync(string path, string header, string value)
     {
         _http.DefaultRequestHeaders.TryAddWithoutValidation(header, value);
         return GetAsync(path);
     }
 
-    /// <summary>Opens a response that can have no end. The caller disposes it.</summary>
+    /// <summary>Opens a potentially endless response. The caller must dispose it.</summary>
     public Task<HttpResponseMessage> OpenAsync(string path) =>
         _http.GetAsync(new Uri(Address, path), HttpCompletionOption.ResponseHeadersRead, TestContext.Current.CancellationToken);
 
@@ -66,9 +66,9 @@ internal sealed class EngineApp : IAsyncDisposable
         SendAsync(HttpMethod.Post, path, json, contentType);
 
     /// <summary>Sends a request.</summary>
-    /// <param name="path">The path and the query.</param>
-    /// <param name="body">The body. Null if there is none.</param>
-    /// <param name="contentType">The content type of the body. Empty if the request has none.</param>
+    /// <param name="path">The path and query.</param>
+    /// <param name="body">The body, or null for none.</param>
+    /// <param name="contentType">The content type, or empty for none.</param>
     public async Task<EngineResponse> SendAsync(
         HttpMethod method,
         string path,

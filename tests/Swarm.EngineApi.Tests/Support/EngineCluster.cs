@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>A cluster with one manager, for one test. The Docker Engine of the node has fixed responses.</summary>
+/// <summary>A single-manager cluster for one test. The node's Docker Engine returns canned responses.</summary>
 public sealed class EngineCluster : IAsyncLifetime
 {
     private readonly EngineKit _kit = new();
@@ -20,11 +20,10 @@ public sealed class EngineCluster : IAsyncLifetime
     /// <summary>Gets the committed state of the cluster.</summary>
     internal StoreView State => App.Node.Manager!.Writer.Committed;
 
-    /// <summary>Creates the query for a list with filters.</summary>
+    /// <summary>Creates the query string for a filtered list.</summary>
     internal static string Filters(string json) => "?filters=" + Uri.EscapeDataString(json);
 
-    /// <summary>Waits until the state of a cluster matches a condition.</summary>
-    /// <param name="manager">A manager of the cluster.</param>
+    /// <summary>Waits until a manager's view of the cluster state matches a condition.</summary>
     internal static async Task WaitAsync(EngineApp manager, Func<StoreView, bool> condition)
     {
         using var limit = new CancellationTokenSource(TestLimits.Hang);
@@ -59,7 +58,7 @@ public sealed class EngineCluster : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _kit.DisposeAsync();
 
-    // The list of managers follows a moment after the election.
+    // The manager list lags slightly behind the election.
     private static async Task WaitForLeaderAsync(ManagerStatusList managers)
     {
         var known = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -12,8 +12,8 @@ using Swarm.Runtime;
 namespace Swarm.EngineApi.Tests.Support;
 
 /// <summary>
-/// Nodes in this process, each with its own Engine API. They have no cluster until a test creates or joins one. They run no containers, so
-/// tasks with an image wait.
+/// In-process nodes, each with its own Engine API. They aren't in a cluster until a test creates or joins one. They don't run containers,
+/// so tasks with an image stay pending.
 /// </summary>
 internal sealed class EngineKit : IAsyncDisposable
 {
@@ -24,11 +24,11 @@ internal sealed class EngineKit : IAsyncDisposable
     private readonly List<EngineApp> _apps = [];
     private int _places;
 
-    /// <summary>Starts a node without a cluster, and its API.</summary>
-    /// <param name="name">The name of the node.</param>
-    /// <param name="configure">Adds services to the program of the API.</param>
-    /// <param name="map">Adds routes for the test.</param>
-    /// <param name="time">The clock of the node. Null: the system clock.</param>
+    /// <summary>Starts a node that is not in a cluster, and its API.</summary>
+    /// <param name="name">The node name.</param>
+    /// <param name="configure">Adds services to the API's host.</param>
+    /// <param name="map">Adds test routes.</param>
+    /// <param name="time">The node's clock, or null for the system clock.</param>
     public Task<EngineApp> StartAsync(
         string name = "node1",
         Action<IServiceCollection>? configure = null,
@@ -36,9 +36,7 @@ internal sealed class EngineKit : IAsyncDisposable
         TimeProvider? time = null
     ) => StartAsync(new EnginePlace(name, ++_places), configure, map, time);
 
-    /// <summary>Stops a node and its API, and starts them again with the same disk.</summary>
-    /// <param name="app">The node.</param>
-    /// <param name="whileStopped">Runs while the node is stopped.</param>
+    /// <summary>Restarts a node and its API with the same disk, running <paramref name="whileStopped"/> in between.</summary>
     public async Task<EngineApp> RestartAsync(EngineApp app, Func<Task>? whileStopped = null)
     {
         _apps.Remove(app);
@@ -63,8 +61,8 @@ internal sealed class EngineKit : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends an update again while its version is outdated, because the managers also write the object.</summary>
-    /// <param name="update">Reads the version of the object, and sends the update.</param>
+    /// <summary>Retries an update while its version is stale, because the managers also write the object.</summary>
+    /// <param name="update">Reads the object's version and sends the update.</param>
     public static async Task<EngineResponse> UpdateAsync(Func<Task<EngineResponse>> update)
     {
         EngineResponse? response = null;

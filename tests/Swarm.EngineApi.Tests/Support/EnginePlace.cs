@@ -6,8 +6,8 @@ using Swarm.Runtime;
 namespace Swarm.EngineApi.Tests.Support;
 
 /// <summary>The parts of a node that survive a restart.</summary>
-/// <param name="name">The name of the node.</param>
-/// <param name="number">The number of the node. Its address is 10.0.0.NUMBER.</param>
+/// <param name="name">The node name.</param>
+/// <param name="number">The node number. Its address is 10.0.0.NUMBER.</param>
 internal sealed class EnginePlace(string name, int number)
 {
     private int _runningWork;
@@ -20,7 +20,7 @@ internal sealed class EnginePlace(string name, int number)
 
     public SimulatedDisk Disk { get; } = new((ulong)number);
 
-    /// <summary>Gets the number of tasks that now run <see cref="EngineKit.Work"/>.</summary>
+    /// <summary>Gets the number of tasks currently running <see cref="EngineKit.Work"/>.</summary>
     public int RunningWork => Volatile.Read(ref _runningWork);
 
     public async Task WorkAsync(InProcessTaskContext context, CancellationToken stop)

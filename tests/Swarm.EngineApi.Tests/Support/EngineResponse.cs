@@ -3,13 +3,10 @@ using System.Text.Json;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>A response of the Engine API.</summary>
-/// <param name="Status">The HTTP status.</param>
-/// <param name="Body">The exact body.</param>
-/// <param name="Headers">The headers. Upper and lower case are equal.</param>
+/// <summary>An Engine API response, with its exact body. Header names are case-insensitive.</summary>
 internal sealed record EngineResponse(int Status, string Body, IReadOnlyDictionary<string, string> Headers)
 {
-    /// <summary>Gets the text of an error response.</summary>
+    /// <summary>Gets the message of an error response.</summary>
     public string Error => Json.GetProperty("message").GetString()!;
 
     /// <summary>Gets the body as JSON.</summary>

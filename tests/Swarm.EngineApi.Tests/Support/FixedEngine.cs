@@ -6,19 +6,19 @@ using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>A Docker Engine with fixed responses.</summary>
+/// <summary>A Docker Engine with canned responses.</summary>
 internal sealed class FixedEngine : INodeEngine
 {
     /// <summary>The response to a forwarded request.</summary>
     public const string Response = "from the engine";
 
-    /// <summary>Gets the objects and lists of the engine, by path and query.</summary>
+    /// <summary>Gets the engine's objects and lists, by path and query.</summary>
     public Dictionary<string, string> Objects { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Gets the paths and bodies of the requests that changed the engine, in order.</summary>
     public List<string> Changes { get; } = [];
 
-    /// <summary>Gets or sets whether the engine does not respond.</summary>
+    /// <summary>Gets or sets whether the engine is unresponsive.</summary>
     public bool IsStopped { get; set; }
 
     public async Task ForwardAsync(EngineRequest request)

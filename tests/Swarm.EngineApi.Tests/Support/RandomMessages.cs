@@ -8,7 +8,7 @@ using Swarm.Api;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>Creates specs with random values in random fields. A field that a later version adds is also used.</summary>
+/// <summary>Creates specs with random values in random fields. Newly added fields are picked up automatically.</summary>
 internal static class RandomMessages
 {
     /// <summary>Gets specs whose tasks are containers.</summary>
@@ -109,7 +109,7 @@ internal static class RandomMessages
                 _ => throw new InvalidOperationException($"{field.FullName} has a type that no spec had before: add it here"),
             };
 
-        // A nullable value has its own message, but its property is an ordinary nullable type.
+        // A nullable value is a wrapper message, but its property has an ordinary nullable type.
         private object CreateMessage(MessageDescriptor type) =>
             type.FullName switch
             {
@@ -121,7 +121,7 @@ internal static class RandomMessages
                 _ => Fill(type.Parser.ParseFrom(ByteString.Empty)),
             };
 
-        // All texts are different, because targets and names must be unique.
+        // Every string is different, because targets and names must be unique.
         private string CreateText() => $"text <&> \"é\" {_texts++}";
     }
 }

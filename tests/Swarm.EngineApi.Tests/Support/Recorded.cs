@@ -6,15 +6,14 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Tests.Support;
 
-/// <summary>Reads bodies that were recorded between the docker command 28.2 and Docker Engine 28.5.</summary>
+/// <summary>Reads bodies recorded between Docker CLI 28.2 and Docker Engine 28.5.</summary>
 internal static class Recorded
 {
-    /// <summary>Reads a body.</summary>
-    /// <param name="name">The name of the file without its extension.</param>
+    /// <summary>Reads a body, given its file name without the extension.</summary>
     public static byte[] Read(string name) => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Recorded", name + ".json"));
 
     /// <summary>
-    /// Adds line ends to a JSON text, so that a failed test shows the different line. Keeps the order, the numbers and the escapes.
+    /// Adds line breaks to JSON so that a failing test shows the line that differs. Preserves order, numbers and escapes.
     /// </summary>
     public static string Indent(ReadOnlySpan<byte> json)
     {

@@ -11,7 +11,7 @@ using Swarm.Tests.Engines;
 
 namespace Swarm.EngineApi.Tests.Systems;
 
-/// <summary>Reads the description of a node, with and without an engine.</summary>
+/// <summary>Reads a node's system information, with and without an engine.</summary>
 public sealed class SystemRoutesTests : IAsyncDisposable
 {
     private readonly EngineKit _kit = new();

@@ -6,7 +6,7 @@ using Swarm.EngineApi.Tasks;
 
 namespace Swarm.EngineApi.Tests.Tasks;
 
-/// <summary>The docker command shows only the error of a task, not its message.</summary>
+/// <summary>The Docker CLI only shows a task's error, not its message.</summary>
 public sealed class TaskMappingTests
 {
     [Theory]
@@ -35,7 +35,7 @@ public sealed class TaskMappingTests
         Assert.DoesNotContain("[swarm.", TaskMapping.ToDocker(task).Status.Message, StringComparison.Ordinal);
     }
 
-    // Otherwise, 'docker service create' shows no reason if a task fails again and again.
+    // Otherwise 'docker service create' gives no reason when a task keeps failing.
     [Fact]
     public void ToDocker_TaskStartsAfterAFailure_HasTheErrorOfThePreviousTask()
     {
@@ -46,7 +46,7 @@ public sealed class TaskMappingTests
         Assert.Equal("", TaskMapping.ToDocker(next).Status.Err);
     }
 
-    // The docker command waits until the task runs, also if its restart condition is "none".
+    // The Docker CLI waits for the task to be running, even if its restart condition is "none".
     [Fact]
     public void ToDocker_TaskOfAServiceHasCompleted_SaysWhyTheCommandWaits()
     {

@@ -6,7 +6,7 @@ using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Tasks;
 
-/// <summary>The node runs no containers, so the tasks wait.</summary>
+/// <summary>The node doesn't run containers, so the tasks stay pending.</summary>
 public sealed class TaskRoutesTests : IAsyncLifetime
 {
     private readonly EngineCluster _cluster = new();

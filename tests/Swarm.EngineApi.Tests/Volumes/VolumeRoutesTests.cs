@@ -9,7 +9,7 @@ public sealed class VolumeRoutesTests : IAsyncLifetime
 {
     private readonly EngineCluster _cluster = new();
 
-    // The managers also change the volume, because its plugin does not exist.
+    // The managers also update the volume, because its plugin doesn't exist.
     private Task<EngineResponse> DrainAsync(string name) =>
         EngineKit.UpdateAsync(async () =>
         {
@@ -79,7 +79,7 @@ public sealed class VolumeRoutesTests : IAsyncLifetime
         Assert.Equal(FixedEngine.Response, (await App.PostAsync("/volumes/create", """{"Name":"local2"}""")).Json.GetString());
     }
 
-    // The engine can have a volume with the same name, which has priority. The id selects only the volume of the cluster.
+    // An engine volume with the same name would take precedence. Only the ID identifies the cluster volume unambiguously.
     [Fact]
     public async Task Remove_EngineDoesNotRespond_DeletesTheClusterVolumeOnlyByItsId()
     {

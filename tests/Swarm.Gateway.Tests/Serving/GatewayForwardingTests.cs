@@ -11,7 +11,7 @@ using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests.Serving;
 
-/// <summary>Checks the bytes that the gateway of <c>AddSwarmGateway</c> forwards, and its connections to the tasks.</summary>
+/// <summary>Checks the bytes that the <c>AddSwarmGateway</c> gateway forwards, and its connections to tasks.</summary>
 public sealed class GatewayForwardingTests : IAsyncDisposable
 {
     private const string Host = "shop.example";
@@ -369,7 +369,7 @@ public sealed class GatewayForwardingTests : IAsyncDisposable
         return _gateway.StartAsync();
     }
 
-    // HttpClient would change the request. Each character is one byte. The result has the lines of the response before its body.
+    // HttpClient would alter the request. Each character is sent as one byte. Returns the response lines that precede the body.
     private async Task<List<string>> SendAsync(string target, string host, bool isHttps = false, string headers = "", string method = "GET")
     {
         using var client = new TcpClient();

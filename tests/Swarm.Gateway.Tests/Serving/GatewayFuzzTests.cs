@@ -14,7 +14,7 @@ public sealed class GatewayFuzzTests
     [Fact]
     public Task Requests_ReachOnlyThePublishedPath() => Fuzzer.RunAsync(Target.StartAsync);
 
-    // The input is the target of the request, and optionally more lines with headers.
+    // The input is the request target, optionally followed by header lines.
     private sealed class Target : IFuzzTarget
     {
         private readonly HttpsGateway _gateway = new();
@@ -68,7 +68,7 @@ public sealed class GatewayFuzzTests
 
         public ValueTask DisposeAsync() => _gateway.DisposeAsync();
 
-        // Reads a path as tolerant servers do: a backslash is a slash, and parameters of segments have no meaning.
+        // Parses a path the way lenient servers do: a backslash counts as a slash, and segment parameters are ignored.
         private static bool LeavesTheRoute(string path)
         {
             var segments = new List<string>();

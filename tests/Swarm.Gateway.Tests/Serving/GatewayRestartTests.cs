@@ -305,7 +305,7 @@ public sealed class GatewayRestartTests : IAsyncDisposable, ISocketStore
             return condition();
         });
 
-    /// <summary>Tells when a request waits for its second attempt. No other timer of a gateway without a leader is that short.</summary>
+    /// <summary>Signals when a request is waiting to be retried. No other timer in a leaderless gateway is that short.</summary>
     private sealed class RetryClock : FakeTimeProvider
     {
         private volatile TaskCompletionSource? _planned;

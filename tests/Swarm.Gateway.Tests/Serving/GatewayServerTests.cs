@@ -16,7 +16,7 @@ using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests.Serving;
 
-/// <summary>Sends requests through the gateway of <c>AddSwarmGateway</c>.</summary>
+/// <summary>Sends requests through the <c>AddSwarmGateway</c> gateway.</summary>
 public sealed class GatewayServerTests : IAsyncDisposable
 {
     private const string Host = "shop.example";
@@ -444,7 +444,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
         await closed.Task.WaitAsync(TestLimits.Hang);
     }
 
-    // SslStream changes the name before it sends it. So this method writes the first message of TLS 1.2 itself (RFC 5246, section 7.4.1.2).
+    // SslStream alters the name before sending it, so build the TLS 1.2 ClientHello by hand (RFC 5246, section 7.4.1.2).
     private static byte[] CreateClientHello(string name)
     {
         static byte[] Sized(byte[] data) => [(byte)(data.Length >> 8), (byte)data.Length, .. data];
@@ -473,7 +473,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
         }
     }
 
-    // Requests and responses of gRPC have the same frames. The status is in the trailers.
+    // gRPC requests and responses use the same framing. The status is in the trailers.
     private static async Task EchoGrpcAsync(HttpContext http)
     {
         http.Response.ContentType = "application/grpc";
@@ -495,7 +495,7 @@ public sealed class GatewayServerTests : IAsyncDisposable
         return await response.Content.ReadAsStringAsync();
     }
 
-    // TLS 1.2 does not encrypt the certificate. It is in the second record, after the type of the message and three lengths.
+    // TLS 1.2 does not encrypt the certificate. It is in the second record, after the message type and three lengths.
     private async Task<string> GetThumbprintAsync(string name)
     {
         using var client = new TcpClient();

@@ -7,7 +7,7 @@ using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests.Support;
 
-/// <summary>A cluster whose services and endpoints a test sets. Thread-safe.</summary>
+/// <summary>A cluster whose services and endpoints are set by the test. Thread-safe.</summary>
 internal sealed class FakeCluster : ISwarmEndpoints, IDisposable
 {
     private readonly Lock _lock = new();
@@ -15,13 +15,13 @@ internal sealed class FakeCluster : ISwarmEndpoints, IDisposable
     private readonly SortedDictionary<string, Service> _services = new(StringComparer.Ordinal);
     private CancellationTokenSource _changed = new();
 
-    /// <summary>Gets or sets what the first state waits for.</summary>
+    /// <summary>Gets or sets the task that the initial state waits for.</summary>
     public Task Ready { get; set; } = Task.CompletedTask;
 
-    /// <summary>Gets or sets whether all endpoints are balancers of nodes.</summary>
+    /// <summary>Gets or sets whether all endpoints are node load balancers.</summary>
     public bool IsBalanced { get; set; }
 
-    /// <summary>Creates or changes a service.</summary>
+    /// <summary>Creates or updates a service.</summary>
     public void Put(string name, (string Label, string Value)[] labels, params SwarmEndpoint[] endpoints) =>
         Change(() =>
         {

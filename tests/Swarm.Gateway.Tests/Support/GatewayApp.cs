@@ -10,7 +10,7 @@ using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests.Support;
 
-/// <summary>A gateway and the web servers behind it, on free ports of this machine.</summary>
+/// <summary>A gateway and the web servers behind it, on free local ports.</summary>
 internal sealed class GatewayApp : IAsyncDisposable
 {
     private readonly List<WebApplication> _apps = [];
@@ -21,12 +21,12 @@ internal sealed class GatewayApp : IAsyncDisposable
 
     public RecordedLog Log { get; } = new();
 
-    /// <summary>Gets the routes that ASP.NET Core knows in the gateway.</summary>
+    /// <summary>Gets the gateway's ASP.NET Core routes.</summary>
     public IReadOnlyList<Endpoint> Endpoints => [.. ((IEndpointRouteBuilder)_apps[0]).DataSources.SelectMany(static d => d.Endpoints)];
 
     /// <summary>Starts a gateway.</summary>
-    /// <param name="configure">Adds endpoints of the program itself.</param>
-    /// <param name="ready">The task that the first state of the cluster waits for.</param>
+    /// <param name="configure">Adds the application's own endpoints.</param>
+    /// <param name="ready">The task that the initial cluster state waits for.</param>
     public static async Task<GatewayApp> StartAsync(Action<WebApplication>? configure = null, Task? ready = null)
     {
         var gateway = new GatewayApp();

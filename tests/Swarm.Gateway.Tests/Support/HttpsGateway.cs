@@ -21,7 +21,9 @@ using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests.Support;
 
-/// <summary>A host with <c>AddSwarmGateway</c>, and the web servers behind it. The test acts as the manager. All names lead to the gateway.</summary>
+/// <summary>
+/// A host with <c>AddSwarmGateway</c>, and the web servers behind it. The test acts as the manager. All names resolve to the gateway.
+/// </summary>
 internal sealed class HttpsGateway : IAsyncDisposable
 {
     private readonly TestCertificateAuthority _authority;
@@ -29,7 +31,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
     private readonly Manager _manager = new();
     private readonly List<IHost> _hosts = [];
 
-    /// <summary>Creates a gateway. After a restart, it has the ports and the CA of the previous one.</summary>
+    /// <summary>Creates a gateway. After a restart, it keeps the previous one's ports and CA.</summary>
     public HttpsGateway(
         Action<SwarmGatewayOptions>? configure = null,
         Action<IServiceCollection>? add = null,
@@ -69,7 +71,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
     /// <summary>Gets the thumbprint of the certificate in the last handshake of any client.</summary>
     public string LastCertificate { get; private set; } = "";
 
-    /// <summary>Starts the gateway, and waits until it knows the certificates and the routes.</summary>
+    /// <summary>Starts the gateway and waits until it has received the certificates and routes.</summary>
     public async Task StartAsync()
     {
         await ListenAsync();
@@ -78,13 +80,13 @@ internal sealed class HttpsGateway : IAsyncDisposable
         );
     }
 
-    /// <summary>Runs only the step of the host that comes before the start of a node.</summary>
+    /// <summary>Runs only the host startup phase that precedes starting the node.</summary>
     public Task BeginStartAsync() =>
         _hosts[0].Services.GetServices<IHostedService>().OfType<IHostedLifecycleService>().Single().StartingAsync(default);
 
     public Task ListenAsync() => _hosts[0].StartAsync();
 
-    /// <summary>Stops the gateway. The web servers behind it continue.</summary>
+    /// <summary>Stops the gateway. The web servers behind it keep running.</summary>
     public Task StopAsync() => _hosts[0].StopAsync();
 
     public async Task<HttpStatusCode> GetStatusAsync(string url)
@@ -114,7 +116,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
         return new HttpClient(handler) { Timeout = TestLimits.Hang, DefaultRequestVersion = HttpVersion.Version20 };
     }
 
-    /// <summary>Sends a host name with a new certificate, or without one. Returns the thumbprint of the certificate.</summary>
+    /// <summary>Sends a host name, with or without a new certificate, and returns the certificate's thumbprint.</summary>
     public string SendHost(string host, HostStatus.Types.Source source = HostStatus.Types.Source.Automatic, bool hasCertificate = true)
     {
         using X509Certificate2 certificate = _authority.Issue(host);
@@ -142,7 +144,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
     public void LeaveCluster() =>
         _manager.Messages.Writer.Complete(new SwarmException(SwarmErrorCode.Unavailable, "the node is not running"));
 
-    /// <summary>Ends the stream of certificates, and rejects all further calls.</summary>
+    /// <summary>Closes the certificate stream and rejects all further calls.</summary>
     public void LoseManager() => _manager.Messages.Writer.Complete(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
 
     /// <summary>Rejects all calls, as the leader does for a worker without the label.</summary>

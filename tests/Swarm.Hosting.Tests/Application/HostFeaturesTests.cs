@@ -14,7 +14,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests what a node provides to its application, and what the host provides to the tasks.</summary>
+/// <summary>Tests what a node provides to its application, and what the host provides to tasks.</summary>
 public sealed class HostFeaturesTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the unusual starts and stops of a real .NET host with a job.</summary>
+/// <summary>Tests startup and shutdown edge cases on a real .NET host with a job.</summary>
 public sealed class HostLifecycleTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -41,7 +41,7 @@ public sealed class HostLifecycleTests : IDisposable
         }
     }
 
-    // quartznet#1123: the stop threw after the start of another service had failed.
+    // quartznet#1123: shutdown threw after another service failed to start.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -64,7 +64,7 @@ public sealed class HostLifecycleTests : IDisposable
         Assert.False(_probe.Started.Task.IsCompleted);
     }
 
-    // solid_queue#755: a worker missed SIGTERM during its start, and took jobs.
+    // solid_queue#755: a worker missed SIGTERM during startup and picked up jobs.
     [Fact]
     public async Task StopDuringTheStartOfAnotherService_NoJobRuns()
     {
@@ -81,7 +81,7 @@ public sealed class HostLifecycleTests : IDisposable
         Assert.False(_probe.Started.Task.IsCompleted);
     }
 
-    // quartznet#3701: RunAsync and StopAsync stopped the services twice at the same time.
+    // quartznet#3701: RunAsync and StopAsync both stopped the services, concurrently.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -101,7 +101,7 @@ public sealed class HostLifecycleTests : IDisposable
         }
     }
 
-    // Hangfire#2074: a job got an ObjectDisposedException after the end of a WebApplicationFactory.
+    // Hangfire#2074: a job got an ObjectDisposedException after a WebApplicationFactory was disposed.
     [Fact]
     public async Task HostIsDisposedWithoutAStop_TheJobIsCanceled_AndHasNotFailed()
     {

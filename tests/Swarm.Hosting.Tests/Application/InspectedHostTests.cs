@@ -11,7 +11,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests a host that the generator of OpenAPI documents starts. The tests replace the entry assembly of the process.</summary>
+/// <summary>Tests a host started by the OpenAPI document generator. These tests replace the process's entry assembly.</summary>
 [Collection(nameof(WholeProcess))]
 public sealed class InspectedHostTests : IDisposable
 {
@@ -23,7 +23,7 @@ public sealed class InspectedHostTests : IDisposable
     [Fact]
     public async Task Tool_StartsTheApplicationAlone_RunsNoWaitingJob_AndChangesNoFile()
     {
-        // A host that has not started stores jobs, but runs none.
+        // A host that has not started can store jobs, but does not run them.
         using (IHost earlier = Build())
         {
             IJobClient jobs = earlier.Services.GetRequiredService<IJobClient>();

@@ -8,7 +8,9 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Claims;
 
-/// <summary>Tests the order of the start and the stop of a host, with a service of the application before or after the node. All times are simulated.</summary>
+/// <summary>
+/// Tests host startup and shutdown order in simulated time, with an application service registered before or after the node.
+/// </summary>
 public sealed class StartAndStopTests : IDisposable
 {
     private readonly ClaimWorld _world = new() { OnMail = static run => run.WorkAsync(3_600) };
@@ -61,7 +63,7 @@ public sealed class StartAndStopTests : IDisposable
         _world.Await(_world.Machines[0].Started);
     }
 
-    // Hangfire#2497: no job ran, because another service never left StartAsync.
+    // Hangfire#2497: no jobs ran because another service never returned from StartAsync.
     [Theory]
     [InlineData(false, 65, "the application has not started after a minute")]
     [InlineData(true, 15, "during startup, but jobs run only after startup completes")]
@@ -80,7 +82,7 @@ public sealed class StartAndStopTests : IDisposable
         Assert.Equal(1, _world.Logged(problem));
     }
 
-    // MassTransit#4451: a consumer could not publish during the stop. solid_queue#568: the heartbeats ended before the jobs.
+    // MassTransit#4451: a consumer could not publish during shutdown. solid_queue#568: heartbeats stopped before the jobs finished.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -105,7 +107,7 @@ public sealed class StartAndStopTests : IDisposable
 
         _world.Stop(_world.Machines[3]);
 
-        // Hangfire#2070: a worker took new jobs after SIGTERM.
+        // Hangfire#2070: a worker picked up new jobs after SIGTERM.
         Assert.Equal(["job ended", "service stopped"], _events);
         Assert.Equal((1, 3), (_world.Mails.Count, _world.Claims("job/mail").Length));
     }
@@ -176,7 +178,7 @@ public sealed class StartAndStopTests : IDisposable
         Assert.ThrowsAny<OperationCanceledException>(() => _world.Await(host.Started));
     }
 
-    // bullmq#2430: close() hung after the loss of Redis.
+    // bullmq#2430: close() hung after losing Redis.
     [Fact]
     public void QuorumIsLostDuringTheStop_TheHostEndsInTime()
     {

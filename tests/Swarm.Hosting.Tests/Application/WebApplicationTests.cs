@@ -17,7 +17,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the start of a node in a host that has a web server.</summary>
+/// <summary>Tests node startup in a host with a web server.</summary>
 public sealed class WebApplicationTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -107,7 +107,7 @@ public sealed class WebApplicationTests : IDisposable
         {
             app.MapGet("/late", async (HttpContext http, IJobClient jobs, IJobManager manager, IClusterLocks locks) =>
             {
-                // Kestrel cancels this token when its own stop begins. Then it waits for the request.
+                // Kestrel cancels this token when it begins to shut down, and then waits for the request.
                 CancellationToken closing = http
                     .Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>()
                     .ConnectionClosedRequested;
@@ -135,7 +135,7 @@ public sealed class WebApplicationTests : IDisposable
         }
     }
 
-    // Only a call in the process can end the lease of a process that was killed.
+    // Only an in-process call can release the lease of a killed process.
     [Fact]
     public async Task Restart_NodeIsAlone_GetsItsLeaseWithoutACallOverTls()
     {
@@ -206,7 +206,7 @@ public sealed class WebApplicationTests : IDisposable
         }
         catch (HttpRequestException e)
         {
-            // The web server does not listen yet.
+            // The web server is not listening yet.
             return e.Message;
         }
     }
@@ -218,7 +218,7 @@ public sealed class WebApplicationTests : IDisposable
         public Task HandleAsync(Late job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
-    /// <summary>Stops the host when the node logs its first line. The start of the node is then in progress.</summary>
+    /// <summary>Stops the host when the node logs its first line, which happens while the node is still starting.</summary>
     private sealed class StoppingLog(Action stop) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) => categoryName == typeof(SwarmNode).FullName ? this : NullLogger.Instance;
@@ -239,7 +239,7 @@ public sealed class WebApplicationTests : IDisposable
         public void Dispose() { }
     }
 
-    /// <summary>Collects what the web servers log about requests.</summary>
+    /// <summary>Collects the web servers' request logs.</summary>
     private sealed class CallLog(ConcurrentQueue<string> calls) : ILoggerProvider, ILogger
     {
         public ILogger CreateLogger(string categoryName) =>

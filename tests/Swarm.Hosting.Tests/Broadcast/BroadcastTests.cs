@@ -8,7 +8,7 @@ using Swarm.Hosting.Tests.Claims;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the broadcast on three managers and two workers. All times are simulated.</summary>
+/// <summary>Tests broadcast on three managers and two workers, in simulated time.</summary>
 public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
 {
     private const string Gap = "gap";

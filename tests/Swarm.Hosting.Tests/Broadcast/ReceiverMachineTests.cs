@@ -5,7 +5,7 @@ using Kind = Swarm.Api.Ext.BroadcastBatch.Types.Kind;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests a receiver that loses the relays of a sender. At first it has calls to the relays a and b.</summary>
+/// <summary>Tests a receiver that loses a sender's relays. It starts out connected to relays a and b.</summary>
 public sealed class ReceiverMachineTests
 {
     private readonly List<string> _gaps = [];

@@ -14,7 +14,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the health check, the metrics and the activities of a node.</summary>
+/// <summary>Tests a node's health check, metrics and activities.</summary>
 public sealed class HealthTests : IDisposable
 {
     private static readonly SwarmNodeStatus Well = new()

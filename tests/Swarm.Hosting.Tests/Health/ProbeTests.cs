@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the endpoints. <see cref="Rollouts.RolloutTests"/> tests when a host of a larger cluster is ready.</summary>
+/// <summary>Tests the probe endpoints. <see cref="Rollouts.RolloutTests"/> covers readiness in larger clusters.</summary>
 public sealed class ProbeTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -6,7 +6,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests nodes with an identity store of the application that fails with its own exceptions.</summary>
+/// <summary>Tests nodes whose custom identity store throws its own exception types.</summary>
 public sealed class IdentityStoreErrorTests
 {
     [Fact]
@@ -43,7 +43,7 @@ public sealed class IdentityStoreErrorTests
     {
         private readonly InMemoryNodeIdentityStore _inner = new();
 
-        /// <summary>Gets or sets how often the next calls of <see cref="Save"/> fail.</summary>
+        /// <summary>Gets or sets how many of the next <see cref="Save"/> calls fail.</summary>
         public int Failures { get; set; }
 
         public NodeCredentials? Load(JoinToken? expected) => _inner.Load(expected);

@@ -9,7 +9,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the state directory of a node when the disk reports errors.</summary>
+/// <summary>Tests how the node state directory handles disk errors.</summary>
 public sealed class NodeStateDirectoryFailureTests : IDisposable
 {
     private static readonly CertificateIssuer Issuer = TestIssuer.Instance;
@@ -235,7 +235,7 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
             Assert.Equal((saved.NodeId, saved.NotAfter), (loaded?.NodeId, loaded?.NotAfter));
             Assert.NotNull(state.LoadRoot());
 
-            // An older copy has a valid checksum. Then one value is the previous one, as after a crash before its save.
+            // A stale copy has a valid checksum, so one value can be the previous one, as if the node had crashed before saving it.
             int[] values =
             [
                 int.Parse(state.LoadManagers().Single(), CultureInfo.InvariantCulture),

@@ -6,7 +6,9 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests that two users never share a directory, also without its lock file. .NET has a switch with the same effect.</summary>
+/// <summary>
+/// Tests that a directory is never shared, even if its lock file is deleted. A .NET switch has the same effect as deleting it.
+/// </summary>
 [Needs(TestMachine.Linux)]
 public sealed class StateDirectoryLockTests : IDisposable
 {

@@ -8,7 +8,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests.Load;
 
-/// <summary>Tests complete hosts whose thread pool or disk is overloaded. All times are simulated.</summary>
+/// <summary>Tests full hosts with an overloaded thread pool or disk, in simulated time.</summary>
 public sealed class BusyHostTests : IDisposable
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
@@ -17,7 +17,7 @@ public sealed class BusyHostTests : IDisposable
 
     public void Dispose() => _world.Dispose();
 
-    // orleans#3332, akka.net#4432: a starved pool made healthy members leave the cluster.
+    // orleans#3332, akka.net#4432: thread pool starvation made healthy members leave the cluster.
     [Fact]
     public void PoolsOfManagersAndWorkersAreBlocked_NoKeyRestarts()
     {
@@ -41,7 +41,7 @@ public sealed class BusyHostTests : IDisposable
         _world.Enqueue("long");
         _world.Until(() => _world.Mails.Count == 1);
 
-        // The last time is longer than the lease of a long job.
+        // The last duration exceeds the lease of a long-running job.
         foreach (int seconds in new[] { 10, 30, 90 })
         {
             _world.Machines.ForEach(host => host.Host.Load.BlockPool(TimeSpan.FromSeconds(seconds)));
@@ -76,7 +76,7 @@ public sealed class BusyHostTests : IDisposable
         Assert.DoesNotContain(_world.Mails, static run => run.Stop.IsCancellationRequested);
         Assert.Equal(Count, _world.Call(0, static c => c.Mails.ListAsync(new() { State = JobState.Succeeded })).Count);
 
-        // Two threads need 5 s for each handler that sleeps for 10 s. The pool runs nothing else in this time.
+        // With two threads, each handler that sleeps for 10 s ties up the whole pool for 5 s.
         static async Task BlockAsync(MailRun run)
         {
             await run.WorkAsync(0.05);
@@ -205,7 +205,7 @@ public sealed class BusyHostTests : IDisposable
         Assert.Contains(_world.Log, static line => line.Contains("a metrics or activity listener", StringComparison.Ordinal));
     }
 
-    // etcd#15247: a leader with a stalled disk kept its leadership, and all leases were revoked.
+    // etcd#15247: a leader with a stalled disk stayed leader, and all leases were revoked.
     [Fact]
     public void DiskOfTheLeaderStalls_AnotherManagerLeads_AndNoKeyOfOtherHostsRestarts()
     {
@@ -221,7 +221,7 @@ public sealed class BusyHostTests : IDisposable
         Assert.All(_world.Tenants.Where(run => run.Host != leader), static run => Assert.True(run.IsRunning));
     }
 
-    // etcd#3068: if each write takes longer than the election timeout, no election ends.
+    // etcd#3068: if every write takes longer than the election timeout, no election ever completes.
     [Fact]
     public void LeaderIsKilledWhileAllDisksAreSlow_TheOthersElectOne_AndJobsRun()
     {

@@ -24,7 +24,7 @@ public sealed class RateLimitedLoggerFactoryTests : IDisposable
         _lines.Dispose();
     }
 
-    /// <summary>A manager of another cluster connected 18 times per second, and each attempt wrote a line.</summary>
+    /// <summary>A manager from another cluster once connected 18 times per second, and every attempt logged a line.</summary>
     [Fact]
     public void LineOfEachSecond_DuringADay_IsWrittenSeldom_AndOthersAppear()
     {

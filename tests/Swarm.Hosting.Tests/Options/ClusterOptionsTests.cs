@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests options that apply to one cluster, and a manager that continues alone.</summary>
+/// <summary>Tests per-cluster options, and a manager that carries on alone.</summary>
 public sealed class ClusterOptionsTests : IDisposable
 {
     private readonly NodeWorld _world = new();
@@ -59,7 +59,7 @@ public sealed class ClusterOptionsTests : IDisposable
             await node.CreateClusterAsync(Cancellation);
         });
 
-    /// <summary>All managers can have the same list. A machine that lost its state directory uses it.</summary>
+    /// <summary>All managers may share the same list, which a machine uses after losing its state directory.</summary>
     [Fact]
     public void Join_ListWithTheOwnAddressAndAManagerThatIsOff_JoinsTheOther() =>
         _world.Run(async () =>
@@ -142,7 +142,7 @@ public sealed class ClusterOptionsTests : IDisposable
             SwarmNode node = await _world.StartAsync(machine);
             Task stopped = Task.CompletedTask;
 
-            // The node processes the stop directly after the start of this call.
+            // The node processes the stop request right after this call begins.
             Task forced = node.ForceNewClusterAsync(
                 o =>
                 {
@@ -165,7 +165,7 @@ public sealed class ClusterOptionsTests : IDisposable
             Task stopped = Task.CompletedTask;
             SimulatedMachine machine = _world.AddMachine("a");
 
-            // The new start opens the log. The node processes the stop directly after that.
+            // The restart opens the log, and the node processes the stop request right after that.
             machine.Directory = machine.Directory with { OnOpenLog = () => stopped = stop?.Invoke() ?? stopped };
             SwarmNode node = await _world.StartAsync(machine);
             stop = () => node.StopAsync();

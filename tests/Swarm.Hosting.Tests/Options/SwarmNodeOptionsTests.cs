@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests that wrong options are rejected with a message that says what to do.</summary>
+/// <summary>Tests that invalid options are rejected with an actionable message.</summary>
 public sealed class SwarmNodeOptionsTests
 {
     private static readonly string Token = ClusterCa.Create(TestIssuer.Instance, DateTimeOffset.UnixEpoch).CreateToken().Text;

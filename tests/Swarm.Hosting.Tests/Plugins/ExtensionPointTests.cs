@@ -153,7 +153,7 @@ public sealed class ExtensionPointTests : IDisposable
         await host.StopAsync(cancellationToken);
     }
 
-    // The node can be not ready at first. Then the task has another reason.
+    // The node may not be ready at first, in which case the task reports a different reason.
     private static async Task WaitForReasonAsync(SwarmClient client, string reason, CancellationToken cancellationToken)
     {
         await foreach (ObjectChange<ClusterTask> change in client.Tasks.WatchAsync("work", cancellationToken: cancellationToken))
@@ -184,7 +184,7 @@ public sealed class ExtensionPointTests : IDisposable
 
     private sealed record Greeting(string Word);
 
-    /// <summary>Everything that the reactor saw.</summary>
+    /// <summary>Everything that the reactor has seen.</summary>
     private sealed class Seen
     {
         public TaskCompletionSource<string> Config { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -192,7 +192,7 @@ public sealed class ExtensionPointTests : IDisposable
         public bool IsDisposed { get; set; }
     }
 
-    /// <summary>Makes sure that the cluster has a config with the greeting.</summary>
+    /// <summary>Ensures that the cluster has a config containing the greeting.</summary>
     private sealed class Greeter(Greeting greeting) : IController
     {
         public string Name => "greeter";
@@ -218,7 +218,7 @@ public sealed class ExtensionPointTests : IDisposable
             );
     }
 
-    /// <summary>Provides the greeting and the id of the task.</summary>
+    /// <summary>Provides the greeting and the task ID.</summary>
     private sealed class Vault(Greeting greeting) : ISecretDriver
     {
         public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken) =>
@@ -233,7 +233,7 @@ public sealed class ExtensionPointTests : IDisposable
         public string? Filter(PlacementContext context, NodeInfo node) => $"no {greeting.Word}";
     }
 
-    /// <summary>Reports each config outside of the cluster.</summary>
+    /// <summary>Reports each config to code outside the cluster.</summary>
     private sealed class Observer(Seen seen) : IReactor, IDisposable
     {
         public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Config];

@@ -164,7 +164,7 @@ public sealed class FeatureApiTests
         AssertDegraded(world.Leader, "controller 'filler' of feature 'notes'");
         world.Await(world.Context.SubmitAsync("test", static tx => tx.Remove<Resource>("controller-bug")));
 
-        // A controller stays in health until it has been quiet for a minute.
+        // A controller's problem is reported until the controller has been quiet for a minute.
         world.RunFor(65);
 
         Assert.Empty(world.Leader.Node.Manager!.ExtensionProblems);

@@ -11,7 +11,7 @@ using Swarm.Hosting.Secrets;
 
 namespace Swarm.Hosting.Tests.Secrets;
 
-/// <summary>Calls a small plugin with a real socket.</summary>
+/// <summary>Calls a small plugin over a real socket.</summary>
 public sealed class SecretPluginsTests : IDisposable
 {
     private static readonly SecretSpec Secret = new()

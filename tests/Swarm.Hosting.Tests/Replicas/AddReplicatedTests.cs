@@ -12,7 +12,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Work;
 
-/// <summary>Tests background services that run as tasks of the cluster, and what a new version of the program does.</summary>
+/// <summary>Tests background services that run as cluster tasks, and what happens when a new application version is deployed.</summary>
 public sealed class AddReplicatedTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -68,7 +68,7 @@ public sealed class AddReplicatedTests : IDisposable
             node => node.AddReplicated<Broken>("broken", configure: static service => service.NeverRestart()),
             async client =>
             {
-                // The work runs for a moment before it fails.
+                // The work runs briefly before it fails.
                 var options = new ServiceWaitOptions { StableFor = TestLimits.Hang };
                 Service service = await client.Services.ResolveAsync("broken", TestContext.Current.CancellationToken);
                 SwarmException e = await Assert.ThrowsAsync<SwarmException>(() =>

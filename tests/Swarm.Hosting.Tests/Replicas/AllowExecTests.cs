@@ -6,7 +6,7 @@ using Swarm.Jobs;
 
 namespace Swarm.Hosting.Tests.Work;
 
-/// <summary>Tests requests to start programs in the tasks of a real node: from the client through the manager to the agent, and back.</summary>
+/// <summary>Tests exec requests to tasks on a real node, from the client through the manager to the agent and back.</summary>
 public sealed class AllowExecTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

@@ -6,7 +6,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests.Work;
 
-/// <summary>Tests which declaration of a service wins.</summary>
+/// <summary>Tests which service declaration wins.</summary>
 public sealed class ServiceDeclarationTests
 {
     [Theory]
@@ -69,7 +69,7 @@ public sealed class ServiceDeclarationTests
     {
         ServiceSpec stored = Declare(before, 3).CreateSpec(new ApplicationStart(DateTimeOffset.UnixEpoch.AddHours(1), true, isDevelopment));
 
-        // The clock of this host is one hour late.
+        // This host's clock is an hour behind.
         Assert.Equal(
             expected,
             Declare(version, replicas).Replaces(stored, new ApplicationStart(DateTimeOffset.UnixEpoch, true, isDevelopment))

@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Sharing;
 
-/// <summary>Tests <c>AddSharedConfig</c>. The comments name reports about other providers.</summary>
+/// <summary>Tests <c>AddSharedConfig</c>. The comments cite bug reports against other providers.</summary>
 public sealed class SharedConfigTests
 {
     private readonly ConcurrentQueue<string> _log = new();
@@ -30,7 +30,7 @@ public sealed class SharedConfigTests
 
         await SetAsync(cluster, "red");
 
-        // This is the call of 'swarmctl config update'.
+        // This is the call that 'swarmctl config update' makes.
         await cluster.Client.Configs.CreateVersionAsync("flags", ByteString.CopyFromUtf8(Json("blue")));
         await cluster.SettleAsync();
 

@@ -18,7 +18,7 @@ using Secret = Swarm.Api.Objects.Secret;
 
 namespace Swarm.Hosting.Tests.Sharing;
 
-/// <summary>Tests <c>AddSharedDataProtection</c> with virtual time. The comments name reports about other key stores.</summary>
+/// <summary>Tests <c>AddSharedDataProtection</c> in virtual time. The comments cite bug reports against other key stores.</summary>
 public sealed class SharedKeysTests
 {
     private readonly ConcurrentQueue<string> _log = new();
@@ -65,7 +65,7 @@ public sealed class SharedKeysTests
         AssertShared(cluster.Nodes);
     }
 
-    // aspnet/DataProtection#233, dotnet/aspnetcore#30752. The clock stands still, so a call that waits for the cluster would hang.
+    // aspnet/DataProtection#233, dotnet/aspnetcore#30752. The clock is frozen, so a call that waits for the cluster would hang.
     [Fact]
     [Slow]
     public async Task Quorum_IsLost_LoginsWork_AlsoAfterARestart()
@@ -238,7 +238,7 @@ public sealed class SharedKeysTests
     private static void AssertShared(IReadOnlyList<TestClusterNode> nodes) =>
         Assert.All(nodes, from => Assert.All(nodes, to => Assert.Equal("ann", Of(to).Unprotect(Of(from).Protect("ann")))));
 
-    // The key manager blocks, and needs the clock.
+    // The key manager blocks, and needs the clock to advance.
     private static async Task ManageAsync(TestCluster cluster, Action<IKeyManager> change)
     {
         Task changed = Task.Run(() => change(cluster.Nodes[^1].Get<IKeyManager>()));

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Options;
 
 namespace Swarm.Hosting.Tests.Sharing;
 
-/// <summary>Tests logins with cookies, on nodes with real sockets and directories.</summary>
+/// <summary>Tests cookie logins on nodes with real sockets and directories.</summary>
 public sealed class SharedLoginTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -73,7 +73,7 @@ public sealed class SharedLoginTests : IDisposable
         builder.Logging.ClearProviders();
         builder.WebHost.UseTestServer();
 
-        // This adds the hosted service of Data Protection before that of the node.
+        // This registers the Data Protection hosted service before the node's.
         builder.Services.AddAuthentication().AddCookie();
         configure?.Invoke(builder.Services);
         builder

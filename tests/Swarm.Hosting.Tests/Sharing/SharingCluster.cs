@@ -9,7 +9,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Sharing;
 
-/// <summary>Starts and examines a cluster with virtual time. Its last node is a worker.</summary>
+/// <summary>Starts and inspects a cluster in virtual time. Its last node is a worker.</summary>
 internal static class SharingCluster
 {
     public static Task<TestCluster> StartAsync(
@@ -38,10 +38,10 @@ internal static class SharingCluster
 
     public static Secret[] GetKeys(this TestCluster cluster) => [.. cluster.State.All<Secret>().Where(static s => s.Internal)];
 
-    /// <summary>Lets less time pass than a long poll needs. So a test notices a change that is not pushed.</summary>
+    /// <summary>Advances time by less than a long poll takes, so that a test fails if a change is not pushed.</summary>
     public static Task SettleAsync(this TestCluster cluster) => cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
 
-    /// <summary>Kills the second and the third manager, and waits until all others have noticed this.</summary>
+    /// <summary>Kills the second and third managers, and waits until all other nodes have noticed.</summary>
     public static async Task LoseQuorumAsync(this TestCluster cluster)
     {
         await cluster.KillAsync(cluster.Nodes[1]);

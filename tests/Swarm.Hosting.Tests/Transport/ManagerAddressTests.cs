@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests managers that start again with another address.</summary>
+/// <summary>Tests managers that restart with a different address.</summary>
 public sealed class ManagerAddressTests : IDisposable
 {
     private readonly NodeWorld _world = new();
@@ -53,7 +53,7 @@ public sealed class ManagerAddressTests : IDisposable
                 return moved.Manager!.Writer.IsLeading;
             });
 
-            // The leader can reach this manager. But this manager knows only the old address of the leader, so the leader receives no responses.
+            // The leader can reach this manager, but gets no responses because the manager knows only the leader's old address.
             SwarmNode again = await _world.StartAsync(machines[2]);
 
             await _world.WaitUntilAsync(

@@ -4,14 +4,14 @@ using Swarm.Unix.Internal;
 
 namespace Swarm.Install.Tests;
 
-/// <summary>A real Kubernetes of <c>eng/labs/kube-lab.sh</c>. Its DNS keeps each response for 30 s.</summary>
+/// <summary>A real Kubernetes cluster from <c>eng/labs/kube-lab.sh</c>. Its DNS caches responses for 30 s.</summary>
 internal sealed class KubernetesLab : IAsyncDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-kube-").FullName;
 
     private KubernetesLab()
     {
-        // Each request has its own connection, so the service selects a pod each time.
+        // Each request uses a new connection, so the service picks a pod every time.
         var handler = new SocketsHttpHandler
         {
             ConnectCallback = ConnectAsync,
@@ -21,10 +21,10 @@ internal sealed class KubernetesLab : IAsyncDisposable
         Http = new HttpClient(handler) { Timeout = TimeSpan.FromSeconds(60) };
     }
 
-    /// <summary>Gets a client that reaches the pods and the services.</summary>
+    /// <summary>Gets a client that can reach pods and services.</summary>
     public HttpClient Http { get; }
 
-    /// <summary>Gets the folder with the output of all containers.</summary>
+    /// <summary>Gets the folder with the logs of all containers.</summary>
     public string PodLogs => Path.Combine(Folder, "log", "pods");
 
     private string Folder => Path.Combine(_home, "lab");
@@ -44,7 +44,7 @@ internal sealed class KubernetesLab : IAsyncDisposable
         }
     }
 
-    /// <summary>Runs a command of <c>eng/labs/kube-lab.sh</c>.</summary>
+    /// <summary>Runs an <c>eng/labs/kube-lab.sh</c> command.</summary>
     public Task<ToolResult> ControlAsync(params string[] arguments) =>
         Tool.RunLongProgramAsync(
             Path.Combine(Tool.Root, "eng", "labs", "kube-lab.sh"),

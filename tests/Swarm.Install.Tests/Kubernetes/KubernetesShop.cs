@@ -7,7 +7,9 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Install.Tests;
 
-/// <summary>The sample Shop in a <see cref="KubernetesLab"/>, with the manifest of the template, and with customers who never repeat a request.</summary>
+/// <summary>
+/// The Shop sample in a <see cref="KubernetesLab"/>, deployed with the template's manifest, and customers that never retry a request.
+/// </summary>
 internal sealed partial class KubernetesShop : IAsyncDisposable
 {
     private const string Image = """
@@ -16,7 +18,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
                   args: [--urls, "http://*:8080", --Swarm:StateDirectory, /home/app/swarm, --Lab:Events, /dev/null, --Lab:Knobs, /none, --Logging:Console:FormatterName, simple, --Logging:Console:FormatterOptions:SingleLine, "true"]
         """;
 
-    // Each call of kubectl needs much CPU, which the pods then lack.
+    // Each kubectl call uses a lot of CPU, at the pods' expense.
     private const string Pause = "sleep 1";
 
     private static readonly TimeSpan RequestInterval = TimeSpan.FromMilliseconds(100);
@@ -48,10 +50,10 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
 
     public string Log => WithOutput(static output => string.Join('\n', output.Log));
 
-    /// <summary>Gets the manifest of the template.</summary>
+    /// <summary>Gets the template's manifest.</summary>
     public static string Deployment => File.ReadAllText(Path.Combine(Tool.Root, "templates", "swarm-app", "kubernetes.yaml"));
 
-    /// <summary>Gets the manifest of the template, in which the StatefulSet of the page replaces the Deployment, and five volumes.</summary>
+    /// <summary>Gets the template's manifest with the guide's StatefulSet in place of the Deployment, plus five volumes.</summary>
     public static string StatefulSet
     {
         get
@@ -113,7 +115,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         }
     }
 
-    /// <summary>Adds the tenants. From then on, each second brings ten orders, and ten requests that go to the owner of a tenant.</summary>
+    /// <summary>Adds the tenants, then sends ten orders and ten requests to a tenant's owner every second.</summary>
     public async Task OpenAsync(int pods = 3)
     {
         await WaitForPodsAsync(pods);
@@ -128,7 +130,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         _requests = SendRequestsAsync();
     }
 
-    /// <summary>Runs commands, and waits until the cluster consists of a number of ready pods.</summary>
+    /// <summary>Runs commands, and waits until the cluster consists of the given number of ready pods.</summary>
     public async Task ChangeAsync(string script, int pods = 3)
     {
         await Lab.RunAsync(script);
@@ -146,7 +148,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     public async Task<string[]> GetPodsAsync() =>
         (await Lab.RunAsync($"{Pause}; kubectl get pods -o jsonpath={{..metadata.name}}")).Split(' ');
 
-    /// <summary>Gets the last pod that has started to lead.</summary>
+    /// <summary>Gets the pod that most recently became the leader.</summary>
     public string FindLeader() =>
         WithOutput(static output =>
             output
@@ -159,7 +161,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     public Task<string> SwarmctlAsync(string pod, string arguments) =>
         Lab.RunAsync($"kubectl exec {pod} -- /usr/share/dotnet/dotnet /app/1/swarmctl.dll --socket /home/app/swarm/swarm.sock {arguments}");
 
-    /// <summary>Sends a signal to the programs of pods.</summary>
+    /// <summary>Sends a signal to the pods' processes.</summary>
     public Task SignalAsync(string signal, string[] pods) =>
         Lab.RunAsync(
             $$"""
@@ -169,7 +171,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
             """
         );
 
-    /// <summary>Sends SIGKILL to the programs of pods, and then deletes these pods.</summary>
+    /// <summary>Sends SIGKILL to the pods' processes, and then deletes the pods.</summary>
     public async Task KillAsync(params string[] pods)
     {
         await SignalAsync("SIGKILL", pods);
@@ -181,11 +183,11 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         await Lab.RunAsync($"kubectl delete pods --force --ignore-not-found {string.Join(' ', pods)}");
     }
 
-    /// <summary>Gets the response of a pod, also with an error status. Empty if it does not respond.</summary>
+    /// <summary>Gets a pod's response, even if it has an error status. Empty if the pod does not respond.</summary>
     public async Task<string> GetFromPodAsync(string pod, string path) =>
         await GetAsync($"http://{await Lab.RunAsync($"kubectl get pod {pod} -o jsonpath={{.status.podIP}}")}:8080/{path}");
 
-    /// <summary>Gets the response of the service, also with an error status. Empty if it does not respond.</summary>
+    /// <summary>Gets the service's response, even if it has an error status. Empty if the service does not respond.</summary>
     public async Task<string> GetAsync(string path)
     {
         try
@@ -204,7 +206,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     public Task UntilAsync(string what, Func<Task<bool>> condition) =>
         Eventually.TrueAsync(what, condition, async () => $"{await Lab.RunAsync("kubectl get pods -o wide")}\n{LastLog}");
 
-    /// <summary>Stops the customers. Checks that each accepted order has got its mail, and that no tenant has had two owners.</summary>
+    /// <summary>Stops the customers, and checks that every accepted order got its email and that no tenant ever had two owners.</summary>
     /// <param name="allowsFailedRequests">True if pods were killed.</param>
     public async Task CloseAsync(bool allowsFailedRequests = false)
     {

@@ -2,7 +2,8 @@
 namespace Swarm.Install.Tests;
 
 /// <summary>
-/// Runs the sample Shop in a real Kubernetes, under load. Each test prints its figures, and keeps the log of all pods in artifacts/test-logs.
+/// Runs the Shop sample under load in a real Kubernetes cluster. Each test prints its measurements, and saves all pod logs in
+/// artifacts/test-logs.
 /// </summary>
 [Needs(TestMachine.Root, "micromamba", "/sys/fs/cgroup/memory")]
 public sealed class KubernetesTests
@@ -48,7 +49,7 @@ public sealed class KubernetesTests
         await shop.CloseAsync();
         Assert.Equal("500m 500m 500m", await shop.Lab.RunAsync("kubectl get pods -o jsonpath={..spec..limits.cpu}"));
 
-        // For the probes, a paused process is the same as one without a free thread.
+        // To the probes, a paused process looks the same as one with a starved thread pool.
         string[] pods = await shop.GetPodsAsync();
         await shop.SignalAsync("SIGSTOP", pods);
         await shop.Lab.RunAsync("sleep 75");
@@ -149,7 +150,7 @@ public sealed class KubernetesTests
         await shop.WaitForPodsAsync(3);
         await AssertNodesAsync(shop, 3);
 
-        // Only the leader is sure to have each accepted order.
+        // Only the leader is guaranteed to have every accepted order.
         string survivor = shop.FindLeader();
         await shop.KillAsync([.. (await shop.GetPodsAsync()).Except([survivor])]);
         await shop.UntilAsync("the log says what to do", () =>
@@ -201,7 +202,7 @@ public sealed class KubernetesTests
         );
     }
 
-    // A join that was interrupted leaves a node without a name, for longer than this test waits.
+    // An interrupted join leaves an unnamed node behind for longer than this test waits.
     private static Task AssertNodesAsync(KubernetesShop shop, int count) =>
         shop.UntilAsync("only the present pods are nodes", async () =>
             (await shop.SwarmctlAsync(shop.FindLeader(), "node ls")).AsSpan().Count(" shop-") == count

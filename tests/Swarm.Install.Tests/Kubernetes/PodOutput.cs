@@ -4,18 +4,18 @@ using System.Text;
 
 namespace Swarm.Install.Tests;
 
-/// <summary>Gives the output of all containers of the shop to a journal. Not thread-safe.</summary>
-/// <param name="folder">The folder in which the kubelet keeps the output.</param>
+/// <summary>Feeds the output of all the shop's containers to a journal. Not thread-safe.</summary>
+/// <param name="folder">The folder in which the kubelet stores container logs.</param>
 /// <param name="journal">Receives the lines. Each container is a host.</param>
 internal sealed class PodOutput(string folder, ShopJournal journal) : IDisposable
 {
-    // The kubelet deletes a file with its pod. An open file stays readable.
+    // The kubelet deletes a log file along with its pod, but an open file stays readable.
     private readonly Dictionary<string, Container> _containers = [];
 
-    /// <summary>Gets all lines that are not about tenants and mails.</summary>
+    /// <summary>Gets all lines that are not about tenants or emails.</summary>
     public List<string> Log { get; } = [];
 
-    /// <summary>Gets the number of tenants that run.</summary>
+    /// <summary>Gets the number of running tenants.</summary>
     public int Tenants => _containers.Values.Sum(container => journal.CountTenants(container.Host));
 
     public void Read()
@@ -30,7 +30,7 @@ internal sealed class PodOutput(string folder, ShopJournal journal) : IDisposabl
         }
         catch (Exception e) when (e is DirectoryNotFoundException or FileNotFoundException)
         {
-            // A pod was deleted just now. The next call finds the other files.
+            // A pod was just deleted. The next call picks up the remaining files.
         }
 
         foreach (Container container in _containers.Values)
@@ -48,7 +48,7 @@ internal sealed class PodOutput(string folder, ShopJournal journal) : IDisposabl
         }
     }
 
-    /// <summary>Records that the current program of a pod was killed.</summary>
+    /// <summary>Records that a pod's current process was killed.</summary>
     public void OnKilled(string pod)
     {
         long time = Stopwatch.GetTimestamp();

@@ -3,7 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Packages.Tests;
 
-/// <summary>Pastes the commands of docs/tutorials/dotnet.md into one shell, in a network of its own, because the page has fixed ports.</summary>
+/// <summary>
+/// Pastes the commands in docs/tutorials/dotnet.md into one shell. It gets its own network namespace because the tutorial uses fixed ports.
+/// </summary>
 [Collection(PackedPackages.Name)]
 [Needs(TestMachine.Root, "curl", "ip")]
 public sealed partial class DotnetTutorialTests(PackedPackages packages)
@@ -20,7 +22,7 @@ public sealed partial class DotnetTutorialTests(PackedPackages packages)
             .Replace("~/Shop", Path.Combine(packages.Home, "Shop"), StringComparison.Ordinal)
             .Replace(" --prerelease", $" --version {PackedPackages.Version}", StringComparison.Ordinal);
 
-        // All processes end with the shell.
+        // All processes exit with the shell.
         ToolResult result = await packages.RunAsync(
             "unshare --net --pid --fork --mount-proc bash -ec \"$0\"",
             "ip link set lo up\n" + script

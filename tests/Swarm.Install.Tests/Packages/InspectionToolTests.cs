@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Packages.Tests;
 
-/// <summary>Runs the migration of the page with Entity Framework Core, and the tools that start an application for another purpose.</summary>
+/// <summary>Runs the guide's Entity Framework Core migration, and other tools that start an application for their own purposes.</summary>
 [Collection(PackedPackages.Name)]
 [Level(TestLevel.Long)]
 public sealed partial class InspectionToolTests(PackedPackages packages)
@@ -36,7 +36,7 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
 
         """;
 
-    // Interceptors often need the queue, so the tools of EF Core create the node, too.
+    // Interceptors often depend on the queue, so the EF Core tools create the node too.
     private const string Classes = """
 
         public record Order(int Id);

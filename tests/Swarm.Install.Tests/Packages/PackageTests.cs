@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Packages.Tests;
 
-/// <summary>Tests what NuGet and debuggers show of the packages.</summary>
+/// <summary>Tests how the packages appear in NuGet and in debuggers.</summary>
 [Collection(PackedPackages.Name)]
 public sealed partial class PackageTests(PackedPackages packages)
 {
@@ -47,7 +47,7 @@ public sealed partial class PackageTests(PackedPackages packages)
             Assert.StartsWith("Acme.Cluster.", Path.GetFileName(f), StringComparison.Ordinal)
         );
 
-        // NuGet imports only the file that has the id of the package.
+        // NuGet only imports the file that is named after the package ID.
         string docker = Path.Combine(folder, $"Acme.Cluster.Runtime.Docker.{PackedPackages.Version}.nupkg");
         Assert.NotEmpty(PackedPackages.Read(docker, "buildTransitive/Acme.Cluster.Runtime.Docker.targets"));
     }

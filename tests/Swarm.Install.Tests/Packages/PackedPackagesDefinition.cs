@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Packages.Tests;
 
-// xunit finds only the collections of the assembly that it runs.
+// xunit only discovers collection definitions in the assembly under test.
 [CollectionDefinition(PackedPackages.Name)]
 public sealed class PackedPackagesDefinition : ICollectionFixture<PackedPackages>;

@@ -4,7 +4,7 @@ using Swarm.Install.Tests;
 
 namespace Swarm.Packages.Tests;
 
-/// <summary>Runs the commands in the README of a new application, with its files as they are.</summary>
+/// <summary>Runs the commands in a new application's README, with its files unmodified.</summary>
 [Collection(PackedPackages.Name)]
 public sealed class TemplateDeploymentTests(PackedPackages packages)
 {
@@ -61,7 +61,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
 
         Assert.Matches("stored: .*reminder-7", result.Succeeded().Output);
 
-        // The runtime has waited for a profiler, before Main. SIGTERM gives 143, and the kill after the grace period gives 137.
+        // The runtime was waiting for a profiler before Main. SIGTERM gives exit code 143, whereas a kill after the grace period gives 137.
         Assert.Contains("exit code: 143", result.Output, StringComparison.Ordinal);
     }
 
@@ -70,7 +70,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
     {
         string app = await packages.CreateApplicationAsync("Aspired", "--aspire");
 
-        // The build of this repository has not stored the packages of an AppHost.
+        // Building this repository doesn't cache the packages that an AppHost needs.
         await packages.RunAsync("cd \"$0\" && RestoreAdditionalProjectSources=$RestoreSources RestoreSources= dotnet build", app);
         await using NodeProcess appHost = NodeProcess.StartProgram(
             "bash",
@@ -104,7 +104,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
     private static string ReadSection(string page, string section) =>
         File.ReadAllText(page).Split($"## {section}\n")[1].Split("```sh\n")[1].Split("```")[0];
 
-    // Aspire selects the ports, and shows them only in its dashboard.
+    // Aspire picks the ports, and only shows them in its dashboard.
     private static string[] FindHosts(string app) =>
         [
             .. Directory
@@ -127,7 +127,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
         }
     }
 
-    // The base image is not that of Microsoft, and the result is a file. Nothing else differs from the README.
+    // This differs from the README in two ways only: the base image isn't Microsoft's, and the output is a file.
     private async Task<string> CreateImageAsync(string name)
     {
         string app = await packages.CreateApplicationAsync(name);

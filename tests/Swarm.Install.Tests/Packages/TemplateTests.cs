@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Packages.Tests;
 
-/// <summary>Tests the templates for <c>dotnet new</c> as a developer uses them, with the packages of this repository.</summary>
+/// <summary>Tests the <c>dotnet new</c> templates the way a developer uses them, with this repository's packages.</summary>
 [Collection(PackedPackages.Name)]
 [Level(TestLevel.Smoke)]
 public sealed class TemplateTests(PackedPackages packages)
 {
-    // In C#, this name needs another form: my_shop.
+    // This name isn't a valid C# identifier, so it has to become my_shop.
     private const string Name = "my-shop";
 
     [Fact]

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Swarm.Packages.Tests;
 
-/// <summary>Tests the .NET tool as a user installs it.</summary>
+/// <summary>Tests the .NET tool the way a user installs it.</summary>
 [Collection(PackedPackages.Name)]
 [Level(TestLevel.Smoke)]
 public sealed class ToolTests(PackedPackages packages)
@@ -14,7 +14,7 @@ public sealed class ToolTests(PackedPackages packages)
         string folder = Path.Combine(packages.Home, "tools");
         var environment = new Dictionary<string, string>(PackedPackages.Variables)
         {
-            // Nothing remains on this machine.
+            // Leave nothing behind on this machine.
             ["DOTNET_CLI_HOME"] = Path.Combine(packages.Home, "dotnet-tools"),
             ["NUGET_PACKAGES"] = Path.Combine(packages.Home, "tool-cache"),
             ["DOTNET_SKIP_FIRST_TIME_EXPERIENCE"] = "1",

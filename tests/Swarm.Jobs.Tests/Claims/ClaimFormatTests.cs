@@ -83,7 +83,7 @@ public sealed class ClaimFormatTests : IDisposable
             },
         ];
 
-        // No host follows this lease, so only the commands change its claims.
+        // No host acts on this lease, so only the commands change its claims.
         Write(tx =>
             ClaimRecords.Write(
                 tx,

@@ -40,7 +40,7 @@ public sealed class ClaimRunnerTests
         Assert.DoesNotContain(log.Lines, static l => l.Contains("does not support this version's leases", StringComparison.Ordinal));
     }
 
-    // The leader can already have given work to this lease.
+    // The leader may already have assigned work to this lease.
     [Theory]
     [InlineData(StatusCode.OK)]
     [InlineData(StatusCode.Unavailable)]
@@ -60,7 +60,7 @@ public sealed class ClaimRunnerTests
         Assert.True(manager.Requests[^1].Release);
     }
 
-    // Requests a lease for one minute.
+    // Runs a node that requests a lease, for one simulated minute.
     private static LogRecorder Run(params ServerServiceDefinition[] services)
     {
         var log = new LogRecorder();

@@ -3,7 +3,9 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Runs <see cref="SimulatedShop"/> through short faults, around the end of a lease. The simulation of hosts adds the slower faults.</summary>
+/// <summary>
+/// Runs <see cref="SimulatedShop"/> under short faults around lease expiry. The host simulation covers the slower faults.
+/// </summary>
 public sealed class ClaimSimulationTests
 {
     private enum Fault

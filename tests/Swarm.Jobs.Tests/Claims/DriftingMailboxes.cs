@@ -3,8 +3,8 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Gives the mailboxes of a simulated host a clock that is too fast or too slow.</summary>
-/// <param name="speed">The speed of the clock. 1 is correct.</param>
+/// <summary>Gives a simulated host's mailboxes a clock that runs fast or slow.</summary>
+/// <param name="speed">The clock rate, where 1 is accurate.</param>
 internal sealed class DriftingMailboxes(IMailboxFactory host, double speed) : IMailboxFactory
 {
     public TimeProvider Time { get; } = new DriftingTime(host.Time, speed);

@@ -8,7 +8,7 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests handlers, keys and jobs with unusual mistakes.</summary>
+/// <summary>Tests handlers, keys and jobs with unusual bugs.</summary>
 public sealed class FaultyCodeTests : IDisposable
 {
     private readonly ClaimWorld _world = new();

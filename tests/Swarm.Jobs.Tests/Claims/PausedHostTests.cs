@@ -9,7 +9,9 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Pauses the process of a host during a job. This process is the test program: it runs the same test, with a variable.</summary>
+/// <summary>
+/// Pauses a host process during a job. That process is the test executable, running the same test with an environment variable set.
+/// </summary>
 [Level(TestLevel.Long)]
 [Needs("kill")]
 public sealed class PausedHostTests : IDisposable
@@ -127,7 +129,7 @@ public sealed class PausedHostTests : IDisposable
         Assert.Equal(0, kill.ExitCode);
     }
 
-    // The attempt ignores its token, like code that is paused between a check and its write. The host ends with its input.
+    // The attempt ignores its token, like code that is paused between a check and a write. The host stops when its standard input closes.
     private async Task RunOldHostAsync(string home)
     {
         Task resumed = Task.Run(Console.ReadLine);

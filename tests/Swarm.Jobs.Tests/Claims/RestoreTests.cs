@@ -12,7 +12,7 @@ using Swarm.Manager;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests the restore of a backup into an application that has started, and has declared its own work. All times are simulated.</summary>
+/// <summary>Tests restoring a backup into a running application that has declared its own work, in simulated time.</summary>
 public sealed class RestoreTests : IDisposable
 {
     private const int Shards = 3;
@@ -225,7 +225,7 @@ public sealed class RestoreTests : IDisposable
         world.RunFor(2);
     }
 
-    // No host runs containers, so these services only exist.
+    // No host runs containers, so these services are stored but never run.
     private static async Task CreateObjectsAsync(Caller caller, SeededRandom random)
     {
         SwarmClient client = caller.Node.Client;
@@ -299,7 +299,7 @@ public sealed class RestoreTests : IDisposable
             $"{world.State.All<ClusterTask>().Count(static task => task is { DesiredState: Api.TaskState.Running, Status.State: Api.TaskState.Running })} replicas",
         ];
 
-    // Jobs of different groups can overtake each other on several hosts.
+    // With several hosts, jobs in different groups can overtake each other.
     private static string[] RunAll(ClaimWorld world)
     {
         Dictionary<string, string> groups = world

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests a leader whose clock differs from those of the other managers. All times are simulated.</summary>
+/// <summary>Tests a leader whose clock differs from the other managers' clocks, in simulated time.</summary>
 public sealed class WrongClockTests : IDisposable
 {
     private readonly ClaimWorld _world = new();

@@ -12,7 +12,7 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Calls the owners of keys with real web servers.</summary>
+/// <summary>Calls key owners through real web servers.</summary>
 public sealed class KeyOwnerHttpTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -140,7 +140,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
     [InlineData("http://unix:/run/app.sock", 0, " ")]
     public void Port_IsSelectedFromTheAddresses(string addresses, int option, string expected)
     {
-        // ASP.NET Core accepts the path of a socket only in the form of this system.
+        // ASP.NET Core accepts a socket path only in the current platform's format.
         string socket = OperatingSystem.IsWindows() ? "/c:/app.sock" : "/run/app.sock";
 
         WebEndpoint? selected = LocalWebServer.Select(
@@ -181,7 +181,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
         app.Map("/redirects", () => Results.Redirect($"http://127.0.0.1:1/{Interlocked.Increment(ref _calls)}", preserveMethod: true));
         app.Map("/breaks", (HttpContext http) =>
         {
-            // HttpClient itself repeats some jobs up to three times.
+            // HttpClient itself retries some requests up to three times.
             if (Interlocked.Increment(ref _calls) <= 6)
             {
                 http.Abort();
@@ -189,12 +189,12 @@ public sealed class KeyOwnerHttpTests : IDisposable
         });
         await app.StartAsync();
 
-        // A call waits for the lease of its host.
+        // The call waits until the host has a lease.
         await app.Services.GetRequiredService<IKeySet<Idle>>().ListAsync();
         return app;
     }
 
-    // A resilience handler is at this position. With the address of a host, its retries could not follow the key.
+    // Stands in for a resilience handler. If it saw a host's address, its retries could not follow the key.
     private sealed class RetryPosition : DelegatingHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

@@ -14,7 +14,7 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests keyed work on complete hosts. All times are simulated.</summary>
+/// <summary>Tests keyed work on full hosts, in simulated time.</summary>
 public sealed class KeyedWorkTests : IDisposable
 {
     private readonly ClaimWorld _world = new();
@@ -24,7 +24,7 @@ public sealed class KeyedWorkTests : IDisposable
 
     public void Dispose() => _world.Dispose();
 
-    // wolverine#3888: no healthy peer took the agents of a dead node. wolverine#3785: the last node got none.
+    // wolverine#3888: no healthy peer took over a dead node's agents. wolverine#3785: the last node got none.
     [Fact]
     public void HostIsKilled_ItsKeysRunAfterTheLease_AndSpreadWhenItReturns()
     {
@@ -39,7 +39,7 @@ public sealed class KeyedWorkTests : IDisposable
         Assert.Equal(("300 300 300", 1_500), (Loads, _world.Tenants.Count));
     }
 
-    // wolverine#3987: each pod that came or went moved the agents again.
+    // wolverine#3987: the agents moved again whenever a pod came or went.
     [Fact]
     public void RolloutWithNewHosts_StartsEachKeyOnce_WithShortGaps()
     {
@@ -63,7 +63,7 @@ public sealed class KeyedWorkTests : IDisposable
         );
     }
 
-    // wolverine#3750: agents that were still starting were placed again.
+    // wolverine#3750: agents that were still starting were reassigned.
     [Fact]
     public void SlowStarts_AreLimited_AndMoveNothing()
     {
@@ -80,7 +80,7 @@ public sealed class KeyedWorkTests : IDisposable
         Assert.Equal(12, _world.Tenants.Count);
     }
 
-    // wolverine#1116: after the lid of a laptop was closed, the cluster had no node.
+    // wolverine#1116: closing a laptop's lid left the cluster without a node.
     [Fact]
     public void OnlyHost_IsSuspended_ItsKeysContinue()
     {

@@ -3,7 +3,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests how many keys start in an interval of 100 ms. Here, no start waits for a thread.</summary>
+/// <summary>Tests how many keys start per 100 ms interval when no start has to wait for a thread.</summary>
 public sealed class StartThrottleTests
 {
     private readonly StartThrottle _pace = new();

@@ -8,7 +8,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests leader-only work in an application. <see cref="LeaseSimulationTests"/> has several nodes.</summary>
+/// <summary>Tests leader-only work in an application. <see cref="LeaseSimulationTests"/> covers multiple nodes.</summary>
 public sealed class AddLeaderOnlyTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

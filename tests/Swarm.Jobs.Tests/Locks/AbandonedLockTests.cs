@@ -3,7 +3,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests a lock that nobody disposes. All times are simulated.</summary>
+/// <summary>Tests a lock that is never disposed, in simulated time.</summary>
 public sealed class AbandonedLockTests
 {
     [Fact]

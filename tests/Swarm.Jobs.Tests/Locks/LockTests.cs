@@ -3,14 +3,14 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests locks on complete hosts. All times are simulated.</summary>
+/// <summary>Tests locks on full hosts, in simulated time.</summary>
 public sealed class LockTests : IDisposable
 {
     private readonly ClaimWorld _world = new();
 
     public void Dispose() => _world.Dispose();
 
-    // etcd#7483, etcd#5199: the order of the waiters, also after a lost connection.
+    // etcd#7483, etcd#5199: waiters must keep their order, even after a lost connection.
     [Fact]
     public void Waiters_GetTheLockInOrder_AlsoOnOneHost_AndAfterAnElection()
     {
@@ -48,7 +48,7 @@ public sealed class LockTests : IDisposable
         _world.Call(1, _ => first.DisposeAsync().AsTask());
     }
 
-    // etcd#11456, etcd#9921: the call returned a lock whose lease had ended during the wait.
+    // etcd#11456, etcd#9921: the call returned a lock whose lease had expired during the wait.
     [Fact]
     public void WaiterIsPaused_DoesNotGetALockThatHasExpired()
     {
@@ -67,7 +67,7 @@ public sealed class LockTests : IDisposable
         Assert.True(_world.Await(paused).FencingToken > held.FencingToken);
     }
 
-    // etcd#19597: it continued to wait without a lease.
+    // etcd#19597: the waiter kept waiting without a lease.
     [Fact]
     public void WaiterLosesItsNetwork_GetsAnError()
     {

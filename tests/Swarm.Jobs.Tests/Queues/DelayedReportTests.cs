@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs.Tests;
 
-/// <summary>The leader delays the success of a job by up to 30 ms. Nothing else of its host must wait for this. All times are simulated.</summary>
+/// <summary>
+/// The leader delays a job's success report by up to 30 ms, which must not hold up anything else on its host. Uses simulated time.
+/// </summary>
 public sealed class DelayedReportTests : IDisposable
 {
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(15);

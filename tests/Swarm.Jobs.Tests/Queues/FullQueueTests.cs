@@ -7,7 +7,7 @@ using Swarm.Hosting;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests the limits of queues, on hosts whose memory leaves 1 MiB for claims. All times are simulated.</summary>
+/// <summary>Tests queue limits in simulated time, on hosts with only 1 MiB of memory left for claims.</summary>
 public sealed class FullQueueTests : IDisposable
 {
     private const long Memory = 56L * 1024 * 1024;
@@ -196,7 +196,7 @@ public sealed class FullQueueTests : IDisposable
         Assert.Contains("0 failed use 0.6 MiB of 0.6 MiB", _world.Machines[0].Health.Description, StringComparison.Ordinal);
     }
 
-    // The table of the limits in the pages has these figures. .NET uses three quarters of the limit of a container.
+    // These figures match the limits table in the documentation. .NET uses three quarters of a container's memory limit.
     [Theory]
     [InlineData(256, 11, 4)]
     [InlineData(1024, 56, 22)]
@@ -249,7 +249,7 @@ public sealed class FullQueueTests : IDisposable
     [Fact]
     public void BackupOfAQueueThatIsFullOfResults_FitsIntoAClusterWithTheSameMemory()
     {
-        // All results together would be larger than the largest backup.
+        // Together, the results would exceed the maximum backup size.
         const int Count = 500;
         string result = new('x', 4_000);
         _world.OnMail = run => run.ReturnAsync(result);

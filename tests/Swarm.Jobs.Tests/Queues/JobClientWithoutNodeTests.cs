@@ -8,7 +8,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests a program that enqueues with a client file, over TLS.</summary>
+/// <summary>Tests an application that enqueues jobs over TLS with a client file.</summary>
 public sealed class JobClientWithoutNodeTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Counts what single jobs cost in a cluster that has time.</summary>
+/// <summary>Counts what individual jobs cost in an otherwise idle cluster.</summary>
 public sealed class JobCostTests(ITestOutputHelper output) : IDisposable
 {
     private const int Jobs = 100;

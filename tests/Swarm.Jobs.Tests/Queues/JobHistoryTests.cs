@@ -12,7 +12,7 @@ using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what the cluster remembers of jobs. The simulated time starts at midnight, UTC.</summary>
+/// <summary>Tests the job history. Simulated time starts at midnight UTC.</summary>
 public sealed class JobHistoryTests : IDisposable
 {
     private const long SmallMemory = 56L * 1024 * 1024;

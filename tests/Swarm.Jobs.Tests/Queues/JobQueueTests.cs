@@ -10,7 +10,7 @@ using ClaimAction = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests jobs on complete hosts. All times are simulated.</summary>
+/// <summary>Tests jobs on full hosts, in simulated time.</summary>
 public sealed class JobQueueTests : IDisposable
 {
     private const string Job = "job/mail";
@@ -151,7 +151,7 @@ public sealed class JobQueueTests : IDisposable
         Assert.NotEqual(_world.Mails[0].Host, _world.Mails[2].Host);
     }
 
-    // Hangfire#90, Hangfire.PostgreSql#130: a long job ran again after the invisibility timeout of 30 minutes.
+    // Hangfire#90, Hangfire.PostgreSql#130: a long job ran again after the 30-minute invisibility timeout.
     [Fact]
     public void LongJob_IsNotStartedAgain()
     {
@@ -165,7 +165,7 @@ public sealed class JobQueueTests : IDisposable
         Assert.Equal(JobState.Succeeded, Find("long").State);
     }
 
-    // Hangfire#859: it stayed in the state Processing. Hangfire#2380: with a manual retry, it ran twice at the same time.
+    // Hangfire#859: the job was stuck in Processing. Hangfire#2380: after a manual retry, it ran twice concurrently.
     [Fact]
     public void HostIsKilled_AndSomebodyRetries_TheJobRunsOnceMore()
     {
@@ -180,7 +180,7 @@ public sealed class JobQueueTests : IDisposable
         Assert.True(_world.Mails[1].Attempt.FencingToken > first.Attempt.FencingToken);
     }
 
-    // Hangfire.Mongo#307, Hangfire.Redis.StackExchange#135: the old attempt removed the job of the new one.
+    // Hangfire.Mongo#307, Hangfire.Redis.StackExchange#135: the old attempt removed the job while the new attempt was running it.
     [Fact]
     public void PausedHost_ReturnsWithAResult_WhichDoesNotEndTheNewAttempt()
     {
@@ -193,7 +193,7 @@ public sealed class JobQueueTests : IDisposable
         Assert.False(_world.Mails[1].Stop.IsCancellationRequested);
     }
 
-    // Hangfire.PostgreSql#352: it was not queued again after the stop of its worker.
+    // Hangfire.PostgreSql#352: the job was not requeued after its worker stopped.
     [Fact]
     public void HostStops_TheJobMovesAfterItsGrace_WithoutAFailure()
     {
@@ -397,7 +397,7 @@ public sealed class JobQueueTests : IDisposable
         _world.Start(hosts);
     }
 
-    // Only the two workers run jobs, so their faults start no election.
+    // Only the two workers run jobs, so their faults do not trigger an election.
     private MailRun StartOnWorker(Func<MailRun, Task> handle)
     {
         Start(queue: static queue => queue.Concurrency = 0);

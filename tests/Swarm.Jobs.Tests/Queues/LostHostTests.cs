@@ -9,7 +9,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what the loss of a host means for its jobs. All times are simulated.</summary>
+/// <summary>Tests what happens to a lost host's jobs, in simulated time.</summary>
 public sealed class LostHostTests : IDisposable
 {
     private readonly ClaimWorld _world = new() { OnMail = static run => run.WorkAsync(3_600) };
@@ -376,7 +376,7 @@ public sealed class LostHostTests : IDisposable
     [InlineData("nothing", 1)]
     public void HandlersOwnTimeout_CountsOnlyIfTheProcessCouldRun(string kind, int failures)
     {
-        // Hangfire#453: an own TaskCanceledException repeated a job for ever.
+        // Hangfire#453: a job that threw its own TaskCanceledException was retried forever.
         _world.OnMail = static async run =>
         {
             await run.WorkAsync(5);

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>The limits of queues protect a manager only if it keeps little more than the jobs that they count.</summary>
+/// <summary>Queue limits protect a manager only if it retains little more than the jobs that they count.</summary>
 public sealed class ManagerMemoryTests : IDisposable
 {
     private const long Memory = 192L * 1024 * 1024;
@@ -26,7 +26,7 @@ public sealed class ManagerMemoryTests : IDisposable
         _world.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
         _world.RunFor(10);
 
-        // The history of watches keeps the last changes.
+        // The watch history retains the most recent changes.
         EnqueueLargeJobs();
         _world.RunFor(10);
         GC.Collect();

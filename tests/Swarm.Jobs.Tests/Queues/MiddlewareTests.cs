@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what surrounds an enqueue and a handler.</summary>
+/// <summary>Tests middleware around enqueue calls and handlers.</summary>
 public sealed class MiddlewareTests : IDisposable
 {
     private readonly List<string> _steps = [];
@@ -156,7 +156,7 @@ public sealed class MiddlewareTests : IDisposable
 
     private sealed class LetterHandler(ClaimWorld world, SimulatedMachine host, Session session, CurrentJob current) : IJobHandler<Letter>
     {
-        // The middleware has run before the handler is created.
+        // The middleware runs before the handler is created.
         private readonly string _tenant = session.Tenant;
 
         public Task HandleAsync(Letter job, JobAttempt attempt, CancellationToken cancellationToken) =>

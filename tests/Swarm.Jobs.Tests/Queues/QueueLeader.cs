@@ -8,7 +8,7 @@ using Swarm.Testing;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>The real store, commands and controller of a leader. The test plays the hosts, whose leases never expire.</summary>
+/// <summary>A leader's real store, commands and controller. The test plays the hosts, whose leases never expire.</summary>
 internal sealed class QueueLeader : IDisposable
 {
     private readonly SimulationLoop _loop;

@@ -12,7 +12,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what a simulation does not have: threads, scopes of the log, and the configuration.</summary>
+/// <summary>Tests what simulations lack: threads, logging scopes and configuration.</summary>
 public sealed class RealHostJobTests : IDisposable
 {
     private static readonly AsyncLocal<string?> Ambient = new();

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests that an id with a kind's current name finds a job that is stored under a former name.</summary>
+/// <summary>Tests that an ID with a kind's current name finds a job that is stored under a former name.</summary>
 public sealed class RenamedJobIdTests : IDisposable
 {
     private const string Id = "mail:k";

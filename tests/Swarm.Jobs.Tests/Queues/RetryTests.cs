@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what happens after an attempt that has not succeeded.</summary>
+/// <summary>Tests what happens after an unsuccessful attempt.</summary>
 public sealed class RetryTests : IDisposable
 {
     private readonly ClaimWorld _world = new();

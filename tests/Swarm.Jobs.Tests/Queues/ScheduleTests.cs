@@ -7,7 +7,7 @@ using Swarm.Manager;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests schedules that are set at run time. The simulated time starts at midnight, UTC.</summary>
+/// <summary>Tests schedules that are set at run time. Simulated time starts at midnight UTC.</summary>
 public sealed class ScheduleTests : IDisposable
 {
     private readonly ClaimWorld _world = new();

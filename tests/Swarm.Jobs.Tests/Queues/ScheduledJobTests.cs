@@ -9,7 +9,7 @@ using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests scheduled jobs on complete hosts. The simulated time starts at midnight, UTC.</summary>
+/// <summary>Tests recurring jobs on full hosts. Simulated time starts at midnight UTC.</summary>
 public sealed class ScheduledJobTests : IDisposable
 {
     private const string Job = "job/invoices";

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests what an enqueue does with a unique key that its job kind already has.</summary>
+/// <summary>Tests enqueuing a job whose unique key already exists for its kind.</summary>
 public sealed class UniqueJobTests : IDisposable
 {
     private readonly ClaimWorld _world = new();

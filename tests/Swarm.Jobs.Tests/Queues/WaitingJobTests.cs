@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests the reasons of jobs that wait, and the reports of those that would wait for ever. All times are simulated.</summary>
+/// <summary>Tests wait reasons, and how jobs that would wait forever are reported. Uses simulated time.</summary>
 public sealed class WaitingJobTests : IDisposable
 {
     private readonly ClaimWorld _world = new() { OnMail = static run => run.WorkAsync(3_600) };
@@ -33,7 +33,7 @@ public sealed class WaitingJobTests : IDisposable
         Task<JobResult> wait = _world.Begin(Worker, static c => c.Manager.WaitAsync("mail:a"));
         _world.RunFor(1);
 
-        // A poll each 10 s would add 6 calls, each with a confirmation of the leadership.
+        // Polling every 10 s would add 6 calls, each with a leadership confirmation.
         Assert.InRange(CountMessages(), 0, idle + 20);
         _world.Await(wait);
         Assert.InRange((_world.Loop.Now - _world.Mails.Single().Started).TotalSeconds, 200, 200.1);

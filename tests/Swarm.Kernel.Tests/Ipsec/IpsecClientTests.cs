@@ -8,7 +8,7 @@ using Swarm.Networking.Netlink;
 namespace Swarm.Kernel.Tests.Ipsec;
 
 /// <summary>
-/// Tests the client with the IPsec of the kernel, in a separate network namespace. Compares the results with <c>ip xfrm</c>.
+/// Tests the client against the kernel's IPsec in a separate network namespace, and compares the results with <c>ip xfrm</c>.
 /// </summary>
 public sealed class IpsecClientTests : IDisposable
 {

@@ -6,7 +6,7 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Ipsec;
 
-/// <summary>Tests a VXLAN network between two hosts with the encryption of the kernel.</summary>
+/// <summary>Tests a VXLAN network between two hosts, encrypted by the kernel.</summary>
 public sealed class VxlanEncryptionTests
 {
     private static readonly VxlanKey[] Keys =
@@ -73,7 +73,7 @@ public sealed class VxlanEncryptionTests
         ];
         for (int step = 0; step < steps.Length; step++)
         {
-            // The hosts apply the change at different times and in different order.
+            // The hosts apply the change at different times and in varying order.
             hosts.Encrypt(step % 2, steps[step]);
             AwaitAnswers();
             hosts.Encrypt(1 - (step % 2), steps[step]);
@@ -133,7 +133,7 @@ public sealed class VxlanEncryptionTests
         hosts.Encrypt(0, Keys[0]);
         here.Send([3]);
 
-        // Packets keep their order, so the earlier packet was dropped.
+        // Packets arrive in order, so the earlier packet must have been dropped.
         Assert.Equal(3, Receive(there));
         Assert.Equal(
             [PacketRecorder.Udp, PacketRecorder.Udp, PacketRecorder.Esp],
@@ -181,7 +181,7 @@ public sealed class VxlanEncryptionTests
         hosts.Encrypt(0, Keys[0]);
         Exchange(here, there, [2]);
 
-        // Another cluster can use the same tag for a different key. Then the old associations must be replaced.
+        // Another cluster may use the same tag for a different key, in which case the old security associations must be replaced.
         var other = new VxlanKey(Keys[0].Tag, Keys[1].Value);
         Assert.Equal(4, hosts.Encryption(0, other).Apply(hosts.Ipsec[0]));
         here.Send([3]);

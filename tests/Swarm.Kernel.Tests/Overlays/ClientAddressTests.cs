@@ -15,7 +15,7 @@ using Host = Swarm.Tests.Overlays.OverlayHosts.Host;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
-/// Tests which address a task sees for the clients of a published port. Under Debian's User-Mode Linux, it is always the balancer's address.
+/// Tests which client address a task sees on a published port. Under Debian's User-Mode Linux, it is always the balancer's address.
 /// <c>eng/checks/kernel-tests.sh --own-kernel</c> runs these tests with IPVS and encryption.
 /// </summary>
 [Level(TestLevel.Long)]
@@ -53,7 +53,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
         await AssertSeenAsync(Client, WithTask, isKept: true);
         await AssertSeenAsync(WithTask, WithoutTask, isKept: true);
 
-        // The link to the host has the same addresses on all hosts, and a task must not get a reply directly from another task.
+        // The host link has the same addresses on every host, and a task must not get a reply directly from another task.
         await AssertSeenAsync(WithoutTask, WithoutTask, isKept: false);
         Assert.Equal("10.0.1.203", (await OverlayHosts.AskAsync(_task.Namespace, OverlayHosts.VirtualAddress)).Client);
     }
@@ -65,7 +65,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
         _hosts.Keys = [new VxlanKey(1, RandomNumberGenerator.GetBytes(16))];
         if (WithTask.Networking.Apply(_hosts.Desired(WithTask)).Failures is [NetlinkException { Errno: ProtocolNotSupported }])
         {
-            // This kernel has no ESP, so the network has no tunnel. The tasks of a host still work.
+            // This kernel has no ESP support, so the network has no tunnel. Tasks on the same host still work.
             await AssertSeenAsync(Client, WithTask, isKept: true);
             return;
         }
@@ -143,7 +143,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
             using var limit = new CancellationTokenSource(TestLimits.Hang);
             await socket.ConnectAsync(PortOf(WithoutTask, isIPv6), limit.Token);
 
-            // IPv6 loses the first large packets, until the client has learned the size of packets in the tunnel.
+            // IPv6 drops the first large packets, until the client has learned the tunnel's MTU.
             byte[] answer = new byte[200];
             int length = 0;
             while (length == 0)
@@ -155,7 +155,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
                 }
                 catch (SocketException e) when (e.SocketErrorCode == SocketError.MessageSize)
                 {
-                    // The kernel reports the new size in this way.
+                    // This is how the kernel reports the new MTU.
                 }
             }
 
@@ -180,7 +180,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
-        // The host of the task has an older version.
+        // The task's host runs an older version.
         _hosts.Change = n =>
             n.Endpoints.Count > 0
                 ? n
@@ -191,7 +191,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
 
-        // Only the host of the task has the new version.
+        // Only the task's host runs the new version.
         _hosts.Change = static n => n.Endpoints.Count > 0 ? Keep(n) : n;
         _hosts.Apply();
         await AssertSeenAsync(Client, WithoutTask, isKept: false);
@@ -230,7 +230,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
             await AssertSeenAsync(Client, WithoutTask, isKept: true);
         }
 
-        // Each connection counts once, on the host that has balanced it.
+        // Each connection is counted once, on the host that balanced it.
         Assert.Equal(0, WithTask.Networking.GetStatistics().Sum(static s => s.Connections));
     }
 
@@ -253,7 +253,7 @@ public sealed class ClientAddressTests : IAsyncDisposable
     {
         foreach ((bool isIPv6, bool isUdp) in Kinds())
         {
-            // Each request has a new port. Otherwise a UDP packet could belong to an earlier connection.
+            // Each request uses a new port. Otherwise, a UDP packet could be attributed to an earlier connection.
             using Socket socket = Bind(isIPv6, isUdp, ++_lastPort, client);
             Assert.Equal(
                 (_task.Name, Expected(client, called, isIPv6, isKept)),

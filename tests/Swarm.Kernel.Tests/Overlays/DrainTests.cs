@@ -43,8 +43,7 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
         Task watch = Task.Run(() => WatchAsync(clients));
         for (int turn = 0; turn < Turns; turn++)
         {
-            // A new task is connected and replaces the oldest task. The oldest task gets no new connections, and stops when its last
-            // connection ends.
+            // A new task is attached to replace the oldest one, which gets no new connections and stops when its last connection closes.
             HostTask old = _hosts.Tasks.First(static t => t.IsServing);
             HostTask next = _hosts.Start(1 + (turn % 2));
             next.IsServing = false;
@@ -69,7 +68,7 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
         output.WriteLine($"{answered} requests, {answered / clock.Elapsed.TotalSeconds:F0} a second, none failed");
     }
 
-    /// <summary>Completes when the clients stop. Fails with the first failed request.</summary>
+    /// <summary>Completes when the clients stop, and faults on the first failed request.</summary>
     private static async Task WatchAsync(RequestClient[] clients)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
@@ -90,15 +89,15 @@ public sealed class DrainTests(ITestOutputHelper output) : IAsyncDisposable
         NetworkNamespace from = isPublished ? _hosts.Hosts[1].Namespace : client.Namespace;
         from.Run(() =>
         {
-            // A client has 28,000 ports for one address. After a connection, its port is blocked for a minute, unless this setting is
-            // enabled.
+            // A client has 28,000 ports per address. Without this setting, each port stays in TIME_WAIT for a minute after its connection
+            // closes.
             File.WriteAllText("/proc/sys/net/ipv4/tcp_tw_reuse", "1");
             while (!stop.IsCancellationRequested)
             {
                 using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
                 asker.SendRequest(socket, target);
 
-                // Many real clients use a connection for several requests.
+                // Many real clients reuse a connection for several requests.
                 for (int more = 1; isKeptAlive && more < RequestsOfAConnection; more++)
                 {
                     asker.SendRequest(socket);

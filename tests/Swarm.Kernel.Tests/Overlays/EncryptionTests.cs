@@ -7,8 +7,8 @@ using Swarm.Tests.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
-/// Tests an overlay network with encrypted tunnels. In eng/checks/kernel-tests.sh, iptables drops packets without encryption. On other kernels,
-/// nftables does it.
+/// Tests an overlay network with encrypted tunnels. Unencrypted packets are dropped by iptables under eng/checks/kernel-tests.sh, and by
+/// nftables on other kernels.
 /// </summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
@@ -30,7 +30,7 @@ public sealed class EncryptionTests : IAsyncDisposable
         OverlayHosts.Host first = _hosts.Hosts[0];
         if (first.Networking.Apply(_hosts.Desired(first)).Failures is [NetlinkException { Errno: ProtocolNotSupported }])
         {
-            // This kernel has no ESP. Then the network has no tunnel, so no packet leaves the host without encryption.
+            // This kernel has no ESP support, so the network has no tunnel and no packet leaves the host unencrypted.
             IReadOnlyList<string> entries = first.Networking.GetEntries(_hosts.Desired(first).Owner);
             Assert.Contains(entries, static e => e.Contains("link br0 (bridge", StringComparison.Ordinal));
             Assert.DoesNotContain(entries, static e => e.Contains("(vxlan", StringComparison.Ordinal));

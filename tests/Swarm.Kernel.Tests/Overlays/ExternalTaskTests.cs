@@ -13,7 +13,7 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>Tests tasks that another program connects, ports on one address of the host, and the time for idle connections.</summary>
+/// <summary>Tests tasks attached by another program, ports bound to a single host address, and the idle connection timeout.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class ExternalTaskTests : IAsyncDisposable
@@ -60,7 +60,7 @@ public sealed class ExternalTaskTests : IAsyncDisposable
             links.Apply(b => b.SetLink(created.Index, new LinkSettings { Namespace = box }));
         }
 
-        // The other program completes the link.
+        // The other program finishes configuring the link.
         int number = inside.FindLink(LinkName)!.Index;
         inside.Apply(b => b.SetLink(number, new LinkSettings { IsUp = true }).AddAddress(new LinkAddress(number, Address, 24)));
 
@@ -71,7 +71,7 @@ public sealed class ExternalTaskTests : IAsyncDisposable
         Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(box, "web", server));
         Assert.Equal([Address], await TaskDnsClient.ResolveAsync(box, "box", server));
 
-        // The task cannot select its DNS server. Its queries go through the balancer, which responds.
+        // The task can't choose its DNS server. Its queries pass through the balancer, which answers them.
         inside.Apply(b => b.AddRoute(new Route(new IPNetwork(OtherServer, 32), server, number)));
         Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(box, "web", OtherServer));
 
@@ -88,7 +88,7 @@ public sealed class ExternalTaskTests : IAsyncDisposable
         using NetworkNamespace box = NetworkNamespace.Create(name);
         try
         {
-            // This is what an engine does: its DNS server has a free port, and rules redirect queries from port 53.
+            // This is what an engine does: its DNS server listens on an arbitrary port, and rules redirect queries from port 53.
             using (LinkClient inside = box.Run(static () => new LinkClient()))
             {
                 inside.Apply(static b => b.SetLink(1, new LinkSettings { IsUp = true }));
@@ -127,7 +127,7 @@ public sealed class ExternalTaskTests : IAsyncDisposable
             Assert.Equal([OverlayHosts.VirtualAddress], await TaskDnsClient.ResolveAsync(box, "web"));
             Assert.Equal([own], await TaskDnsClient.ResolveAsync(box, "container"));
 
-            // Without this program, the task still has the other server.
+            // While this program is down, the task falls back to the other server.
             OverlayHosts.Host host = _hosts.Hosts[0];
             await host.Networking.DisposeAsync();
             host.Networking = host.Namespace.Run(static () => new HostNetworking());
@@ -180,7 +180,7 @@ public sealed class ExternalTaskTests : IAsyncDisposable
             using IpvsClient ipvs = sandbox.Run(static () => new IpvsClient());
             Assert.Equal(TimeSpan.FromHours(3), ipvs.GetTimeouts().Tcp);
 
-            // Another program sets the old value.
+            // Another program restores the old value.
             ipvs.SetTimeouts(new IpvsTimeouts(TimeSpan.FromSeconds(900), TimeSpan.Zero, TimeSpan.Zero));
             Assert.NotEmpty(host.Networking.Repair().Changes);
             Assert.Equal(TimeSpan.FromHours(3), ipvs.GetTimeouts().Tcp);

@@ -5,12 +5,12 @@ using Swarm.Networking;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>Kills a program repeatedly while it changes the kernel. The next run must repair the incomplete state.</summary>
+/// <summary>Repeatedly kills a program while it is configuring the kernel. The next run must repair the partial state.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class KilledProgramTests : IDisposable
 {
-    // In the separate kernel, each program needs seconds to start.
+    // In the separate kernel, each program takes seconds to start.
     private static readonly int s_kills = Environment.GetEnvironmentVariable("KERNEL_LAB") is null ? 12 : 2;
     private const string Desired = """
         {

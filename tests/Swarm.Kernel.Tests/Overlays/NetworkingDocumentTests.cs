@@ -5,7 +5,7 @@ using Swarm.Networking;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>Tests the commands in the README of Swarm.Networking.</summary>
+/// <summary>Tests the commands in the Swarm.Networking README.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
 public sealed partial class NetworkingDocumentTests

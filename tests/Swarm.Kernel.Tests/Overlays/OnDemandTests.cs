@@ -7,7 +7,9 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>Tests a service whose clients wait while it has no task. The best balancer is IPVS if it is available, otherwise nftables.</summary>
+/// <summary>
+/// Tests a service whose clients wait while it has no tasks. The best balancer is IPVS if available, and nftables otherwise.
+/// </summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class OnDemandTests : IAsyncDisposable
@@ -34,7 +36,7 @@ public sealed class OnDemandTests : IAsyncDisposable
         HostTask client = Start(balancer);
         _hosts.Apply();
 
-        // Each way to the service reports its client.
+        // Every path to the service must report its client.
         NetworkNamespace outside = _hosts.Hosts[1].Namespace;
         (NetworkNamespace From, IPEndPoint To)[] ways =
         [
@@ -59,7 +61,7 @@ public sealed class OnDemandTests : IAsyncDisposable
         Assert.All(await Task.WhenAll(requests), r => Assert.Equal(task.Name, r.Task));
         Assert.Equal([ways.Length, 0], _hosts.Hosts.Select(Count));
 
-        // Open connections continue while the service is closed.
+        // Existing connections keep working while the service is closed.
         _isClosed = true;
         First.Networking.Apply(_hosts.Desired(First));
         First.Networking.Clients.Take();
@@ -72,7 +74,7 @@ public sealed class OnDemandTests : IAsyncDisposable
         First.Networking.Apply(_hosts.Desired(First));
         Assert.Equal(task.Name, (await late).Task);
 
-        // A short connection is noticed, although it is not open at any measurement.
+        // A short-lived connection is detected even though it isn't open when any sample is taken.
         _sockets.ForEach(static s => s.Dispose());
         First.Networking.Clients.Take();
         await OverlayHosts.AskAsync(client.Namespace, OverlayHosts.VirtualAddress);
@@ -112,7 +114,8 @@ public sealed class OnDemandTests : IAsyncDisposable
         AssertNotRefused(client);
     }
 
-    // IPVS refuses with ICMP. A client in the same kernel receives it during its call of connect, and then ignores it. Other clients would fail.
+    // IPVS refuses connections with ICMP. A client on the same kernel receives it during connect and ignores it, but other clients would
+    // fail.
     private static void AssertNotRefused(HostTask client)
     {
         string[][] icmp = client.Namespace.Run(static () =>
@@ -126,7 +129,7 @@ public sealed class OnDemandTests : IAsyncDisposable
 
     private static long Count(OverlayHosts.Host host) => host.Networking.CountConnections(new HashSet<string> { Id }).Values.Sum();
 
-    // Returns a task that is only a client.
+    // Returns a task that only acts as a client.
     private HostTask Start(BalancerKind? balancer)
     {
         _hosts = new OverlayHosts(2, new HostNetworkingOptions { Balancer = balancer })

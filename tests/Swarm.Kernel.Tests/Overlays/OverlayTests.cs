@@ -12,9 +12,7 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>
-/// Tests an overlay network on two hosts with the real kernel. Uses IPVS if it is available, otherwise the packet filter.
-/// </summary>
+/// <summary>Tests an overlay network on two hosts with the real kernel. Uses IPVS if available, and the packet filter otherwise.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class OverlayTests : IAsyncDisposable
@@ -155,7 +153,7 @@ public sealed class OverlayTests : IAsyncDisposable
         _hosts.RemoveDrained();
         gone.Server.Dispose();
 
-        // If IPVS also tracks the connection, the first packet after the removal of the task is lost.
+        // If IPVS also tracks the connection, the first packet after the task is removed is lost.
         string next = "";
         for (long start = Stopwatch.GetTimestamp(); next.Length == 0 && Stopwatch.GetElapsedTime(start) < TestLimits.Hang; )
         {
@@ -180,7 +178,7 @@ public sealed class OverlayTests : IAsyncDisposable
         HostTask gone = _hosts.Start(2);
         _hosts.Apply();
 
-        // The first packet of the connection is lost on its way to the task. Apply repairs the link.
+        // The connection's first packet is lost on its way to the task. Apply repairs the link.
         using (LinkClient links = gone.Namespace.Run(static () => new LinkClient()))
         {
             links.Apply(b => b.SetLink(links.FindLink("eth0")!.Index, new LinkSettings { IsUp = false }));
@@ -355,7 +353,7 @@ public sealed class OverlayTests : IAsyncDisposable
                 }
                 catch (Exception e) when (e is HttpRequestException or SocketException)
                 {
-                    // One of the tasks does not listen yet.
+                    // One of the tasks isn't listening yet.
                     answers.Clear();
                 }
             }

@@ -10,7 +10,7 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>Tests that changes by other programs are repaired, and that objects of other programs do not change.</summary>
+/// <summary>Tests that changes made by other programs are repaired, and that their own objects are left alone.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
 public sealed class RepairTests : IAsyncDisposable
@@ -53,7 +53,7 @@ public sealed class RepairTests : IAsyncDisposable
             Assert.Equal([2, 2], (await OverlayHosts.CountAsync(host.Namespace, host.Address, 4, OverlayHosts.PublishedPort)).Values);
         }
 
-        // Deletes the complete namespace of the network, and the rules in the host's namespace.
+        // Deletes the network's entire namespace, and the rules in the host's namespace.
         Shell($"ip netns del {sandbox}");
         host.Namespace.Run(static () => Shell("nft flush ruleset 2>/dev/null; iptables-legacy -t nat -F; true"));
         Assert.Empty(host.Networking.Repair().Failures);
@@ -81,8 +81,7 @@ public sealed class RepairTests : IAsyncDisposable
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => running);
     }
 
-    // nftables does not replace rules and their maps at exactly the same time. So a new connection can miss the rules. Here they are missing
-    // for longer.
+    // nftables doesn't replace rules and their maps atomically, so a new connection can miss the rules. This test widens that window.
     [Fact]
     public async Task ConnectionDuringAChangeOfRules_IsDelayed_NotRefused()
     {

@@ -11,7 +11,7 @@ using Swarm.Tests.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
-/// Tests SCTP. .NET has no SCTP sockets, so the test creates the first packet of each association itself (RFC 9260, 3.3.2).
+/// Tests SCTP. .NET has no SCTP sockets, so the test builds the first packet of each association by hand (RFC 9260, 3.3.2).
 /// </summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
@@ -87,7 +87,7 @@ public sealed class SctpTests : IAsyncDisposable
         using Socket socket = from.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Raw, ProtocolType.Raw));
         for (int i = 0; i < Associations; i++)
         {
-            // For this protocol, the packet must contain the IP header. The kernel sets the length, the source and the checksum.
+            // With this protocol, the packet must include the IP header. The kernel fills in the length, source and checksum.
             byte[] header = [0x45, 0, 0, 0, 0, 0, 0, 0, 64, Sctp, 0, 0, 0, 0, 0, 0, .. to.Address.GetAddressBytes()];
             socket.SendTo([.. header, .. FirstPacket((ushort)(50000 + i), (ushort)to.Port)], new IPEndPoint(to.Address, 0));
         }

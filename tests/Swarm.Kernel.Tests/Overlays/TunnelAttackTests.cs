@@ -12,8 +12,8 @@ using Swarm.Tests.Overlays;
 namespace Swarm.Kernel.Tests.Overlays;
 
 /// <summary>
-/// Tests that unknown peers, host programs and tasks cannot send packets into a network they do not belong to. Each attack works without
-/// the rules for the tunnels, so the test shows that exactly these rules prevent it.
+/// Tests that unknown peers, host programs and tasks cannot inject packets into a network they do not belong to. Each attack succeeds
+/// without the tunnel rules, which proves that those rules are what blocks it.
 /// </summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables")]
@@ -54,7 +54,7 @@ public sealed class TunnelAttackTests : IAsyncDisposable
     [Fact]
     public async Task Task_CannotSendToTasksOfAnotherNetwork()
     {
-        // The other network has no tunnel, so its task can use only the host.
+        // The other network has no tunnel, so its task can only go through the host.
         HostTask near = Start(isV6: false, 1);
         HostTask far = _hosts.Start(2);
         HostTask attacker = new("attacker", 1, [IPAddress.Parse("10.0.9.10")], near.NamespaceName + "x");
@@ -96,7 +96,7 @@ public sealed class TunnelAttackTests : IAsyncDisposable
         return _hosts.Start(host);
     }
 
-    // The same configuration as Docker Engine creates.
+    // The same configuration that Docker Engine creates.
     private void StartBridge() =>
         Node.Namespace.Run(() =>
         {
@@ -154,13 +154,13 @@ public sealed class TunnelAttackTests : IAsyncDisposable
         Assert.All(nodes, static n => Assert.Empty(n.Networking.Repair().Failures));
         attack();
 
-        // The packets of the attack are faster than the connection of a task that belongs to the network.
+        // The attack's packets would arrive before this connection from a legitimate task.
         HostTask friend = _hosts.Tasks.FirstOrDefault(t => t != target) ?? target;
         Assert.Equal(target.Name, (await OverlayHosts.AskAsync(friend.Namespace, target.Addresses[0])).Task);
         Assert.Equal(before + 2, target.Server.ResponseCount);
     }
 
-    // Sends a request to the task in a packet of the tunnel.
+    // Sends a request to the task inside a tunnel packet.
     private void Send(NetworkNamespace from, IPAddress to, HostTask target, IPAddress? source = null) =>
         from.Run(() =>
         {
@@ -185,7 +185,7 @@ public sealed class TunnelAttackTests : IAsyncDisposable
         byte[] text = "who\n"u8.ToArray();
         byte[] packet = new byte[8 + 14 + 20 + 8 + text.Length];
 
-        // VXLAN: the flag "has a number", and the number of the network.
+        // VXLAN header: the "VNI is valid" flag and the VNI.
         packet[0] = 8;
         BinaryPrimitives.WriteUInt32BigEndian(packet.AsSpan(4), network << 8);
 

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests that each cause of a new spec passes the same rules.</summary>
+/// <summary>Tests that a new spec goes through the same admission rules, whatever produced it.</summary>
 public sealed class ServiceAdmissionTests
 {
     private static readonly Dictionary<string, string> RuleOfConflict = new()

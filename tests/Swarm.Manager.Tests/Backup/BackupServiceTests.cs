@@ -396,7 +396,7 @@ public sealed class BackupServiceTests
         StoreView before = to.State;
         for (int i = 0; i < parts.Count; i++)
         {
-            // Test a missing end, a missing part, a repeated part, and a part with a changed byte.
+            // Covers a truncated backup, a missing part, a duplicated part, and a part with a corrupt byte.
             await RejectedAsync(to, parts[..i], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");
             await RejectedAsync(to, [.. parts[..i], .. parts[(i + 1)..]], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");
             await RejectedAsync(to, [.. parts[..i], parts[i], .. parts[i..]], SwarmErrorCode.InvalidArgument, "incomplete or corrupt");

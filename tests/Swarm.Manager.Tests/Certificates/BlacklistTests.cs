@@ -6,7 +6,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Certificates of removed nodes stay on the blacklist only until nobody can use them.</summary>
+/// <summary>A removed node's certificates stay blacklisted only for as long as they could be used.</summary>
 public sealed class BlacklistTests : IAsyncDisposable
 {
     private readonly World _world = new();

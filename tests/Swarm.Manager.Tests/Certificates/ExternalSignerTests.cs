@@ -75,7 +75,7 @@ public sealed class ExternalSignerTests
             );
     }
 
-    // Requests the certificate of the worker n1 in the cluster c1. The CAs issue the given subject.
+    // Requests a certificate for worker n1 in cluster c1. The CAs issue it with the given subject.
     private Task<ByteString> SignAsync(Func<Uri, (string NodeId, NodeRole Role, string Cluster)> issued)
     {
         var cluster = new Cluster

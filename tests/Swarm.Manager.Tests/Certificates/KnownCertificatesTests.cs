@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.Ca;
 
-/// <summary>Tests which certificates of a node the managers still accept after the node was off.</summary>
+/// <summary>Tests which of a node's certificates the managers still accept after the node has been offline.</summary>
 public sealed class KnownCertificatesTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -59,8 +59,8 @@ public sealed class KnownCertificatesTests
     }
 
     /// <summary>
-    /// The node did not receive its new certificate, and opens a session with the old one. If the root changes while the node is off, the
-    /// node must be able to connect again.
+    /// The node never received its new certificate and opens a session with the old one. It must still be able to reconnect if the root is
+    /// rotated while it is offline.
     /// </summary>
     [Fact]
     public void SessionWithTheFormerCertificate_CertificateStaysKnown()
@@ -74,7 +74,7 @@ public sealed class KnownCertificatesTests
         Assert.True(IsKnown(node, last));
     }
 
-    /// <summary>A node received a certificate and renews it during the same session, for example after a second change of the root.</summary>
+    /// <summary>A node receives a certificate and renews it within the same session, for example after a second root rotation.</summary>
     [Fact]
     public void RenewedTwiceInOneSession_LastUsedCertificateIsKnown()
     {
@@ -89,7 +89,7 @@ public sealed class KnownCertificatesTests
         Assert.True(IsKnown(node, lost));
     }
 
-    /// <summary>Managers of SwarmKit do not tell the leader which certificate a node has.</summary>
+    /// <summary>SwarmKit managers do not tell the leader which certificate a node is using.</summary>
     [Fact]
     public void SessionWithAnUnknownCertificate_AllPossibleCertificatesAreKnown()
     {
@@ -121,7 +121,7 @@ public sealed class KnownCertificatesTests
         }
     }
 
-    /// <summary>With its former certificate, a worker must not become a manager again.</summary>
+    /// <summary>A demoted node must not be able to use its old certificate to become a manager again.</summary>
     [Theory]
     [InlineData(NodeRole.Worker, false)]
     [InlineData(NodeRole.Manager, true)]

@@ -11,7 +11,7 @@ using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Ca;
 
-/// <summary>Tests changes of the root certificate, also with leaders that fail.</summary>
+/// <summary>Tests root CA rotation, including leader failures during a rotation.</summary>
 public sealed class RootRotationMachineTests
 {
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
@@ -85,7 +85,7 @@ public sealed class RootRotationMachineTests
         NodeCredentials issued = ca.IssueCredentials("n1", NodeRole.Worker, "cluster", TimeSpan.FromDays(1), _state.Now);
         _issuer.Verify(issued.Pair.CertificatePem, _old.CertificatePem, _state.Now);
 
-        // The former root is no longer needed when all nodes trust the new root.
+        // The old root is no longer needed once every node trusts the new one.
         Trust("n0");
         Run(Write);
         Assert.True(FormerRoots.Exist(_state.View));
@@ -212,7 +212,7 @@ public sealed class RootRotationMachineTests
         int failures = 0;
         for (int i = 0; i < 20 && (Root.RootRotation is not null || FormerRoots.Exist(_state.View)); i++)
         {
-            // This leader fails with its first write. Some writes are still committed.
+            // This leader fails on its first write, but some writes are still committed.
             _machine = CreateCore();
             Lead();
             Run(output =>
@@ -329,7 +329,7 @@ public sealed class RootRotationMachineTests
         };
     }
 
-    // Delivers all changes, and executes outputs until there are none, or until the function returns false.
+    // Delivers all changes, then executes outputs until none are left or the callback returns false.
     private void Run(Func<RootRotationOutput, bool> execute)
     {
         _machine.OnChanges(_state.View, _state.TakeChanges(), _state.Now);

@@ -6,7 +6,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests managers that run longer than the certificates of their first connections.</summary>
+/// <summary>Tests managers that outlive the certificates they first connected with.</summary>
 public sealed class CertificateRenewalTests
 {
     private static readonly TimeSpan Life = TimeSpan.FromMinutes(2);

@@ -6,7 +6,7 @@ using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests how the work queues of a Raft node close.</summary>
+/// <summary>Tests how a Raft node's work queues shut down.</summary>
 public sealed class MailboxWorkQueueTests
 {
     private static readonly TimeSpan DiskTime = TimeSpan.FromSeconds(1);

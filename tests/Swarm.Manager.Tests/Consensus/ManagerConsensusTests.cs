@@ -11,7 +11,7 @@ using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests how a manager uses its knowledge of the other members.</summary>
+/// <summary>Tests how a manager uses what it knows about the other members.</summary>
 public sealed class ManagerConsensusTests
 {
     private static readonly TimeSpan Quick = TimeSpan.FromSeconds(1);
@@ -23,14 +23,14 @@ public sealed class ManagerConsensusTests
         var manager = new ManagerOnDisk(new SimulatedDisk(1));
         BeginThree(manager);
 
-        // The software of the other members is unknown. Short ticks could disturb SwarmKit managers.
+        // The other members' implementation is unknown, and short ticks could disrupt SwarmKit managers.
         Running running = Start(manager, Slow);
         running.Consensus.Members.SetKind(2, RaftPeerKind.Native);
         Settles(running, Slow);
         running.Consensus.Members.SetKind(3, RaftPeerKind.Native);
         Settles(running, Quick);
 
-        // No other member responds on this network. The manager uses the software that it saved earlier.
+        // No other member responds on this network, so the manager relies on the peer kinds it saved earlier.
         running = Restart(manager, running, Quick);
         running.Consensus.Members.SetKind(3, RaftPeerKind.SwarmKit);
         Settles(running, Slow);
@@ -83,7 +83,7 @@ public sealed class ManagerConsensusTests
         var manager = new ManagerOnDisk(new SimulatedDisk(4));
         BeginThree(manager);
 
-        // The manager has no entries yet. So it sends no Raft messages that would show the software of the others.
+        // The manager has no entries yet, so it sends no Raft messages that would reveal which implementation its peers run.
         Running running = Start(manager, Slow);
         Serve(running, MemberOf(2));
         Serve(running, MemberOf(3));
@@ -114,7 +114,7 @@ public sealed class ManagerConsensusTests
         running.Consensus.Members.SetKind(2, RaftPeerKind.Native);
         running.Consensus.Members.SetKind(3, other);
 
-        // No other member responds. So an election that started does not end.
+        // No other member responds, so an election never completes once it has started.
         running.Host.Loop.RunFor(TimeSpan.FromMinutes(2));
 
         Assert.NotEqual(RaftRole.Follower, await GetRoleAsync(running));
@@ -148,7 +148,7 @@ public sealed class ManagerConsensusTests
         disk.Log.Sync();
     }
 
-    // Adds a member that only responds to questions about its software.
+    // Adds a member that only answers queries about which implementation it runs.
     private static void Serve(Running running, RaftMember member)
     {
         SimulationLoop loop = running.Host.Loop;

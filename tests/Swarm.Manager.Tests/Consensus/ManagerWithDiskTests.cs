@@ -123,7 +123,7 @@ public sealed class ManagerWithDiskTests
         {
             while (await call.ResponseStream.MoveNext(CancellationToken.None))
             {
-                // Only the end of the call matters.
+                // All that matters is that the call returns.
             }
 
             return null;

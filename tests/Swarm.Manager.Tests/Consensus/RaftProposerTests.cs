@@ -65,7 +65,7 @@ public sealed class RaftProposerTests
         }
     }
 
-    // SwarmKit panics in getIDs if it forces a new cluster and its log has a ConfChange entry of another type than these three.
+    // When forcing a new cluster, SwarmKit panics in getIDs if the log contains any ConfChange type other than these three.
     [Fact]
     public void AddedLearner_IsInTheTable_AndTheLogHasOnlyConfChangesThatSwarmKitKnows()
     {
@@ -193,7 +193,7 @@ public sealed class RaftProposerTests
         Assert.True(done.IsCompletedSuccessfully, done.Exception?.Message);
     }
 
-    /// <summary>Proposes the next membership change as soon as the last one is reported.</summary>
+    /// <summary>Proposes the next membership change as soon as the previous one is reported.</summary>
     private sealed class Listener(RaftNode node, RaftMemberTable table) : ILogListener
     {
         public List<Task> Changes { get; } = [];

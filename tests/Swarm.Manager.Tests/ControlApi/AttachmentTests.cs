@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests how nodes attach containers of their users to networks.</summary>
+/// <summary>Tests how nodes attach standalone containers to networks.</summary>
 public sealed class AttachmentTests
 {
     [Theory]
@@ -80,7 +80,7 @@ public sealed class AttachmentTests
         Assert.Equal(SwarmErrorCode.ResourceExhausted, error.Code);
         Assert.Contains("has reached the limit of 2 containers", error.Message, StringComparison.Ordinal);
 
-        // The container has ended, but its node did not detach it.
+        // The container has exited, but its node did not detach it.
         await harness.Writer.SubmitAsync(
             "end",
             tx => tx.Update(tx.Get<ClusterTask>(first)!.WithStatus(new ClusterTaskStatus { State = TaskState.Complete })),

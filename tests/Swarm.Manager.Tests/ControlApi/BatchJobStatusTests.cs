@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests which requests start a run of a job.</summary>
+/// <summary>Tests which requests start a new run of a batch job.</summary>
 public sealed class BatchJobStatusTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules about published ports that the cluster uses itself.</summary>
+/// <summary>Tests the rules for publishing ports that the cluster itself uses.</summary>
 public sealed class ClusterPortRuleTests
 {
     private static readonly ManagerMember Leader = new("m1", "10.0.0.1:4242", true, RaftMemberStatus.Types.Reachability.Reachable);
@@ -53,7 +53,7 @@ public sealed class ClusterPortRuleTests
         await ControlRules.PortManager.RejectsAsync(() => harness.CreateServiceAsync(WithAddress("web", 4242, address)));
     }
 
-    // Only the label changes. The port stays equal.
+    // Only the label changes; the port stays the same.
     [Fact]
     public async Task PortManager_UpdateFromOneAddressToAll_IsRejected()
     {
@@ -63,7 +63,7 @@ public sealed class ClusterPortRuleTests
         await ControlRules.PortManager.RejectsAsync(() => harness.UpdateServiceAsync(service, static s => s.Annotations.Labels.Clear()));
     }
 
-    /// <summary>A manager joined after the service no longer published the port.</summary>
+    /// <summary>A manager joined after the service had stopped publishing the port.</summary>
     [Fact]
     public async Task PortManager_RollbackToTheSpecWithThePort_IsRejected()
     {

@@ -8,7 +8,6 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of the cluster object.</summary>
 public sealed class ClusterRuleTests
 {
     [Fact]

@@ -5,7 +5,6 @@ using Swarm.Core;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of containers.</summary>
 public sealed class ContainerSpecRuleTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of secrets, configs, extensions and resources.</summary>
+/// <summary>Tests the validation rules for secrets, configs, extensions and resources.</summary>
 public sealed class DataRuleTests
 {
     [Theory]

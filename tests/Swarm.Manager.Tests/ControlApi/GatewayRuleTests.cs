@@ -11,7 +11,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules about host names and their certificates.</summary>
+/// <summary>Tests the validation rules for host names and their certificates.</summary>
 public sealed class GatewayRuleTests
 {
     [Fact]

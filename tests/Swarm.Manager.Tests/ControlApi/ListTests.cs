@@ -5,7 +5,7 @@ using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the filters and the order of lists, and the task counts of services.</summary>
+/// <summary>Tests list filtering and ordering, and per-service task counts.</summary>
 public sealed class ListTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of networks that need only the spec.</summary>
+/// <summary>Tests the network validation rules that depend only on the spec.</summary>
 public sealed class NetworkSpecRuleTests
 {
     [Fact]

@@ -6,7 +6,7 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of networks that depend on the store.</summary>
+/// <summary>Tests the network validation rules that depend on the store.</summary>
 public sealed class NetworkStoreRuleTests
 {
     [Fact]
@@ -96,7 +96,7 @@ public sealed class NetworkStoreRuleTests
         await CreateAsync(harness, Spec("c", "0.0.0.0/26"));
         await CreateAsync(harness, Spec("d", "0.0.0.0/26"));
 
-        // Networks of other drivers are separate on each node.
+        // Networks that use other drivers are local to each node.
         await CreateAsync(harness, Spec("e", "10.5.0.0/24").WithDriverConfig(new Driver { Name = "macvlan" }));
     }
 
@@ -142,7 +142,7 @@ public sealed class NetworkStoreRuleTests
     {
         using ControlHarness harness = await StartWithPoolAsync("10.20.0.0/23");
 
-        // Networks of other drivers and IPv6 subnets do not use the pools.
+        // The pools are not used for other drivers or for IPv6 subnets.
         await CreateAsync(harness, Spec("local").WithDriverConfig(new Driver { Name = "macvlan" }));
         await CreateAsync(harness, Spec("first").WithIpv6Enabled(true));
         await CreateAsync(harness, Spec("second"));
@@ -204,7 +204,7 @@ public sealed class NetworkStoreRuleTests
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
 
-        // A user can create a network with the name "host". It is an overlay network.
+        // A user may create a network named "host", which is then an overlay network.
         await RemoveAsync(harness, (await CreateAsync(harness, Spec("host"))).Id);
     }
 
@@ -293,7 +293,7 @@ public sealed class NetworkStoreRuleTests
 
         Service service = await harness.CreateServiceAsync(OnNetworks("back", front.Id));
 
-        // The store finds the services of a network by its id.
+        // The store looks up a network's services by network ID.
         Assert.Equal([back.Id, front.Id], service.Spec.Task.Networks.Select(static n => n.Target));
         Assert.Same(service, Assert.Single(harness.State.ServicesByNetwork(back.Id)));
     }
@@ -375,7 +375,7 @@ public sealed class NetworkStoreRuleTests
         return harness;
     }
 
-    // The node uses another address for traffic between tasks than for its connection to managers.
+    // The node's address for task traffic differs from the one it uses to connect to managers.
     private static Task<Node> PutNodeAsync(ControlHarness harness) =>
         harness.PutAsync(
             new Node
@@ -390,7 +390,7 @@ public sealed class NetworkStoreRuleTests
             }
         );
 
-    // The controller DefaultNetworks creates this network in each cluster.
+    // The DefaultNetworks controller creates this network in every cluster.
     private static Task<Network> PutHostNetworkAsync(ControlHarness harness) =>
         harness.PutAsync(
             new Network

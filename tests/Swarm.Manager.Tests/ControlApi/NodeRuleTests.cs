@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of nodes.</summary>
 public sealed class NodeRuleTests
 {
     [Fact]

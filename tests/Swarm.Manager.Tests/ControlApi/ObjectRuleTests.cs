@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules for objects of all kinds.</summary>
+/// <summary>Tests the validation rules common to all object kinds.</summary>
 public sealed class ObjectRuleTests
 {
     [Fact]

@@ -8,7 +8,6 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of processes.</summary>
 public sealed class ProcessSpecRuleTests
 {
     [Fact]

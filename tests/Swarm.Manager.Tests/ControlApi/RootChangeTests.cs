@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules for root certificates, and what a change of the cluster spec starts.</summary>
+/// <summary>Tests the validation rules for root certificates, and what a cluster spec update triggers.</summary>
 public sealed class RootChangeTests
 {
     private const string Address = "https://ca:8888/api/v1/cfssl/sign";
@@ -140,7 +140,7 @@ public sealed class RootChangeTests
         config.SigningCaKey = root.KeyPem;
     }
 
-    // A cluster without a key: an external CA has the key of its root.
+    // Sets up a cluster whose root key is held only by an external CA.
     private static async Task<CertificateKeyPair> UseExternalAsync(ControlHarness harness)
     {
         CertificateKeyPair root = CreateRoot(harness);

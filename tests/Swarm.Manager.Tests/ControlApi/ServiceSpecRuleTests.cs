@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of service specs, each with accepted and rejected inputs.</summary>
+/// <summary>Tests each service spec rule with both valid and invalid input.</summary>
 public sealed class ServiceSpecRuleTests
 {
     [Fact]

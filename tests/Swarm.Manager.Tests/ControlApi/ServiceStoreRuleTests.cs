@@ -7,7 +7,7 @@ using SpecRule = Swarm.Core.SpecRule;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of services that depend on the store.</summary>
+/// <summary>Tests the service validation rules that depend on the store.</summary>
 public sealed class ServiceStoreRuleTests
 {
     [Fact]

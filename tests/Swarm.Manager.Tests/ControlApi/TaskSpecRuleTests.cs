@@ -6,7 +6,6 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of task specs.</summary>
 public sealed class TaskSpecRuleTests
 {
     [Fact]

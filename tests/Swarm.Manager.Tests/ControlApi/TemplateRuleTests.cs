@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>A template with an error would make each task fail. So the control API rejects it in each place that can have templates.</summary>
+/// <summary>An invalid template would make every task fail, so the control API rejects it wherever templates are allowed.</summary>
 public sealed class TemplateRuleTests
 {
     private static readonly Driver _templating = new() { Name = "golang" };

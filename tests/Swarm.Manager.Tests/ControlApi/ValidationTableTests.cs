@@ -7,8 +7,8 @@ using Swarm.Core;
 namespace Swarm.Manager.Tests.ControlApi;
 
 /// <summary>
-/// Checks that <c>tests/validation-table.md</c> matches the code. Each rule has one row, with tests of an accepted and a rejected input.
-/// Each test exists, and the test of the rejected input checks the rule. The rules of a feature need a test, but no row.
+/// Checks that <c>tests/validation-table.md</c> matches the code. Each rule has one row, which names tests for valid and invalid input.
+/// Those tests must exist, and the latter must check the rule. A feature's rules need a test but no row.
 /// </summary>
 public sealed partial class ValidationTableTests
 {
@@ -86,7 +86,7 @@ public sealed partial class ValidationTableTests
         return method!;
     }
 
-    // Returns the rules whose fields the compiled test loads. The name of the test is not enough.
+    // Returns the rules whose fields the test's IL loads. The test name alone proves nothing.
     private static IEnumerable<SpecRule> RulesNamedBy(MethodInfo test)
     {
         const byte LoadStaticField = 0x7E;
@@ -95,7 +95,7 @@ public sealed partial class ValidationTableTests
         byte[] code = body.GetMethodBody()!.GetILAsByteArray()!;
         for (int i = 0; i + 4 < code.Length; i++)
         {
-            // This byte can be part of another instruction. Then the next bytes are not the token of a rule.
+            // This byte may be part of another instruction, in which case the bytes that follow are not a rule's token.
             int token = BitConverter.ToInt32(code, i + 1);
             if (code[i] == LoadStaticField && (token >> 24) is 0x04 or 0x0A && FieldOf(token)?.GetValue(null) is SpecRule rule)
             {

@@ -8,7 +8,7 @@ using Service = Swarm.Api.Objects.Service;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules for versions of secrets and configs, and for earlier specs of services.</summary>
+/// <summary>Tests the validation rules for secret and config versions, and for service revisions.</summary>
 public sealed class VersionRuleTests
 {
     [Fact]
@@ -129,7 +129,7 @@ public sealed class VersionRuleTests
         Assert.Equal(UpdateStatus.Types.UpdateState.RollbackStarted, back.UpdateStatus.State);
         Assert.Equal([2UL, 7, 8], RevisionHistory.Read(harness.State, back).Select(static r => r.Spec.Replicated.Replicas));
 
-        // The service already has this revision.
+        // The service is already at this revision.
         Assert.Equal(back, await RollBackAsync(harness, back, 1));
         Service fourth = (await harness.UpdateServiceAsync(back, static s => s.Replicated.Replicas = 9)).Service;
         Assert.Equal([1UL, 2, 3, 4], RevisionHistory.Read(harness.State, fourth).Select(static r => r.Number));

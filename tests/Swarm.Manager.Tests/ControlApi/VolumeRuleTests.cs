@@ -8,7 +8,6 @@ using SpecValidator = Swarm.Core.Internal.SpecValidator;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Tests the rules of cluster volumes.</summary>
 public sealed class VolumeRuleTests
 {
     [Fact]
@@ -141,7 +140,7 @@ public sealed class VolumeRuleTests
 
         await CreateAsync(harness, Spec(s => s.Secrets.Add(new VolumeSecret { Key = "password", Secret = secret.Id })));
 
-        // The volume needs the secret each time when it is attached.
+        // The secret is needed every time the volume is attached.
         var error = await ControlRules.DataInUse.RejectsAsync(() =>
             harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = secret.Id }, harness.Context)
         );

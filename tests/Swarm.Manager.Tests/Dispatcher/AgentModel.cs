@@ -7,7 +7,7 @@ using static Swarm.Api.AssignmentChange.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>A model of a node that applies assignment messages. It checks the rules that nodes rely on.</summary>
+/// <summary>Models a node that applies assignment messages, and checks the invariants that nodes rely on.</summary>
 internal sealed class AgentModel
 {
     private string _state = "";
@@ -26,7 +26,7 @@ internal sealed class AgentModel
                 .Select(change => change.Assignment.Task.Id)
                 .ToHashSet();
 
-            // The node stops the missing tasks.
+            // The node stops any task that is missing from the set.
             Assert.All(Tasks.Values.Where(task => TaskAssignments.IsSentTo(view.Get<ClusterTask>(task.Id), task.NodeId)), task =>
                 Assert.Contains(task.Id, kept)
             );
@@ -55,8 +55,8 @@ internal sealed class AgentModel
                 ClusterTask task = change.Assignment.Task;
                 Tasks[task.Id] = task;
 
-                // A running task already has its dependencies. If the first message does not contain all changes, they can follow later.
-                // The node does not start a task with the desired state ASSIGNED.
+                // A running task already has its dependencies, so they may follow later if the first message cannot hold every change. The
+                // node does not start a task whose desired state is ASSIGNED.
                 TaskState last = type == AssignmentsMessage.Types.Type.Complete ? TaskState.Starting : TaskState.Running;
                 if (task.DesiredState > TaskState.Assigned && task.Status.State <= last)
                 {

@@ -5,7 +5,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>After lost changes, the work depends on the number of changed tasks, not on the number of tasks.</summary>
+/// <summary>Catching up after missed changes takes work proportional to the number of changed tasks, not the total.</summary>
 public sealed class CatchUpTests
 {
     private const int Nodes = 100;

@@ -6,7 +6,7 @@ using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>Tests when a closed connection means that the program of a node has ended.</summary>
+/// <summary>Tests when a closed connection means that a node's process has exited.</summary>
 public sealed class ClosedConnectionsTests
 {
     private static readonly string[] Nodes = ["manager", "n1", "n2", "n3", "containers"];
@@ -120,7 +120,7 @@ public sealed class ClosedConnectionsTests
         Assert.Equal(["n1"], Ended);
     }
 
-    // The node got no response, and closed the connection itself. Its next attempt can be seconds later.
+    // The node got no response and closed the connection itself. It may not retry for several seconds.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -10,7 +10,7 @@ using Swarm.Testing;
 namespace Swarm.Manager.Tests.Dispatching;
 
 /// <summary>
-/// Runs a dispatcher machine with a <see cref="TestState"/>. It commits the writes of the machine, and records its messages and closed streams.
+/// Runs a dispatcher machine against a <see cref="TestState"/>, committing its writes and recording its messages and closed streams.
 /// </summary>
 internal sealed class DispatcherHarness
 {
@@ -34,10 +34,10 @@ internal sealed class DispatcherHarness
         private set => State.Now = value;
     }
 
-    /// <summary>Commits writes of the machine immediately. Set it to false to delay them.</summary>
+    /// <summary>Whether the machine's writes are committed immediately. Set to false to delay them.</summary>
     public bool AutoCommit { get; set; } = true;
 
-    /// <summary>Reads messages from streams immediately.</summary>
+    /// <summary>Whether stream messages are read immediately.</summary>
     public bool AutoDrain { get; set; } = true;
 
     public List<(long Stream, SessionMessage Message)> Sessions { get; } = [];
@@ -85,7 +85,7 @@ internal sealed class DispatcherHarness
         return stream;
     }
 
-    /// <summary>Opens a session and returns its id.</summary>
+    /// <summary>Opens a session and returns its ID.</summary>
     public string Register(string node)
     {
         long stream = OpenSession(node);
@@ -105,14 +105,14 @@ internal sealed class DispatcherHarness
         return Responses.GetValueOrDefault(request);
     }
 
-    /// <summary>Responds to a request to a secret driver.</summary>
+    /// <summary>Responds to a secret driver request.</summary>
     public void Provide(DispatcherOutput.RequestSecret request, string data, string? error = null)
     {
         Machine.OnSecret(request.Request, ByteString.CopyFromUtf8(data), error, Now);
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the changes of the state to the machine.</summary>
+    /// <summary>Delivers the pending state changes to the machine.</summary>
     public void Commit()
     {
         View = State.View;
@@ -120,7 +120,7 @@ internal sealed class DispatcherHarness
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the difference from the last known state to the machine, as a runner does after it lost changes.</summary>
+    /// <summary>Delivers a diff against the last known state to the machine, as a runner does after missing changes.</summary>
     public void CatchUp()
     {
         StoreView known = View;
@@ -130,7 +130,7 @@ internal sealed class DispatcherHarness
         ExecuteOutputs();
     }
 
-    /// <summary>Advances the time and runs all timers in order.</summary>
+    /// <summary>Advances time, firing timers in order.</summary>
     public void Advance(TimeSpan time)
     {
         DateTimeOffset until = Now + time;
@@ -144,7 +144,7 @@ internal sealed class DispatcherHarness
         Now = until;
     }
 
-    /// <summary>Advances the time without running anything, then runs the timers that are late.</summary>
+    /// <summary>Advances time without running anything, then fires the overdue timers.</summary>
     public void Pause(TimeSpan time)
     {
         Now += time;

@@ -124,7 +124,7 @@ public sealed class DispatcherShutdownTests
         Assert.NotNull(_h.Responses[Call]);
     }
 
-    // The session ends, the node sends one more heartbeat, and it is away for longer than three heartbeat periods.
+    // The session closes, the node sends one last heartbeat, and it then stays away for more than three heartbeat periods.
     [Fact]
     public void Restart_NodeIsAwayForAMinute_IsDownOnlyThen()
     {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>Tests the numbers that a manager publishes about its nodes.</summary>
+/// <summary>Tests the node statistics that a manager publishes.</summary>
 public sealed class DispatcherStatisticsTests
 {
     private readonly DispatcherHarness _h = new();

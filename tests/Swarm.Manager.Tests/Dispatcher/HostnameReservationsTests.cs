@@ -8,7 +8,7 @@ using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>Tests that a node cannot get tasks that are limited to the host name of another node.</summary>
+/// <summary>Tests that a node cannot obtain tasks that are constrained to another node's host name.</summary>
 public sealed class HostnameReservationsTests
 {
     private static readonly ConstraintExpression OnDb = ConstraintExpression.Parse("node.hostname==db");
@@ -27,7 +27,7 @@ public sealed class HostnameReservationsTests
         Report("worker", "DB");
         Assert.Equal(["first"], Matching());
 
-        // The node cannot remove the label of the managers, and cannot use a description without labels.
+        // The node can neither remove the managers' label nor evade it by reporting a description without labels.
         Report("worker", "db", new EngineDescription { Labels = { [NodeHostnames.OwnerLabel] = "" } });
         Report("worker", "db", engine: null);
         Report("worker", "");

@@ -47,7 +47,7 @@ public sealed class LeaderLinkTests
         Assert.True(Get(() => session.ResponseStream.MoveNext(default)));
         string id = session.ResponseStream.Current.SessionId;
 
-        // Only the manager with the session accepts its id.
+        // Only the manager that holds the session accepts its ID.
         using AsyncServerStreamingCall<AssignmentsMessage> assignments = client.Assignments(new AssignmentsRequest { SessionId = id });
         Assert.True(Get(() => assignments.ResponseStream.MoveNext(default)));
         for (int i = 0; i < 3; i++)

@@ -9,7 +9,7 @@ using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>A follower serves nodes, and reports only their changes to the leader.</summary>
+/// <summary>A follower serves nodes and reports only their changes to the leader.</summary>
 public sealed class LeaderReportsTests
 {
     private readonly DispatcherHarness _h = new();

@@ -8,7 +8,7 @@ using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>After a change of leader, nodes keep their status and their sessions.</summary>
+/// <summary>Nodes keep their status and sessions across a leader change.</summary>
 public sealed class NewLeaderTests
 {
     private const string Address = "10.0.0.9";
@@ -131,7 +131,7 @@ public sealed class NewLeaderTests
         Assert.Equal([State.Ready, State.Down, State.Down], nodes.Select(id => _h.State.Get<Node>(id)!.Status.State));
     }
 
-    // The node that restarts is often the previous leader. When all other nodes have connected, a missing node usually has less time.
+    // The restarting node is often the previous leader. Normally, a missing node gets less time once all the others have connected.
     [Fact]
     public void RestartingNode_AllOthersConnect_HasOneMinute()
     {

@@ -8,7 +8,7 @@ using static Swarm.Api.NodeStatus.Types;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
-/// <summary>The leader decides the status of nodes from the reports of followers.</summary>
+/// <summary>The leader derives node status from its followers' reports.</summary>
 public sealed class NodeLivenessTests
 {
     private const long First = 1001;

@@ -171,7 +171,7 @@ public sealed class NodeStatusWritesTests
 
     private DispatcherOutput.Post Posted() => Assert.IsType<DispatcherOutput.Post>(Assert.Single(_outputs.Take()));
 
-    // Returns the nodes of the write.
+    // Returns the nodes included in the write.
     private IEnumerable<string> End(DispatcherOutput.Post post, SwarmException? error)
     {
         _writes.OnPosted(post.Id, error, _state.View, _state.Now);

@@ -114,7 +114,7 @@ public sealed class VolumeAssignmentTests
             )
         );
 
-    // Returns the actions and ids of the changes since the last call.
+    // Returns the action and ID of each change since the last call.
     private List<string> TakeChanges()
     {
         AssignmentChange[] changes = [.. _h.Assignments.SelectMany(static a => a.Message.Changes)];

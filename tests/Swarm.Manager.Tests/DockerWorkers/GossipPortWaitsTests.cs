@@ -27,7 +27,7 @@ public sealed class GossipPortWaitsTests
         _dispatcher.ExecuteOutputs();
     }
 
-    /// <summary>An engine tries only once to find the others, and to open its port. So the managers must be ready before.</summary>
+    /// <summary>An engine makes only one attempt to find its peers and open its port, so the managers must be ready first.</summary>
     [Theory]
     [InlineData(OfManager)]
     [InlineData("10.0.0.9")]
@@ -74,7 +74,7 @@ public sealed class GossipPortWaitsTests
     public void OtherNodes_GetTheKeysImmediately(string address) =>
         Assert.True(HasKeys(_dispatcher.OpenSession("n1", description: WorkerNodes.Native, addr: address)));
 
-    /// <summary>An engine never informs the others about containers that it started without the keys.</summary>
+    /// <summary>An engine never tells its peers about containers that it started before it had the keys.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

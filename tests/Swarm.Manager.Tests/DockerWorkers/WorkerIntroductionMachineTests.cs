@@ -68,7 +68,7 @@ public sealed class WorkerIntroductionMachineTests
         int[] others = [3, 4, 5, 6];
         Assert.All(others, i => Assert.Equal(IntroductionResult.Unknown, core.Open(Address(i), out _)));
 
-        // None of them gets connections either.
+        // Nor are any of them offered as candidates.
         core.Open(Address(2), out IReadOnlyList<IPAddress> candidates);
         Assert.Equal([Address(2)], candidates);
     }
@@ -101,7 +101,7 @@ public sealed class WorkerIntroductionMachineTests
         core.OnChanged(Created(Worker(2)));
         Assert.True(core.MustListen);
 
-        // A Docker Engine starts on the machine of the manager. It needs the port.
+        // A Docker Engine starts on the manager's machine and needs the port.
         Node own = WorkerNodes.Node("own", Own.ToString());
         core.OnChanged(Created(own));
         Assert.False(core.MustListen);
@@ -132,7 +132,7 @@ public sealed class WorkerIntroductionMachineTests
     [Fact]
     public void GossipMember_OfThisProject_IsIntroducedToo()
     {
-        // A manager connects to itself, and reports the address for the others in its description.
+        // A manager connects to itself, so it advertises its address for other nodes in its description.
         Node node = WorkerNodes.Node("native", "127.0.0.1", WorkerNodes.Native.Clone());
         node.Description.Engine.Labels[DockerWorkers.GossipLabel] = "true";
         node.Description.Engine.Labels[DataPath.AddressLabel] = "10.0.0.3";

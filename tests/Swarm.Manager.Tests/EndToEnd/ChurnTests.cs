@@ -6,7 +6,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
-/// <summary>Tests many simultaneous operations: nodes join, crash, and are drained and removed, and tokens are replaced.</summary>
+/// <summary>Tests many concurrent operations: nodes join, crash, and are drained and removed while tokens are rotated.</summary>
 public sealed class ChurnTests
 {
     [Theory]
@@ -112,7 +112,7 @@ public sealed class ChurnTests
             && running.TrueForAll(t => world.State.Get<Node>(t.NodeId)?.Status.State == NodeStatus.Types.State.Ready);
     }
 
-    // Use the current token, because earlier tokens were replaced.
+    // Use the current token, because earlier ones have been rotated.
     private static FakeNode Join(ManagerWorld world)
     {
         FakeNode node = world.AddNode();

@@ -29,7 +29,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
     public EngineDescription? Engine { get; set; }
 
-    /// <summary>False leaves the task statuses to the test.</summary>
+    /// <summary>Set to false to let the test report task statuses.</summary>
     public bool ReportsTasks { get; set; } = true;
 
     public string Id => _credentials.Current!.NodeId;
@@ -40,7 +40,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
     public List<string> Dependencies { get; } = [];
 
-    /// <summary>The number of tasks in the last complete set. A node stops all other tasks.</summary>
+    /// <summary>The number of tasks in the last complete assignment set. A node stops all other tasks.</summary>
     public int TasksTakenOver { get; private set; }
 
     public SessionMessage? LastSession { get; private set; }
@@ -90,7 +90,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         _credentials.Replace(NodeCredentials.Create(issuer, pair, root));
     }
 
-    // Opens one session after another with a delay in between, as an agent does.
+    // Reopens the session after a delay, as an agent does.
     private async Task RunAsync()
     {
         while (!_stop.IsCancellationRequested)
@@ -148,7 +148,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         }
     }
 
-    // After the first error of a session, the node cancels its other streams. Their errors must not replace the cause.
+    // After a session's first error, the node cancels its other streams. Their errors must not mask the original cause.
     private void Record(RpcException error) =>
         LastError = error.StatusCode == StatusCode.Cancelled ? LastError : $"{error.StatusCode}: {error.Status.Detail}";
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
-/// <summary>Stores log messages, for the message of a failed test.</summary>
+/// <summary>Captures log messages to include in test failures.</summary>
 internal sealed class ListLogger : ILogger
 {
     public List<string> Lines { get; } = [];

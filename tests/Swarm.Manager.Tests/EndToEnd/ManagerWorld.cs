@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
-/// <summary>A manager with simulated time and an in-memory network, with simple nodes for tests.</summary>
+/// <summary>A manager with simulated time, an in-memory network and fake nodes.</summary>
 internal sealed class ManagerWorld
 {
     public const string Address = "10.0.0.1:4242";
@@ -148,7 +148,7 @@ internal sealed class ManagerWorld
         [.. State.TasksByService(serviceId).Where(task => task.ObservedState() == TaskState.Running)];
 }
 
-/// <summary>Records the root of each signature. The real issuer reads the key again for each new object.</summary>
+/// <summary>Records which root was used for each signature. The real issuer reloads the key for each new object.</summary>
 internal sealed class RecordingIssuer(SeededRandom random) : SimulatedCertificateIssuer(random)
 {
     public List<CertificateKeyPair> Roots { get; } = [];

@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
-/// <summary>Runs a manager with threads and the real clock, so that mailboxes run in parallel.</summary>
+/// <summary>Runs a manager on real threads and the real clock, so that mailboxes run in parallel.</summary>
 [Level(TestLevel.Long)]
 public sealed class RealClockTests
 {

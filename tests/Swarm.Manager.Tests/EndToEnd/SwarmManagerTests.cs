@@ -46,7 +46,7 @@ public sealed class SwarmManagerTests
         Task[] joins = [.. nodes.Select(node => node.Mailbox.RunAsync(() => node.JoinAsync(world.Bootstrap.WorkerToken.Text)))];
         world.Until(() => joins.All(join => join.IsCompletedSuccessfully));
 
-        // Each join has two writes: the request and the certificate.
+        // Each join takes two writes: the request and the certificate.
         Assert.InRange(world.State.Index - before, 2ul, 40ul);
     }
 
@@ -92,7 +92,7 @@ public sealed class SwarmManagerTests
 
         world.Do(world.Mailbox, () => world.Manager.StartAsync());
 
-        // The call can arrive before the first write of the leader has created the cluster. The node then tries again.
+        // The call may arrive before the leader's first write has created the cluster, in which case the node retries.
         world.Until(() => joined.IsCompleted);
         Assert.True(
             joined.IsCompletedSuccessfully || joined.Exception?.InnerException is RpcException { StatusCode: StatusCode.Unavailable },
@@ -395,7 +395,7 @@ public sealed class SwarmManagerTests
 
         world.Loop.RunFor(TimeSpan.FromHours(12));
 
-        // Two keys for each purpose stay, so the nodes always have a common key.
+        // Two keys per subsystem are retained, so the nodes always have a key in common.
         Assert.Equal(4, before.Intersect(node.LastSession.NetworkBootstrapKeys).Count());
         Assert.Equal(world.State.All<Cluster>().Single().NetworkBootstrapKeys, node.LastSession.NetworkBootstrapKeys);
         Cluster shown = Assert.Single(world.Ask(async () => await world.Control.ListClustersAsync(new ListClustersRequest())).Clusters);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Swarm.Manager.Tests.Gateways;
 
-/// <summary>Tests the failures that pebble cannot cause. The tests from end to end use pebble.</summary>
+/// <summary>Tests failures that pebble cannot produce. The end-to-end tests use pebble.</summary>
 public sealed class AcmeClientTests : IDisposable
 {
     private readonly string _url = $"http://127.0.0.1:{TestPorts.Take()}/";
@@ -161,7 +161,7 @@ public sealed class AcmeClientTests : IDisposable
         return context.Response;
     }
 
-    // The connection ends in the middle of the body.
+    // Drops the connection partway through the body.
     private async Task LoseResponseAsync()
     {
         HttpListenerResponse response = await ReceiveAsync();
@@ -182,7 +182,7 @@ public sealed class AcmeClientTests : IDisposable
         response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
     }
 
-    // The delays between requests end at once, but the limits of a request and of the complete order do not.
+    // Delays between requests elapse immediately, but the request and order timeouts do not.
     private sealed class NoDelays(DateTimeOffset now) : FakeTimeProvider(now)
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>

@@ -11,7 +11,7 @@ using Swarm.Manager.Tests.EndToEnd;
 
 namespace Swarm.Manager.Tests.Gateways;
 
-/// <summary>Tests who receives private keys, and how gateways reach containers, on a complete manager.</summary>
+/// <summary>Uses a full manager to test who receives private keys and how gateways reach containers.</summary>
 public sealed class GatewayServiceTests
 {
     private const string Host = "shop.example";

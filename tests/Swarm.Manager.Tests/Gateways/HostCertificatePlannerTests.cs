@@ -96,7 +96,7 @@ public sealed class HostCertificatePlannerTests
     {
         Issue(Start);
 
-        // The request finds out that the clock is wrong.
+        // The request will reveal that the clock is wrong.
         Assert.Equal(Start.AddYears(-1).ToTimestamp(), Plan(Start.AddYears(-1)).NextAttemptAt);
         HostStatus ahead = Fail(Start.AddYears(1));
         Assert.NotEqual("", ahead.SecretId);
@@ -146,8 +146,8 @@ public sealed class HostCertificatePlannerTests
     }
 
     [Theory]
-    [InlineData(19)] // The name of the curve.
-    [InlineData(50)] // The private part.
+    [InlineData(19)] // The curve name.
+    [InlineData(50)] // The private key.
     public void Plan_OwnCertificateHasACorruptKey_KeepsTheFormerCertificate(int position)
     {
         Publish(Host, "own");

@@ -7,7 +7,7 @@ namespace Swarm.Manager.Tests.Gateways;
 /// <summary>Creates certificates for host names.</summary>
 internal static class TestCertificates
 {
-    /// <summary>Creates a certificate that is valid for 90 days, with its private key, in PEM.</summary>
+    /// <summary>Creates a PEM-encoded certificate and private key, valid for 90 days.</summary>
     public static string Create(string host, DateTimeOffset start, Action<byte[]>? damageKey = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

@@ -7,7 +7,7 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Manager.Tests.LocalData;
 
-// A second service uses the volume of the database: it reads it, or it is the database with a new name.
+// A second service uses the database's volume: either a reader, or the same database under a new name.
 public sealed partial class LocalDataTests
 {
     [Theory]

@@ -12,7 +12,7 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Manager.Tests.LocalData;
 
-/// <summary>The database starts on n1. Then n1 is the fullest node, so only its data can keep the database there.</summary>
+/// <summary>The database starts on n1, which then becomes the most loaded node, so only its data can keep it there.</summary>
 public sealed partial class LocalDataTests : IAsyncDisposable
 {
     private const string Db = "svc-db";

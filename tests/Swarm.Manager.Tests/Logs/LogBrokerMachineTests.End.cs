@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager.Tests.Brokering;
 
-/// <content>Readers that follow the logs until the last selected task has ended.</content>
+/// <content>Readers that follow logs until the last selected task has terminated.</content>
 public sealed partial class LogBrokerMachineTests
 {
     [Fact]
@@ -103,7 +103,7 @@ public sealed partial class LogBrokerMachineTests
         Assert.Null(_machine.NextTimer);
     }
 
-    // The orchestrator sets the desired state SHUTDOWN after it has decided that no other task follows.
+    // The orchestrator sets the desired state to SHUTDOWN once it has decided not to replace the task.
     private void EndTask(string id)
     {
         ClusterTask task = TestObjects.Task(id, "n1", TaskState.Complete).WithDesiredState(TaskState.Shutdown);

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager.Tests.Brokering;
 
-/// <content>Nodes that are not connected, disconnect or connect again.</content>
+/// <content>Nodes that are offline, disconnect or reconnect.</content>
 public sealed partial class LogBrokerMachineTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public sealed partial class LogBrokerMachineTests
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
-    // The stream of a machine without power stays open.
+    // When a machine loses power, its stream stays open.
     [Fact]
     public void Subscribe_NodeIsDownWithAnOpenStream_DoesNotWaitForIt()
     {

@@ -9,7 +9,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Reactors;
 
-/// <summary>Tests a runner that is slower than the writer of the store.</summary>
+/// <summary>Tests a runner that falls behind the store writer.</summary>
 public sealed class LeaderMachineRunnerTests : IDisposable
 {
     private const int Tasks = 20_000;
@@ -60,7 +60,7 @@ public sealed class LeaderMachineRunnerTests : IDisposable
     [Fact]
     public void Changes_MoreThanTheFeedKeeps_AreReplacedByTheDifferences()
     {
-        // 15,000 changes of 50 tasks. The feed keeps only 10,000 changes.
+        // 15,000 changes to 50 tasks. The feed retains only 10,000.
         for (int round = 0; round < 300; round++)
         {
             ulong slot = (ulong)round + 2;

@@ -8,9 +8,9 @@ using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>A simulated node that holds a session with any manager and follows its networks.</summary>
-/// <param name="nodeId">The id of the node.</param>
-/// <param name="host">The machine of the node.</param>
+/// <summary>A simulated node that holds a session with any manager and watches its networks.</summary>
+/// <param name="nodeId">The node ID.</param>
+/// <param name="host">The node's machine.</param>
 /// <param name="connector">Connects to managers.</param>
 /// <param name="firstManager">The number of the manager to try first.</param>
 internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConnector connector, int firstManager)
@@ -24,7 +24,7 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
 
     public NetworkReceiver Networks { get; } = new();
 
-    /// <summary>The time that this node needs to apply a message.</summary>
+    /// <summary>How long this node takes to apply a message.</summary>
     public TimeSpan ApplyTime { get; set; } = TimeSpan.FromMilliseconds(20);
 
     /// <summary>When each task arrived, in simulated time.</summary>
@@ -42,7 +42,7 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
             }
             catch (Exception e) when (e is RpcException or OperationCanceledException)
             {
-                // The manager has crashed, or there is no leader now.
+                // The manager has crashed, or there is currently no leader.
             }
 
             await Task.Delay(RetryDelay, _mailbox.Time);
@@ -86,7 +86,7 @@ internal sealed class FollowingAgent(string nodeId, SimulatedHost host, IRpcConn
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException)
         {
-            // The connection has ended.
+            // The connection has closed.
         }
 
         if (!ended.IsCancellationRequested)

@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>Tests that nodes have the correct content of their networks after any history.</summary>
+/// <summary>Tests that nodes end up with the correct network state after any history.</summary>
 public sealed class NetworkHistoryTests
 {
     private static readonly string[] Networks = ["a", "b", "c"];
@@ -28,7 +28,7 @@ public sealed class NetworkHistoryTests
     {
         var random = new SeededRandom(seed);
 
-        // The small messages contain only a few items.
+        // Keep messages small, so that each holds only a few items.
         var options = new NetworkStreamOptions { MessageBytes = 50 + random.Next(500), MaxPendingItems = 5 + random.Next(40) };
         var h = new NetworksHarness(options) { AutoApply = false };
         Change(h.State, random, times: 20);
@@ -39,7 +39,7 @@ public sealed class NetworkHistoryTests
             switch (random.Next(12))
             {
                 case 0 when h.State.Get<Node>(node) is not null:
-                    // The core must know the node.
+                    // The state machine must know about the node.
                     h.Commit();
                     h.Open(node);
                     break;
@@ -72,7 +72,7 @@ public sealed class NetworkHistoryTests
         Check(h);
     }
 
-    // Nodes connect again if their streams have ended, and apply everything.
+    // Nodes whose streams have closed reconnect, and all messages are applied.
     private static void Finish(NetworksHarness h)
     {
         h.Commit();
@@ -111,7 +111,7 @@ public sealed class NetworkHistoryTests
         }
     }
 
-    // The keys of all items that a node must have, from the definition of the stream.
+    // The keys of every item that a node should have, derived from the stream's definition.
     private static IEnumerable<string> Keys(StoreView view, string nodeId)
     {
         HashSet<string> own = [.. NetworksOf(view.Get<Node>(nodeId)!.Attachments)];
@@ -138,7 +138,7 @@ public sealed class NetworkHistoryTests
 
     private static bool IsUp(StoreView view, string nodeId) => view.Get<Node>(nodeId) is { Status.State: not NodeStatus.Types.State.Down };
 
-    // The objects of both states were written at different times.
+    // The objects in the two states were written at different times.
     private static Api.Ext.NetworkChange WithoutMeta(Api.Ext.NetworkChange item)
     {
         if (item.Network is { } network)

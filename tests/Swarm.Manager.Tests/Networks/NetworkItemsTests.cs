@@ -20,7 +20,7 @@ public sealed class NetworkItemsTests
     [InlineData(TaskState.Starting, TaskState.Running, State.Starting)]
     [InlineData(TaskState.Running, TaskState.Ready, State.Ready)]
     [InlineData(TaskState.Running, TaskState.Running, State.Ready)]
-    [InlineData(TaskState.Running, TaskState.Complete, State.Ready)] // The task of a job.
+    [InlineData(TaskState.Running, TaskState.Complete, State.Ready)] // A batch job task.
     [InlineData(TaskState.Running, TaskState.Shutdown, State.Draining)]
     [InlineData(TaskState.Running, TaskState.Remove, State.Draining)]
     [InlineData(TaskState.Starting, TaskState.Shutdown, State.Draining)]
@@ -31,8 +31,8 @@ public sealed class NetworkItemsTests
 
     [Theory]
     [InlineData(TaskState.Running, TaskState.Running, State.Unreachable)]
-    [InlineData(TaskState.Running, TaskState.Shutdown, State.Unreachable)] // The managers replace it.
-    [InlineData(TaskState.Running, TaskState.Remove, State.Starting)] // The service has fewer replicas.
+    [InlineData(TaskState.Running, TaskState.Shutdown, State.Unreachable)] // The managers are replacing it.
+    [InlineData(TaskState.Running, TaskState.Remove, State.Starting)] // The service was scaled down.
     [InlineData(TaskState.Starting, TaskState.Running, State.Starting)]
     public void Task_OnANodeThatIsDown_KeepsItsAddresses(TaskState observed, TaskState desired, State expected)
     {
@@ -231,7 +231,7 @@ public sealed class NetworkItemsTests
         Assert.Null(NetworkItems.Create(engine));
         Assert.Null(Item(Running(), engine));
 
-        // A node of this project also reports its runtimes.
+        // A native node also reports its runtimes.
         engine.Description.Engine.Plugins.Add(new PluginDescription { Type = "Runtime", Name = "process" });
         Assert.NotNull(NetworkItems.Create(engine));
         Assert.NotNull(Item(Running(), engine));

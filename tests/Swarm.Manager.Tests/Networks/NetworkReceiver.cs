@@ -5,16 +5,16 @@ using ItemKind = Swarm.Api.Ext.NetworkChange.ItemOneofCase;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>A model of a node that applies the messages about its networks. It checks the rules that nodes rely on.</summary>
+/// <summary>Models a node that applies network messages, and checks the invariants that nodes rely on.</summary>
 internal sealed class NetworkReceiver
 {
     private SortedDictionary<string, NetworkChange>? _newState;
     private ulong _number;
 
-    /// <summary>The current items. The key is KIND/ID.</summary>
+    /// <summary>The current items, keyed by KIND/ID.</summary>
     public SortedDictionary<string, NetworkChange> Items { get; private set; } = new(StringComparer.Ordinal);
 
-    /// <summary>A new stream starts. The node keeps its items until the first complete message.</summary>
+    /// <summary>Starts a new stream. The node keeps its items until the first complete message arrives.</summary>
     public void StartStream()
     {
         _newState = new SortedDictionary<string, NetworkChange>(StringComparer.Ordinal);

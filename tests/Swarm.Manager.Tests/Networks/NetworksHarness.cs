@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>Runs a <see cref="NetworksMachine"/> with a <see cref="TestState"/>, and lets nodes apply its messages.</summary>
+/// <summary>Runs a <see cref="NetworksMachine"/> against a <see cref="TestState"/>, with nodes that apply its messages.</summary>
 internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
 {
     private readonly Dictionary<string, long> _streams = [];
@@ -20,7 +20,7 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
 
     public DateTimeOffset Now => State.Now;
 
-    /// <summary>Nodes apply messages immediately. Set it to false to delay them until <see cref="Apply"/>.</summary>
+    /// <summary>Whether nodes apply messages immediately. Set to false to defer them until <see cref="Apply"/>.</summary>
     public bool AutoApply { get; set; } = true;
 
     /// <summary>The nodes that have connected. They keep their items when they disconnect.</summary>
@@ -86,8 +86,8 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         }
     }
 
-    /// <summary>Lets a node apply the message that it has received.</summary>
-    /// <returns>False if there is no such message.</returns>
+    /// <summary>Has a node apply the message it has received.</summary>
+    /// <returns>False if no message is pending.</returns>
     public bool Apply(string nodeId)
     {
         if (!_waiting.Remove(nodeId, out NetworkChanges? message))
@@ -101,14 +101,14 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         return true;
     }
 
-    /// <summary>A node reports all tasks that it stops.</summary>
+    /// <summary>Reports the full set of tasks that a node is stopping.</summary>
     public void SetStopping(string nodeId, params string[] taskIds)
     {
         Machine.SetStopping(nodeId, taskIds, Now);
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the changes of the state to the machine.</summary>
+    /// <summary>Delivers the pending state changes to the machine.</summary>
     public void Commit()
     {
         _view = State.View;
@@ -116,7 +116,7 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         ExecuteOutputs();
     }
 
-    /// <summary>Sends the difference from the last known state to the machine, as a runner does after it lost changes.</summary>
+    /// <summary>Delivers a diff against the last known state to the machine, as a runner does after missing changes.</summary>
     public void CatchUp()
     {
         StoreView known = _view;
@@ -126,7 +126,7 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         ExecuteOutputs();
     }
 
-    /// <summary>Advances the time and runs all timers in order.</summary>
+    /// <summary>Advances time, firing timers in order.</summary>
     public void Advance(TimeSpan time)
     {
         DateTimeOffset until = Now + time;

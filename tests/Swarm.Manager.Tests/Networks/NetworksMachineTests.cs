@@ -239,7 +239,7 @@ public sealed class NetworksMachineTests
         Assert.True(Array.IndexOf(kinds, ItemKind.Network) < Array.IndexOf(kinds, ItemKind.Task));
     }
 
-    // Connects nodes, and forgets the messages of their first state.
+    // Connects the nodes and discards their initial state messages.
     private void Connect(params string[] nodeIds)
     {
         _h.Lead();

@@ -6,7 +6,7 @@ using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>Tests the streams between managers and many nodes, with delays of the network and under simulated time.</summary>
+/// <summary>Tests the streams between managers and many nodes, with simulated time and network latency.</summary>
 public sealed class NetworksSimulationTests
 {
     [Fact]

@@ -10,8 +10,7 @@ using Swarm.Testing;
 namespace Swarm.Manager.Tests.Networking;
 
 /// <summary>
-/// Three managers with a replicated log, and nodes that follow their networks through any manager. The test writes the objects that an
-/// allocator would write.
+/// Three managers with a replicated log, and nodes that watch their networks through any manager. The test stands in for the allocator.
 /// </summary>
 internal sealed class NetworksWorld
 {
@@ -42,11 +41,11 @@ internal sealed class NetworksWorld
 
     public StoreView State => Group.Elect().Writer.Committed;
 
-    /// <summary>Writes to the store of the leader, and waits until the write is committed.</summary>
+    /// <summary>Writes to the leader's store and waits for the commit.</summary>
     public void Write(Action<IStoreTransaction> write) => Group.Until(Start(write));
 
-    /// <summary>Starts a write to the store of the leader.</summary>
-    /// <returns>Returns true when the write is committed.</returns>
+    /// <summary>Starts a write to the leader's store.</summary>
+    /// <returns>A function that returns true once the write is committed.</returns>
     public Func<bool> Start(Action<IStoreTransaction> write)
     {
         ReplicatedStores.Member leader = Group.Elect();

@@ -5,7 +5,7 @@ using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager.Tests.Networking;
 
-/// <summary>Tests when a task that stops receives no new connections.</summary>
+/// <summary>Tests when a stopping task no longer receives new connections.</summary>
 public sealed class TaskDrainTests
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(100);
@@ -132,7 +132,7 @@ public sealed class TaskDrainTests
     {
         Connect("n1", "n2", "n3");
 
-        // Only the node of a task can do this.
+        // Only the task's own node may do this.
         _h.SetStopping("n2", "t1", "unknown");
         _h.Advance(Short);
         Assert.False(_h.Apply("n1"));
@@ -141,7 +141,7 @@ public sealed class TaskDrainTests
         Apply("n1", "n2", "n3", "n1");
         Assert.Equal((State.Drained, State.Draining, State.Draining), (StateOn("n1"), StateOn("n2"), StateOn("n3")));
 
-        // The program of the node was killed before it stopped the task. Now the task is healthy again.
+        // The node process was killed before it could stop the task, and the task is now healthy again.
         _h.SetStopping("n1");
         Apply("n1", "n2", "n3");
         Assert.Equal((State.Ready, State.Ready), (StateOn("n1"), StateOn("n3")));

@@ -145,7 +145,7 @@ public sealed class TaskStreamServiceTests
         Assert.Null(_world.Ask(() => client.ReadAsync(default)));
     }
 
-    // Somebody who controls a worker could otherwise read the secrets of tasks on other nodes.
+    // Otherwise, anyone who controls a worker could read the secrets of tasks on other nodes.
     [Theory]
     [InlineData("")]
     [InlineData(WorkerClients.Full)]

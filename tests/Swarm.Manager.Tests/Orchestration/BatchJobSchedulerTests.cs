@@ -7,7 +7,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>The simulated time starts at midnight. The job runs every 10 minutes.</summary>
+/// <summary>Simulated time starts at midnight, and the job runs every 10 minutes.</summary>
 public sealed class BatchJobSchedulerTests : IAsyncDisposable
 {
     private const double Minute = 60;

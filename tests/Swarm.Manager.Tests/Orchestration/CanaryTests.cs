@@ -135,7 +135,7 @@ public sealed class CanaryTests : IAsyncDisposable
         AssertWaits("new old old old");
     }
 
-    // nomad#19643: the number of replicas did not return.
+    // nomad#19643: the replica count was not restored.
     [Fact]
     public void Canary_FailsLongAfterItsStart_TheUpdateRollsBack()
     {
@@ -167,7 +167,7 @@ public sealed class CanaryTests : IAsyncDisposable
         AssertEnds(State.RollbackCompleted, "old old old old");
     }
 
-    // nomad#6407 and #6936: the replacement of a canary was no canary.
+    // nomad#6407 and #6936: a canary's replacement was not itself a canary.
     [Fact]
     public void PromoteAfter_ATolerableFailure_StartsTheTimeAgain()
     {

@@ -168,7 +168,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         Assert.Equal(TaskState.Assigned, _world.Get(Wait(id, "n1")).ObservedState());
     }
 
-    // The node cannot continue with the task of the service, and reports this.
+    // The node reports that it cannot proceed with the service's task.
     private string Wait(string id, string node)
     {
         ClusterTask task = _world.MustRunIn(id, 1);

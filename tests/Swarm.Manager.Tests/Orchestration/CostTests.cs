@@ -5,14 +5,14 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>The costs of a task do not depend on the number of tasks, so the costs of a service grow linearly.</summary>
+/// <summary>The per-task cost does not depend on the number of tasks, so the cost of a service grows linearly.</summary>
 [Slow]
 public sealed class CostTests
 {
     private const int Few = 1_000;
     private static readonly int Many = TestSeeds.Size(fast: 5_000, all: 20_000);
 
-    // Higher trees need a little more for each task. Quadratic costs would be 5 to 20 times higher for each task.
+    // Deeper trees cost slightly more per task. Quadratic growth would cost 5 to 20 times more.
     private const int MaxGrowth = 2;
 
     // The other limits are about 1.5 times the measured costs.
@@ -132,7 +132,7 @@ public sealed class CostTests
         return world;
     }
 
-    // Removes the service, until its tasks have stopped and are deleted.
+    // Removes the service and runs until its tasks have stopped and been deleted.
     private static Costs RemoveService(CostWorld world)
     {
         Costs costs = world.Measure(() =>

@@ -6,7 +6,7 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests the tasks of a node whose program has ended.</summary>
+/// <summary>Tests what happens to a node's tasks after its process exits.</summary>
 public sealed class EndedProgramTests
 {
     [Theory]

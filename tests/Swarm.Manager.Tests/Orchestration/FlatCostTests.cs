@@ -17,10 +17,10 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 
 namespace Swarm.Manager.Tests;
 
-/// <summary>Tests that one change costs the same in small and in large clusters.</summary>
+/// <summary>Tests that a single change costs the same in small and large clusters.</summary>
 public sealed class FlatCostTests
 {
-    // Trees get deeper, so a write copies more of their nodes. Also, a full list can grow in any step.
+    // Trees get deeper, so a write copies more of their nodes. A full list may also be resized in any step.
     private const int MaxByteFactor = 2;
     private const int ExtraBytes = 8_000;
 
@@ -28,13 +28,13 @@ public sealed class FlatCostTests
     [Slow]
     public void Step_InALargerCluster_ReadsAndAllocatesNoMore()
     {
-        // The first run also pays for static fields.
+        // The first run also pays for static initialization.
         Measure(nodes: 20);
         Dictionary<string, (long Reads, long Bytes)> small = Measure(nodes: 1_000);
         List<string> growing = [];
         for (int nodes = 10_000; nodes <= TestSeeds.Size(fast: 10_000, all: 100_000); nodes *= 10)
         {
-            // .NET can allocate in any step, for example when other tests have emptied a shared pool of arrays. Our own costs repeat.
+            // Measure twice: .NET may allocate in any step, such as when other tests have emptied a shared array pool. Our own costs recur.
             Dictionary<string, (long Reads, long Bytes)> first = Measure(nodes);
             foreach ((string step, (long reads, long repeated)) in Measure(nodes))
             {
@@ -89,7 +89,7 @@ public sealed class FlatCostTests
 
     private static Dictionary<string, (long Reads, long Bytes)> Measure(int nodes)
     {
-        // This id is the last in the table, so that a search in all nodes does not end early.
+        // This ID sorts last, so a scan of all nodes cannot exit early.
         const string Late = "zzzzzzzz";
         using var c = new LargeCluster(nodes);
         c.Step("a node joins", static tx => tx.Create(TestObjects.Node(Late)));
@@ -159,7 +159,7 @@ public sealed class FlatCostTests
         return c.Steps;
     }
 
-    // The other steps also send their changes of nodes and tasks to the dispatcher.
+    // The other steps also deliver their node and task changes to the dispatcher.
     private static void MeasureDispatcher(LargeCluster c)
     {
         const string Own = "n0000009";
@@ -199,7 +199,7 @@ public sealed class FlatCostTests
         Assert.Equal("10.7.7.2", c.State.Get<Node>(Moved)!.Status.Addr);
         c.Step("a follower reports nothing", () => machine.OnReport(link, new ServedNodeChanges(), c.State.Index, c.Now));
 
-        // Only this node gets the short period. Periods grow with the cluster, but this timer expires in the first second for all sizes.
+        // Only this node gets the short period. Periods grow with the cluster, but this timer fires within the first second at every size.
         c.Step("the heartbeat period changes", static tx =>
             Change<Cluster>(tx, "cluster", static c => WithPeriod(c, TimeSpan.FromMilliseconds(1)))
         );
@@ -228,14 +228,14 @@ public sealed class FlatCostTests
         where T : class, IStoreObject => tx.Update(change(tx.Get<T>(id)!));
 
     /// <summary>
-    /// A leader with the standard controllers and the state machines of its reactors. Each worker has one task. A change of the
-    /// root certificate is in progress. The heartbeat period is longer than the test.
+    /// A leader with the standard controllers and its reactors' state machines. Each worker has one task, a root rotation is in progress,
+    /// and the heartbeat period is longer than the test.
     /// </summary>
     private sealed class LargeCluster : IDisposable
     {
         private const string Manager = "manager0";
 
-        // More streams would only make the test slow.
+        // More streams would only slow the test down.
         private const int MaxNodesWithStreams = 10_000;
 
         private readonly FakeTimeProvider _time = new();
@@ -328,7 +328,7 @@ public sealed class FlatCostTests
 
         public void Step(string name, Action<IStoreTransaction> command) => Step(name, () => Run(command));
 
-        /// <summary>Measures some work, and all that follows from it in the next seconds.</summary>
+        /// <summary>Measures some work, along with everything it triggers over the next few seconds.</summary>
         public void Step(string name, Action work)
         {
             long reads = _reads.Count;
@@ -352,7 +352,7 @@ public sealed class FlatCostTests
                 Now
             );
 
-        /// <summary>Opens a session and its stream of assignments, and returns its id.</summary>
+        /// <summary>Opens a session and its assignment stream, and returns the session ID.</summary>
         public string OpenSession(string nodeId, string address)
         {
             Dispatcher.OpenSession(NextStream(), nodeId, "", null, address, Now);
@@ -369,7 +369,7 @@ public sealed class FlatCostTests
             _logs.Listen(_streams, nodeId);
         }
 
-        /// <summary>Keeps the former root for the nodes that do not trust the current root.</summary>
+        /// <summary>Keeps the previous root for nodes that do not trust the current one.</summary>
         public void EndRootChange()
         {
             Run(static tx =>

@@ -28,7 +28,7 @@ public sealed class GlobalBatchJobTests : IAsyncDisposable
         Assert.All(_world.Tasks(id), static t => Assert.False(t.HasFirstSlot()));
         Assert.True(ServiceCompletion.HasRunFinished(_world.Service(id), _world.View));
 
-        // A node that fits later also runs the task.
+        // A node that becomes eligible later also runs the task.
         _world.SetLabel("n1", "disk", "ssd");
         _world.Advance(60);
         Assert.Equal(["n1", "n2", "n3"], Completed(id));

@@ -11,7 +11,7 @@ using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>After any sequence of changes, the cluster reaches the desired state, and the controllers stop writing.</summary>
+/// <summary>After any sequence of changes, the cluster converges on the desired state and the controllers stop writing.</summary>
 public sealed class HistoryTests
 {
     private const string Web = "svc-web";
@@ -110,7 +110,7 @@ public sealed class HistoryTests
         AssertGoal(world, seed);
         AssertRest(world, world.Writes, $"seed {seed}");
 
-        // Each input can move all tasks, with ten writes for each task.
+        // Each input can move every task, at ten writes per task.
         Assert.True(world.Writes < 200 + (inputs * 20 * 10), $"seed {seed}: {world.Writes} writes for {inputs} inputs");
         return string.Join('\n', world.View.All<ClusterTask>().Select(static t => t.ToString()));
     }
@@ -168,7 +168,7 @@ public sealed class HistoryTests
     {
         foreach (IGrouping<ulong, ClusterTask> slot in world.MustRun(Web).GroupBy(static t => t.Slot))
         {
-            // With stop-first, a new task gets ready while the old task runs.
+            // With stop-first, the new task is prepared while the old one is still running.
             Assert.True(slot.Count() <= 2, $"{where}: slot {slot.Key} has {slot.Count()} tasks that must run or get ready");
             int running = slot.Count(static t => t.DesiredState == TaskState.Running);
             Assert.True(running <= max, $"{where}: slot {slot.Key} has {running} tasks that must run");

@@ -10,7 +10,7 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>The leader is killed after each entry of an update, a restart, a drain or a removal. The next leader finishes the work.</summary>
+/// <summary>Kills the leader after each entry of an update, restart, drain or removal. The next leader finishes the work.</summary>
 public sealed class LeaderKillTests
 {
     private const string Web = "svc-web";

@@ -6,7 +6,7 @@ using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>A new leader has only the store. It must continue where the old leader stopped.</summary>
+/// <summary>A new leader has nothing but the store, and must pick up where its predecessor left off.</summary>
 public sealed class NewLeaderTests : IAsyncDisposable
 {
     private readonly World _world = new();

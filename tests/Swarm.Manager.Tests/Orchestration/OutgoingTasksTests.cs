@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests that tasks which end soon do not count for spreading, but still use their resources.</summary>
+/// <summary>Tests that tasks that are about to stop do not count toward spreading, but still hold their resources.</summary>
 public sealed class OutgoingTasksTests : IAsyncDisposable
 {
     private const string Web = "svc-web";

@@ -68,7 +68,7 @@ public sealed class PartsTests
     [Fact]
     public void ScaleDownOrder_Slots_IdleFirstThenFullestNodesThenHigh()
     {
-        // Node a has the slots 1, 2 and 5 (5 is idle). Node b has 3 (idle) and 6. Slot 4 has no node.
+        // Node a has slots 1, 2 and 5 (idle). Node b has 3 (idle) and 6. Slot 4 has no node.
         KeyValuePair<SlotKey, SlotInfo>[] slots =
         [
             Slot(1, "a", true),

@@ -7,7 +7,7 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>A pending task has the reason as a label for programs, but only while it is pending.</summary>
+/// <summary>A task carries a machine-readable reason label, but only while it is pending.</summary>
 public sealed class PendingReasonTests : IAsyncDisposable
 {
     private readonly World _world = new();

@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>A cluster with a plugin that needs a license for each task. The config "licenses" has one character for each license.</summary>
+/// <summary>A cluster with a plugin that requires one license per task. The "licenses" config holds one character per license.</summary>
 public sealed class PlacementPluginTests : IAsyncDisposable
 {
     private const string Licenses = "licenses";
@@ -42,7 +42,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         _world.RunAgents();
         Assert.Equal("no suitable node (no free license on 1 node)", Assert.Single(_world.Tasks(second)).Status.Err);
 
-        // A new leader knows the claim from the stored task.
+        // A new leader recovers the claim from the stored task.
         _world.StartNewTerm();
         _world.RunAgents();
         Assert.Empty(_world.Running(second));

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>A write that does not fit into a log entry causes an error, but does not stop the work on other objects.</summary>
+/// <summary>A write that does not fit in a log entry causes an error, but does not block work on other objects.</summary>
 public sealed class RejectedWriteTests : IAsyncDisposable
 {
     private const int EntryBytes = 8 * 1024;

@@ -8,7 +8,7 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>The restart delay grows up to the maximum of the service.</summary>
+/// <summary>The restart delay backs off up to the service's maximum.</summary>
 public sealed class RestartBackoffTests : IAsyncDisposable
 {
     private readonly World _world = new();
@@ -71,7 +71,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
             Assert.Equal(5, FailAndMeasure(id));
         }
 
-        // The history of the slot has only 5 tasks, but the number of restarts is exact.
+        // The slot's history holds only 5 tasks, but the restart count is still exact.
         Assert.Equal(8, _world.MustRunIn(id, 1).GetRestarts());
     }
 
@@ -121,7 +121,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         FailAndMeasure(id);
         FailAndMeasure(id);
 
-        // Each task failed at once. Without the delays, all failures were in the window.
+        // Every task failed immediately. Not counting the delays, all the failures fall within the window.
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
         _world.Advance(300);
         Assert.Empty(_world.MustRun(id));

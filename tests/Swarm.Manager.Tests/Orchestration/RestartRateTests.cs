@@ -15,7 +15,7 @@ public sealed class RestartRateTests : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
-    /// <summary>The ways in which a task can fail: when the node receives it, while it is prepared, when it starts, and while it runs.</summary>
+    /// <summary>The points at which a task can fail: on arrival at the node, during preparation, at startup, and while running.</summary>
     public static TheoryData<TaskState, TaskState> Failures =>
         new()
         {
@@ -66,7 +66,7 @@ public sealed class RestartRateTests : IAsyncDisposable
         Fail(prepared, started);
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 5, attempts: 3)));
 
-        // After 8 seconds the cause of the failure is gone, for example because the image registry works again.
+        // After 8 seconds the failure clears, as when an image registry comes back online.
         _world.Advance(8);
         Fail(TaskState.Ready, TaskState.Running);
         _world.Advance(10);
@@ -92,7 +92,7 @@ public sealed class RestartRateTests : IAsyncDisposable
         int replacements = (int)(Minute / delay);
         Assert.InRange(created, replacements - 1, replacements + 2);
 
-        // A task needs at most 8 entries from its creation until it is deleted.
+        // A task takes at most 8 entries from creation to deletion.
         Assert.InRange((int)(_world.View.Index - index), 1, 8 * (replacements + 2));
     }
 

@@ -36,7 +36,7 @@ public sealed class RestartTests : IAsyncDisposable
         Assert.DoesNotContain(_world.Running(id), t => t.Id == old);
         if (!again)
         {
-            // A finished slot gets no new task, also not when the service is scaled.
+            // A finished slot gets no new task, even when the service is scaled.
             _world.Scale(id, 2);
             _world.Advance(10);
             Assert.Equal([2UL], _world.Running(id).Select(static t => t.Slot));
@@ -211,7 +211,7 @@ public sealed class RestartTests : IAsyncDisposable
         _world.Advance(100);
         int rounds = 20;
 
-        // The writes of one round: three reports, the old task, the new task, assigned, started, one deletion.
+        // Writes per round: three reports, the old task, the new task, its assignment, its start, and one deletion.
         Assert.InRange(_world.Writes - before, rounds * 6, rounds * 9);
         Assert.Equal(5, _world.Tasks(id).Count);
     }

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>If a controller cannot process an object, the error is logged, and the work on all other objects continues.</summary>
+/// <summary>If a controller cannot process an object, it logs the error and carries on with the others.</summary>
 public sealed class SkippedObjectsTests : IAsyncDisposable
 {
     private readonly Defects _defects = new();
@@ -86,7 +86,7 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
         public string TakeIn { get; set; } = "";
     }
 
-    // Keeps one task of each service without a mode, because no other controller handles them. Fails on request.
+    // Keeps one task for each service that has no mode, which no other controller handles. Fails on demand.
     private sealed class OrchestratorForTests(Defects defects) : ServiceOrchestrator(null)
     {
         public override string Name => "orchestrator-for-tests";

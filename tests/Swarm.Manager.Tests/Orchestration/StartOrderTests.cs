@@ -7,7 +7,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>The service "web" starts after the service "database".</summary>
+/// <summary>The "web" service starts after the "database" service.</summary>
 public sealed class StartOrderTests : IAsyncDisposable
 {
     private const string Web = "svc-web";
@@ -63,7 +63,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         _world.Report(_world.MustRunIn(Database, 1).Id, TaskState.Failed);
         _world.Report(_world.MustRunIn(Web, 1).Id, TaskState.Failed);
         _world.Advance(30);
-        Assert.Equal(2, _world.Running(Web).Count); // The other tasks continue.
+        Assert.Equal(2, _world.Running(Web).Count); // The other tasks keep running.
         Assert.Equal(TaskState.Ready, _world.MustRunIn(Web, 1).DesiredState);
 
         _isHealthy = true;
@@ -109,7 +109,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         Assert.Equal(3, _world.Running(Web).Count);
     }
 
-    // The work of the database ends here: it is a migration.
+    // Here the database service runs to completion, like a migration.
     [Theory]
     [InlineData("database:completed", RestartPolicy.Types.RestartCondition.None, false)]
     [InlineData("database:completed", RestartPolicy.Types.RestartCondition.Any, false)]

@@ -8,10 +8,10 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests that no task ends while its node has not reported what the task needs.</summary>
+/// <summary>Tests that a task is not stopped just because its node has not yet reported what the task requires.</summary>
 public sealed class UnknownNodeTests : IAsyncDisposable
 {
-    // What a node can report while its container engine does not respond.
+    // What a node might report while its container engine is unresponsive.
     private static readonly Dictionary<string, Func<NodeDescription, NodeDescription?>> Reports = new(StringComparer.Ordinal)
     {
         ["nothing"] = static _ => null,
@@ -156,7 +156,7 @@ public sealed class UnknownNodeTests : IAsyncDisposable
         string other = Assert.Single(_world.Running(id)).NodeId;
         Assert.NotEqual(old.NodeId, other);
 
-        // The node has received the request to stop the task. The task only needs long for it.
+        // The node has received the stop request; the task is just slow to stop.
         _world.Stops = static _ => false;
         _world.BringBack(old.NodeId);
         _world.TakeDown(other);

@@ -295,7 +295,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
         Assert.StartsWith("update paused due to failure or early termination of task ", status.Message, StringComparison.Ordinal);
         Assert.Equal(2, Updated(id, "web:1"));
 
-        // A newer spec starts the update again, also after failures.
+        // A newer spec restarts the update, even after failures.
         Update(id, "web:3");
         _world.Advance(60);
         Assert.Equal(4, Updated(id, "web:3"));
@@ -436,7 +436,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
 
     private int Updated(string id, string image) => _world.Running(id).Count(t => t.Spec.Container.Image == image);
 
-    // Counts from the recorded changes: the maximum number of slots that had no running task at the same time.
+    // Computes, from the recorded changes, the most slots that were without a running task at any one time.
     private int MaxAway()
     {
         int away = 0,

@@ -9,7 +9,7 @@ public sealed class RaftToolTests
 {
     private static readonly UnlockKey Key = UnlockKey.FromBytes([.. Enumerable.Repeat((byte)7, 32)]);
 
-    // Redacted output must not contain these texts or their Base64 form.
+    // Redacted output must not contain these strings, either verbatim or Base64-encoded.
     private static readonly string[] Secrets =
     [
         .. new[] { StoppedDirectory.SecretText, "config-text", "unlock-key-text", "network-key-text", "signing-key-text" }.Select(

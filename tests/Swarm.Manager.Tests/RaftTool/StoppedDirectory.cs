@@ -11,7 +11,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.RaftTool;
 
-/// <summary>The state directory of a stopped manager on the real disk. Also runs the tool on this directory.</summary>
+/// <summary>A stopped manager's state directory on the real disk, with helpers to run the tool against it.</summary>
 internal sealed class StoppedDirectory : IDisposable
 {
     public const string SecretText = "the launch code is 1234";
@@ -72,7 +72,7 @@ internal sealed class StoppedDirectory : IDisposable
         return (exit, output.ToString(), error.ToString());
     }
 
-    /// <summary>Runs the tool without an error, and returns its output.</summary>
+    /// <summary>Runs the tool, expecting it to succeed, and returns its output.</summary>
     public string Print(params string[] arguments)
     {
         (int exit, string output, string error) = Run(arguments);
@@ -81,7 +81,7 @@ internal sealed class StoppedDirectory : IDisposable
         return output;
     }
 
-    /// <summary>Returns the content of all files, to check that nothing was changed.</summary>
+    /// <summary>Returns the contents of every file, to verify that nothing changed.</summary>
     public string Fingerprint() =>
         string.Join(
             '\n',

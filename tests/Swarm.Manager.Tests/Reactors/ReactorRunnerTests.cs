@@ -8,7 +8,7 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager.Tests.Reactors;
 
-/// <summary>Tests when reactors of the application are created, called and disposed.</summary>
+/// <summary>Tests when application reactors are created, invoked and disposed.</summary>
 public sealed class ReactorRunnerTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.Scaling;
 
-/// <summary>Tests the arithmetic of scaling, and compares it with the published algorithm.</summary>
+/// <summary>Tests the scaling arithmetic and compares it with the published algorithm.</summary>
 public sealed class AutoscalerTests
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
@@ -51,8 +51,8 @@ public sealed class AutoscalerTests
     [Theory]
     [InlineData(4, 216, 4, 0, 4)] // Within the tolerance.
     [InlineData(4, 240, 4, 0, 5)]
-    [InlineData(4, 200, 2, 0, 4)] // Two tasks start. They will take half of the load.
-    [InlineData(4, 20, 2, 2, 4)] // Two tasks without a value can be busy.
+    [InlineData(4, 200, 2, 0, 4)] // Two tasks are starting and will take half the load.
+    [InlineData(4, 20, 2, 2, 4)] // The two tasks without a reading may be busy.
     [InlineData(4, 0, 0, 4, 4)]
     [InlineData(4, 0, 4, 0, 1)]
     [InlineData(4, 1e300, 4, 0, 8)]

@@ -3,10 +3,14 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.Scaling;
 
-/// <summary>Chooses replicas from the CPU use of each task in percent. NaN: the task starts. Null: it runs, but has no value.</summary>
+/// <summary>
+/// Chooses a replica count from each task's CPU percentage. NaN means the task is starting; null means it is running but has no reading.
+/// </summary>
 internal delegate int ScalingRule(int second, IReadOnlyList<double?> tasks);
 
-/// <summary>Plays a load curve for 40 minutes on a service with 2..20 replicas and the target cpu=70%. A task needs 10 s to start.</summary>
+/// <summary>
+/// Replays a 40-minute load curve against a service with 2..20 replicas and a target of cpu=70%. A task takes 10 s to start.
+/// </summary>
 internal static class LoadSimulator
 {
     public const int Min = 2;
@@ -16,7 +20,9 @@ internal static class LoadSimulator
     private const int Seconds = 2400;
     private const int StartSeconds = 10;
 
-    /// <summary>Gets the load for each 5 s: the number of tasks that it needs at the target. Negative while the metric has failed.</summary>
+    /// <summary>
+    /// Gets the load at 5 s intervals, as the number of tasks needed to meet the target. Negative while the metric is failing.
+    /// </summary>
     public static double[] Curve(string name, ulong seed = 1)
     {
         var random = new SeededRandom(seed);
@@ -45,7 +51,7 @@ internal static class LoadSimulator
         ];
     }
 
-    /// <summary>Creates the rule of this project.</summary>
+    /// <summary>Creates Swarm's scaling rule.</summary>
     public static ScalingRule Ours()
     {
         var target = new ScalingTarget(ScalingTarget.Cpu, Target, IsPercent: true);
@@ -62,7 +68,9 @@ internal static class LoadSimulator
         };
     }
 
-    /// <summary>Creates the rule as the documentation of Kubernetes describes it, for a decision every 15 s. It shares no code with ours.</summary>
+    /// <summary>
+    /// Creates the rule described in the Kubernetes documentation, which decides every 15 s. It shares no code with ours.
+    /// </summary>
     public static ScalingRule Published()
     {
         List<(int Second, int Replicas)> recommendations = [(0, Min)];
@@ -88,8 +96,8 @@ internal static class LoadSimulator
         };
     }
 
-    /// <summary>Plays a curve.</summary>
-    /// <returns>The number of replicas and of running tasks for each 5 s.</returns>
+    /// <summary>Replays a load curve.</summary>
+    /// <returns>The replica count and running task count at 5 s intervals.</returns>
     public static List<(int Replicas, int Running)> Play(double[] curve, ScalingRule rule, int period)
     {
         List<int> readyAt = [.. Enumerable.Repeat(-1, Min)];
@@ -100,7 +108,7 @@ internal static class LoadSimulator
             double load = curve[t / 5];
             if (t % period == 0)
             {
-                // The first value of a task needs two measurements. A task cannot use more than three times its reservation.
+                // A task's first reading takes two samples. A task cannot use more than three times its reservation.
                 int replicas = rule(
                     t,
                     [
@@ -129,7 +137,7 @@ internal static class LoadSimulator
         return course;
     }
 
-    /// <summary>Gets the time with too few running tasks, the average number of replicas too many, and the changes of direction.</summary>
+    /// <summary>Gets the time spent underprovisioned, the average number of excess replicas, and the number of direction changes.</summary>
     public static (int SecondsShort, double Excess, int Turns) Measure(double[] curve, List<(int Replicas, int Running)> course)
     {
         int[] directions = [.. course.Zip(course.Skip(1), static (a, b) => Math.Sign(b.Replicas - a.Replicas)).Where(static d => d != 0)];

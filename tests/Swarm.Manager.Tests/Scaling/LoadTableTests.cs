@@ -9,7 +9,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Scaling;
 
-/// <summary>Tests which reports of nodes count, and which nodes are missing.</summary>
+/// <summary>Tests which node reports count, and which nodes are considered missing.</summary>
 public sealed class LoadTableTests : IAsyncDisposable
 {
     private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;

@@ -138,7 +138,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         _world.Advance(600);
         Assert.Equal(writes, _world.Writes);
 
-        // Another change of the service keeps the old version, too. Only the next version starts a new update.
+        // Other service updates keep the old version too. Only the next version triggers a new update.
         Update(id, static s => s.WithImage("web:2"));
         _world.Advance(60);
         Assert.All(_world.Running(id), static t => Assert.Equal("password-1", SecretOf(t)));
@@ -292,7 +292,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         _world.Do(tx => tx.Create(secret));
     }
 
-    // Changes a service as the control API does.
+    // Updates a service as the control API does.
     private void Update(string id, Func<ServiceSpec, ServiceSpec> change) =>
         _world.Do(tx =>
         {

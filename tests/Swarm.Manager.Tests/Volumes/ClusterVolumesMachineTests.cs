@@ -8,7 +8,7 @@ using State = Swarm.Api.VolumePublishStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Volumes;
 
-/// <summary>Tests which calls to storage plugins the leader makes.</summary>
+/// <summary>Tests which storage plugin calls the leader makes.</summary>
 public sealed class ClusterVolumesMachineTests
 {
     private readonly TestState _state = new();

@@ -175,7 +175,7 @@ public sealed class VolumeTests : IAsyncDisposable
 
     private void SetState(State state) => SetStatus(status => status.WithState(state));
 
-    // The plugin and the node do this in a real cluster.
+    // In a real cluster, the plugin and the node do this.
     private void SetStatus(Func<VolumePublishStatus, VolumePublishStatus>? change) =>
         _world.Do(tx =>
         {

@@ -4,7 +4,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Watch;
 
-/// <summary>The log of a follower. The test commits the entries.</summary>
+/// <summary>A follower's log, whose entries the test commits.</summary>
 internal sealed class FollowedLog : IProposer
 {
     private ILogListener? _listener;
@@ -20,7 +20,7 @@ internal sealed class FollowedLog : IProposer
     public void Commit(params StoreAction[] actions) =>
         _listener!.EntryCommitted(++Last, 7, new InternalRaftRequest { Id = Last, Action = { actions.Select(static a => a.Clone()) } });
 
-    /// <summary>Replaces the log with a snapshot. The snapshot is some entries ahead of the log.</summary>
+    /// <summary>Replaces the log with a snapshot that is some entries ahead of it.</summary>
     public void Install(StoreSnapshot snapshot, ulong skipped)
     {
         Last += skipped;

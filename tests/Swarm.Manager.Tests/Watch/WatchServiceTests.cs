@@ -69,7 +69,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
                         await one.WaitForHistoryAsync();
                     }
 
-                    // Entries without changes create no messages. So commit one more change that all watches receive.
+                    // Entries without changes produce no messages, so commit one more change that every watch receives.
                     one._log.Commit(Create(Config("last", "x")));
                     told.Add((one._log.Last, WatchActionCreate, "last"));
                     foreach ((ulong from, _, WatchStream stream, Task call) in watches)
@@ -585,7 +585,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
 
     private async Task StartAsync(WatchOptions? options = null, Func<CancellationToken, Task<StoreView>>? read = null)
     {
-        // If a watch does not send or end as expected, the test fails after this time.
+        // Fail the test after this timeout if a watch does not send or complete as expected.
         _caller.CancelAfter(TestLimits.Hang);
         var mailbox = new ThreadPoolMailboxFactory(TimeProvider.System).Create("store");
         _writer = new StoreWriter(new StoreWriterOptions { DetectMutation = true }, _log, [], mailbox, seed: 1);

@@ -4,7 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Manager.Tests.Watch;
 
-/// <summary>Records the messages of a watch. A gate can slow it down.</summary>
+/// <summary>Records a watch's messages. A gate can be used to slow it down.</summary>
 internal sealed class WatchStream : IServerStreamWriter<WatchMessage>
 {
     private readonly Lock _lock = new();

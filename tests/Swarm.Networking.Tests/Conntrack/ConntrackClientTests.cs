@@ -61,7 +61,7 @@ public sealed class ConntrackClientTests : IDisposable
             flow.Status & (ConntrackStatus.DestinationTranslated | ConntrackStatus.SeenReply)
         );
 
-        // The rule now leads to another server, but the tracked connection still uses the old one.
+        // The rule now points to another server, but the tracked connection still uses the old one.
         LeadTo(second);
         client.SendTo([2], service);
         Assert.Equal(2, Receive(first));
@@ -108,7 +108,7 @@ public sealed class ConntrackClientTests : IDisposable
         return data[0];
     }
 
-    // Creates an entry in the same way as the kernel does for a packet. See <linux/netfilter/nfnetlink_conntrack.h>.
+    // Creates an entry the way the kernel does for a packet. See <linux/netfilter/nfnetlink_conntrack.h>.
     private static void Put(NetlinkBatch batch, ushort port, IPAddress server)
     {
         batch.Begin(0x100, NetlinkFlags.Create | NetlinkFlags.Exclusive).Header(new ConntrackWire.Header(2, 0, 0));

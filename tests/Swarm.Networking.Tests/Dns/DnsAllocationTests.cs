@@ -5,7 +5,7 @@ using Swarm.Networking.Dns;
 
 namespace Swarm.Networking.Tests.Dns;
 
-/// <summary>Tests that the server allocates no memory. Runs alone, because allocations are counted for the complete process.</summary>
+/// <summary>Tests that the server doesn't allocate. Runs in isolation because allocations are counted for the whole process.</summary>
 [CollectionDefinition(nameof(DnsAllocationTests), DisableParallelization = true)]
 [Collection(nameof(DnsAllocationTests))]
 [Level(TestLevel.Long)]
@@ -14,8 +14,7 @@ public sealed class DnsAllocationTests
 {
     private const int Questions = 5000;
 
-    // This is less than the smallest object, which has 24 bytes. It is not 0, because the runtime creates some objects when code runs for
-    // the first time.
+    // Less than the smallest object, which is 24 bytes. It isn't 0 because the runtime allocates a few objects when code first runs.
     private const int MaxBytesOfAQuestion = 10;
 
     [Fact]

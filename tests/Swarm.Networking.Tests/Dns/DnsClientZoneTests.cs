@@ -6,7 +6,7 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 
-/// <summary>Tests servers whose responses depend on the client, and servers that get other upstream servers.</summary>
+/// <summary>Tests per-client responses, and changing a server's upstream servers.</summary>
 public sealed class DnsClientZoneTests
 {
     [Fact]

@@ -94,7 +94,7 @@ public sealed class DnsForwardingTests : IDisposable
         Assert.Equal(new DnsStatistics(0, 1, 1, 0, 0, 4), host.Server.Statistics);
     }
 
-    // The clock does not move. If the server waited for a timeout, this test would never end.
+    // The clock is frozen, so this test would hang if the server waited for a timeout.
     [Fact]
     public async Task Server_ThatIsNotThere_OrCannotSay_IsFollowedByTheNextAtOnce()
     {

@@ -11,7 +11,7 @@ public sealed class DnsFuzzTests
 {
     private const int InputsOfASeed = 1000;
 
-    // The runtime creates some objects when code runs for the first time.
+    // The runtime allocates a few objects when code first runs.
     private const int MaxAllocatedOnce = 1000;
 
     // Bytes with a special meaning: the root, the end of the header, the longest label, obsolete label types, a pointer, EDNS.
@@ -91,7 +91,7 @@ public sealed class DnsFuzzTests
 
         Assert.InRange(allocated, 0, MaxAllocatedOnce);
 
-        // A sufficient part of the inputs must still be valid queries.
+        // Enough of the inputs must still be valid queries.
         Assert.InRange(answered, inputs / 20, inputs);
     }
 
@@ -146,7 +146,7 @@ public sealed class DnsFuzzTests
         return length;
     }
 
-    // Returns a description of the error. Null if there is none.
+    // Returns a description of the error, or null.
     private static string? Check(ReadOnlySpan<byte> message, Span<byte> answer, bool isStream, ulong turn, ref int answered)
     {
         bool isRead = DnsMessage.TryRead(message, out DnsMessage question);

@@ -7,7 +7,7 @@ using Swarm.Networking.Dns;
 
 namespace Swarm.Networking.Tests.Dns;
 
-/// <summary>A DNS server at 127.0.0.11 in a network namespace, as tasks have it, and its clients.</summary>
+/// <summary>A DNS server at 127.0.0.11 in a network namespace, as tasks see it, and its clients.</summary>
 internal sealed class DnsHost : IAsyncDisposable
 {
     private static readonly IPEndPoint Address = new(IPAddress.Parse("127.0.0.11"), 53);
@@ -50,7 +50,7 @@ internal sealed class DnsHost : IAsyncDisposable
         return process.ExitCode == 0 ? output : throw new InvalidOperationException($"'{command}' ended with {process.ExitCode}: {output}");
     }
 
-    /// <summary>Creates a socket in the namespace and connects it to the server. The socket can have a certain address.</summary>
+    /// <summary>Creates a socket in the namespace, optionally bound to a source address, and connects it to the server.</summary>
     public Socket Connect(ProtocolType protocol, IPAddress? from = null) =>
         _namespace.Run(() =>
         {
@@ -83,7 +83,7 @@ internal sealed class DnsHost : IAsyncDisposable
         return answer[..await udp.ReceiveAsync(answer).WaitAsync(TestLimits.Hang)];
     }
 
-    /// <summary>Adds the length prefix for TCP to a message.</summary>
+    /// <summary>Adds the TCP length prefix to a message.</summary>
     public static byte[] Framed(ReadOnlySpan<byte> message)
     {
         byte[] framed = new byte[2 + message.Length];

@@ -42,7 +42,7 @@ public sealed class DnsMessageTests
         );
     }
 
-    // The example of RFC 1035 §4.1.4: F.ISI.ARPA, FOO.F.ISI.ARPA, ARPA and the root, with pointers where possible.
+    // The example from RFC 1035 §4.1.4: F.ISI.ARPA, FOO.F.ISI.ARPA, ARPA and the root, with pointers where possible.
     [Fact]
     public void Names_AreCompressed_AsInTheExampleOfTheStandard()
     {
@@ -108,8 +108,7 @@ public sealed class DnsMessageTests
         Assert.False(DnsMessage.TryRead([.. bytes, 0, 1, 0, 1], out _), why);
     }
 
-    // A fuzz test found this case: the pointer leads into the middle of a label. Read from there, the name continues after the end of the
-    // message.
+    // The pointer targets the middle of a label. Read from there, the name runs past the end of the message.
     [Fact]
     public void Name_ThatGoesOnBehindWhatPointsToIt_IsRejected()
     {

@@ -34,7 +34,7 @@ public sealed class DnsServerTests
         ),
     ]);
 
-    // Uses the C library like real programs. It requests IPv4 and IPv6 addresses together, and repeats truncated queries over TCP.
+    // Uses the C library, as real programs do. It requests IPv4 and IPv6 addresses together, and retries truncated queries over TCP.
     [Fact]
     public async Task Programs_FindServicesAndTasks()
     {

@@ -113,7 +113,7 @@ public sealed class DnsZoneTests
                 + "03576542"
                 + "00"
                 + "0001"
-                + "0001" // the question, with unchanged upper and lower case
+                + "0001" // the question, with its case preserved
                 + "c00c"
                 + "0001"
                 + "0001"

@@ -6,7 +6,7 @@ using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 
-/// <summary>An upstream DNS server whose responses are defined by the test. Uses the same port for UDP and TCP.</summary>
+/// <summary>An upstream DNS server whose responses are supplied by the test. Uses the same port for UDP and TCP.</summary>
 internal sealed class FakeUpstream : IDisposable
 {
     private readonly Socket _udp = new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
@@ -15,7 +15,7 @@ internal sealed class FakeUpstream : IDisposable
 
     public FakeUpstream()
     {
-        // The port that was selected for UDP can be in use for TCP. Then the next port is tried.
+        // The port picked for UDP may be in use for TCP, in which case try another.
         for (bool isBound = false; !isBound; )
         {
             try

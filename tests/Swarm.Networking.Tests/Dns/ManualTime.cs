@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Networking.Tests.Dns;
 
-/// <summary>A clock that moves only when the test moves it.</summary>
+/// <summary>A clock that only advances when the test advances it.</summary>
 internal sealed class ManualTime : TimeProvider
 {
     private readonly Lock _gate = new();

@@ -5,7 +5,7 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Tests.Ipsec;
 
-/// <summary>Tests the desired associations and policies, and the changes that lead to them, without a kernel.</summary>
+/// <summary>Tests the desired associations and policies, and the changes that produce them, without a kernel.</summary>
 public sealed class VxlanEncryptionTests
 {
     private const string Add = "add the security association";

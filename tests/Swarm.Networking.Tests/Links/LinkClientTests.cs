@@ -8,7 +8,7 @@ using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.Tests.Links;
 
-/// <summary>Tests links between two network namespaces, which represent two hosts with a cable between them.</summary>
+/// <summary>Tests links between two network namespaces, which represent two directly connected hosts.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class LinkClientTests : IDisposable
@@ -133,7 +133,7 @@ public sealed class LinkClientTests : IDisposable
         receiver.Bind(new IPEndPoint(Inner(1), 5000));
         using Socket sender = Udp(0);
 
-        // The largest data that fits into the tunnel: 1450 bytes with the IP and UDP headers.
+        // The largest payload that fits in the tunnel: 1450 bytes including the IP and UDP headers.
         await sender.SendToAsync(new byte[1422], new IPEndPoint(Inner(1), 5000));
         byte[] buffer = new byte[2000];
         using var limit = new CancellationTokenSource(TestLimits.Hang);

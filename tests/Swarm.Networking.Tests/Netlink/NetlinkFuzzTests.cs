@@ -20,10 +20,10 @@ namespace Swarm.Networking.Tests.Netlink;
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class NetlinkFuzzTests
 {
-    // These values are important as lengths and types of attributes.
+    // Values that are significant as attribute lengths and types.
     private static readonly byte[] Telling = [0, 1, 3, 4, 5, 8, 16, 127, 128, 255];
 
-    // All methods that parse messages of the kernel, with the message type that each of them expects.
+    // Every kernel message parser, with the message type that it expects.
     private static readonly (ushort Type, Reader Read)[] Readers =
     [
         (16, static (in message) => LinkWire.ReadLink(message)),
@@ -51,7 +51,7 @@ public sealed class NetlinkFuzzTests
         int understood = 0;
         for (int i = 0; i < inputs; i++)
         {
-            // The number of an input is its seed, so each input can be reproduced.
+            // An input's number is its seed, so every input can be reproduced.
             var random = new Random(i);
             byte[] input = Spoil(samples[random.Next(samples.Length)], random);
             (ushort type, Reader read) = Readers[random.Next(Readers.Length)];
@@ -84,7 +84,7 @@ public sealed class NetlinkFuzzTests
         return random.Next(3) == 0 ? input[..random.Next(input.Length + 1)] : input;
     }
 
-    // Gets real messages of the kernel, for a namespace that contains all types of objects.
+    // Captures real kernel messages from a namespace that contains every type of object.
     private static byte[][] Samples()
     {
         using NetworkNamespace ns = NetworkNamespace.Create();

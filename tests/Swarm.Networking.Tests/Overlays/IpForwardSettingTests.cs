@@ -45,7 +45,7 @@ public sealed class IpForwardSettingTests : IDisposable
             Assert.Empty(first.Repair().Changes);
         }
 
-        // The next run of the program finds forwarding enabled, but by an earlier run.
+        // After a restart, forwarding is already enabled, but only because the previous run enabled it.
         await using HostNetworking second = Create();
         Assert.Empty(second.Apply(Desired).Changes);
         Assert.False(await _router.ForwardsAsync());

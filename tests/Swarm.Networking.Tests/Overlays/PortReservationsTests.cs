@@ -9,7 +9,7 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Networking.Tests.Overlays;
 
 /// <summary>Tests which published ports a host reserves.</summary>
-/// <remarks>No other test runs at the same time. While it starts a program, the child process would keep closed sockets open for a moment.</remarks>
+/// <remarks>Runs in isolation, because a child process started by another test would briefly keep closed sockets open.</remarks>
 [CollectionDefinition(nameof(PortReservationsTests), DisableParallelization = true)]
 [Collection(nameof(PortReservationsTests))]
 [Level(TestLevel.Long)]
@@ -82,7 +82,7 @@ public sealed class PortReservationsTests
     {
         using NetworkNamespace host = NetworkNamespace.Create();
 
-        // A kernel without any address accepts all addresses.
+        // A kernel with no addresses at all accepts any address.
         using (LinkClient links = host.Run(static () => new LinkClient()))
         {
             links.Apply(static b => b.SetLink(1, new LinkSettings { IsUp = true }));

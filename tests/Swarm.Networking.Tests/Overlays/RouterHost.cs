@@ -47,7 +47,7 @@ internal sealed class RouterHost : IDisposable
         using var limit = new CancellationTokenSource(TestLimits.Hang);
         bool isForwarded = false;
 
-        // The kernel can process the packets of two links in another order, so send several pairs.
+        // The kernel can reorder packets from different links, so send several pairs.
         for (int i = 0; i < 5 && !isForwarded; i++)
         {
             await left.SendAsync(Encoding.ASCII.GetBytes("forwarded"), to, limit.Token);

@@ -7,7 +7,7 @@ using Swarm.Tests.Overlays;
 
 namespace Swarm.Networking.Tests.Overlays;
 
-/// <summary>Tests the rules that protect the tunnels of a host.</summary>
+/// <summary>Tests the rules that protect a host's tunnels.</summary>
 [Level(TestLevel.Long)]
 [Needs(TestMachine.Root, "ip", "iptables", "nft")]
 public sealed class TunnelRulesTests
@@ -28,7 +28,7 @@ public sealed class TunnelRulesTests
         using Socket receiver = hosts.Udp(1);
         var rules = new TunnelRules(hosts.Namespace(1), hasNftables: iptables is null, iptables);
 
-        // So many hosts that iptables needs several levels of chains.
+        // Enough hosts that iptables needs several levels of chains.
         IPAddress[] others =
         [
             .. Enumerable.Range(10, 400).Select(i => IPAddress.Parse(isV6 ? $"fd50::{i:x}" : $"192.168.{50 + (i / 250)}.{i % 250}")),
@@ -44,7 +44,7 @@ public sealed class TunnelRulesTests
         byte number = 0;
         foreach ((uint id, IPAddress[] peers, bool isEncrypted, bool isAccepted) in cases)
         {
-            // The rule of another network does not match the packets.
+            // Another network's rule does not match the packets.
             rules.Apply(
                 Desired(hosts.Host(1), (id, peers, isEncrypted), (TunnelHosts.Network + 2, [hosts.Host(0)], false)),
                 readKernel: false
@@ -56,7 +56,7 @@ public sealed class TunnelRulesTests
             }
         }
 
-        // Packets keep their order, so the others were dropped.
+        // Packets arrive in order, so the others must have been dropped.
         Assert.True(rules.Apply(Desired(hosts.Host(1)), readKernel: false));
         sender.Send([99]);
         Assert.Equal(99, Receive(receiver));
@@ -120,7 +120,7 @@ public sealed class TunnelRulesTests
         var rules = new TunnelRules(host, hasNftables: true, IptablesBackend.Nft);
         rules.Apply(Desired(Host, (4097, [], true)), readKernel: true);
 
-        // A chain without a hook cannot get one.
+        // A hook cannot be added to an existing chain.
         HostNetworks desired = Desired(Host, (4098, [], true));
         FirewallTool.Run(host, "nft", ["-f", "-"], "delete table ip swarm-esp\nadd table ip swarm-esp\nadd chain ip swarm-esp input\n");
         Assert.Throws<FirewallException>(() => rules.Apply(desired, readKernel: false));
@@ -144,7 +144,7 @@ public sealed class TunnelRulesTests
         Assert.True(rules.Apply(desired, readKernel: true));
         Assert.Contains("missing", FirewallTool.Run(host, "nft", ["list", "ruleset"]), StringComparison.Ordinal);
 
-        // The next run of the program removes the rules, too.
+        // The rules are also removed after a restart.
         Assert.True(new TunnelRules(host, hasNftables: true, iptables: null).Apply(Desired(Host), readKernel: true));
         Assert.Equal("", FirewallTool.Run(host, "nft", ["list", "ruleset"]));
     }

@@ -5,14 +5,14 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Tests.State;
 
 /// <summary>
-/// Tests random sequences of desired states: a destination is removed only after it got no new connections for the drain time, or together
-/// with its service.
+/// Tests random sequences of desired states: a destination is only removed along with its service, or after it has received no new
+/// connections for the drain time.
 /// </summary>
 public sealed class DrainingTests
 {
     private static readonly TimeSpan s_time = TimeSpan.FromSeconds(10);
 
-    // Each element has a desired state, the seconds before it, and whether the kernel is read again.
+    // Each element has a desired state, the delay before it in seconds, and whether the kernel state is reread.
     private static readonly Gen<(KernelEntry[] Desired, int Seconds, bool IsRead)[]> s_histories = Gen.Select(
         Model.States,
         Gen.Int[0, 12],

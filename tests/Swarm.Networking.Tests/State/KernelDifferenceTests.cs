@@ -4,9 +4,7 @@ using Swarm.Networking.State;
 
 namespace Swarm.Networking.Tests.State;
 
-/// <summary>
-/// Tests with random pairs of states that all changes are possible in their order, and that they lead to the second state.
-/// </summary>
+/// <summary>Uses random pairs of states to test that the changes can be applied in order and produce the second state.</summary>
 public sealed class KernelDifferenceTests
 {
     [Fact]

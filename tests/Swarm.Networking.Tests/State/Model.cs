@@ -22,7 +22,7 @@ internal sealed class Model
 
     private readonly Dictionary<object, KernelEntry> _entries = [];
 
-    /// <summary>Generates valid states of the kernel.</summary>
+    /// <summary>Generates valid kernel states.</summary>
     public static readonly Gen<KernelEntry[]> States = Gen.Int[0, 2]
         .Array[s_all.Length]
         .Select(static ways =>

@@ -14,7 +14,7 @@ public sealed class ElectionTimerTests
             node.Tick();
             if (i % 5 == 4)
             {
-                // The log of this candidate is shorter, so it cannot win.
+                // This candidate has a shorter log, so it cannot win.
                 node.Step(
                     new RaftMessage
                     {
@@ -198,7 +198,7 @@ public sealed class ElectionTimerTests
         }
     }
 
-    /// <summary>Gets the consecutive election timeouts of a member that gets no response.</summary>
+    /// <summary>Returns the successive election timeouts of a member that never gets a response.</summary>
     private static int[] Timeouts(ulong id, ulong seed)
     {
         var state = new RaftInitialState { Snapshot = new SnapshotMetadata(0, 0, new ConfState([id, 9])) };

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Core;
 
-/// <summary>Tests that a malformed message only leads to the documented exception.</summary>
+/// <summary>Tests that a malformed message can only throw the documented exception.</summary>
 public sealed class MalformedTests
 {
     [Fact]

@@ -3,7 +3,7 @@ using Swarm.Raft.Tests.Paper;
 
 namespace Swarm.Raft.Tests.Core;
 
-/// <summary>Tests a member that may have forgotten entries and votes, and one whose log contradicts the leader.</summary>
+/// <summary>Tests a member that may have lost entries and votes, and one whose log conflicts with the leader's.</summary>
 public sealed class RepairTests
 {
     [Fact]
@@ -19,7 +19,7 @@ public sealed class RepairTests
         RaftMessage end = Assert.Single(subject.Append(5, 2, 0, 0, 1, TestMember.Entry(5, 1)));
         Assert.Equal((MessageType.MsgAppResp, 6UL, 0UL), (end.Type, end.Term, end.Index));
 
-        // A repeated response of the old term proves nothing.
+        // A duplicate response from the old term proves nothing.
         subject.Step(Respond(read, term: 5, index: 1));
         subject.Tick();
         Assert.Equal(MessageType.MsgReadIndex, Assert.Single(subject.Append(7, 2, 0, 0, 2, TestMember.Entry(5, 1))).Type);
@@ -74,7 +74,7 @@ public sealed class RepairTests
         );
     }
 
-    // A quorum has forgotten the entries 3 and 4, and its leader has written others.
+    // A quorum has lost entries 3 and 4, and its leader has written different ones.
     [Theory]
     [InlineData(2, 1, true)]
     [InlineData(3, 2, false)]

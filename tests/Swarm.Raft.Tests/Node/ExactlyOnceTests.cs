@@ -38,7 +38,7 @@ public sealed class ExactlyOnceTests
             {
                 if (pending[key].Id is not null && random.Next(3) == 0)
                 {
-                    // The caller restarts, and remembers only its command id.
+                    // The caller restarts, and remembers only its command ID.
                     Complete(key);
                     Begin(key, new ProposerSession((ulong)sent.Count));
                 }

@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>Tests key rotation in members that work and sometimes crash.</summary>
+/// <summary>Tests key rotation under load and with occasional crashes.</summary>
 public sealed class KeyRotationTests
 {
     private static readonly byte[][] Keys = [.. Enumerable.Range(0, 8).Select(static k => Enumerable.Repeat((byte)k, 32).ToArray())];
@@ -51,8 +51,8 @@ public sealed class KeyRotationTests
                     disk.Forget(key - 1);
                 }
 
-                // The group is idle and already has a snapshot of the last entry. So the next rotation needs another snapshot of the same
-                // entry.
+                // The group is idle and already has a snapshot at the last entry, so the next rotation needs a second snapshot at the same
+                // index.
                 group.Run(200);
             }
 
@@ -89,7 +89,7 @@ public sealed class KeyRotationTests
     {
         for (int n = 0; n < more; n++)
         {
-            // Propose one entry at a time. Otherwise the test would have to search for proposals with an unknown outcome.
+            // Propose one entry at a time, so that the test doesn't have to track down proposals with an unknown outcome.
             Task<object?> answer = group.Elect().Node!.ProposeAsync(System.Text.Encoding.UTF8.GetBytes($"{said + 1}"));
             group.Until(() => answer.IsCompleted);
             Assert.True(answer.IsCompletedSuccessfully, answer.Exception?.ToString());
@@ -140,7 +140,7 @@ public sealed class KeyRotationTests
             _storage!.BeginRotation();
         }
 
-        // A manager does the same at its start: its key file shows that a rotation is in progress.
+        // A manager does the same on startup, when its key file shows that a rotation is in progress.
         public void Resume()
         {
             if (_known.Count > 1)

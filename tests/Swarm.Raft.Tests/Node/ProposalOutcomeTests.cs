@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>Tests the result of a proposal if the member loses its entry.</summary>
+/// <summary>Tests the outcome of a proposal whose entry the member loses.</summary>
 public sealed class ProposalOutcomeTests
 {
     [Fact]
@@ -11,7 +11,7 @@ public sealed class ProposalOutcomeTests
         member.Lead(2, 3);
         Task<object?>[] old = [.. Enumerable.Range(1, 3).Select(n => member.Propose($"{n}"))];
 
-        // These entries follow the five changes that created the group and the leader's first entry. Member 5 has all three. Member 4 leads
+        // These entries follow the five bootstrap changes and the leader's first entry. Member 5 has all three. Member 4 becomes leader
         // without them.
         member.Receive(
             new RaftMessage
@@ -26,8 +26,7 @@ public sealed class ProposalOutcomeTests
         );
         Assert.All(old, static answer => Assert.False(answer.IsCompleted));
 
-        // No entry is committed at the old positions. With the votes of 2 and 3, member 5 could still lead and commit its own entries
-        // there.
+        // Nothing is committed at the old indexes. With votes from 2 and 3, member 5 could still be elected and commit its entries there.
         member.Lead(2, 3);
         Task<object?> next = member.Propose("next");
 

@@ -5,8 +5,8 @@ using System.Text;
 namespace Swarm.Raft.Tests.Node;
 
 /// <summary>
-/// Tests random histories of a complete group with crashes, broken connections, lost messages, snapshots and membership changes. Clients
-/// write and read all the time.
+/// Tests a full group against random histories of crashes, broken connections, lost messages, snapshots and membership changes, while
+/// clients continuously read and write.
 /// </summary>
 public sealed class RaftNodeHistoryTests
 {

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>Tests a running member. Seeds decide the order in which its work queues run.</summary>
+/// <summary>Tests a running member. The seed determines the order in which its work queues run.</summary>
 public sealed class RaftNodeTests
 {
     [Theory]
@@ -48,7 +48,7 @@ public sealed class RaftNodeTests
         SimulatedGroup.Member follower = group.Members.Values.First(member => member != leader);
         group.Crash(follower.Id);
 
-        // The leader does not wait until the other member has started. It sends messages as soon as the member can receive them.
+        // The leader doesn't wait for the other member to start. It sends messages as soon as the member can receive them.
         group.BeforeStart = node =>
         {
             node.SetTickInterval(TimeSpan.FromMilliseconds(50));

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>Tests that a late response to a process that has ended does not complete a read of the next process.</summary>
+/// <summary>Tests that a late response meant for a previous process does not complete a read in the restarted one.</summary>
 public sealed class ReadIdTests
 {
     [Fact]

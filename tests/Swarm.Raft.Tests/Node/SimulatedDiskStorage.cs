@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>A log on a simulated disk. A crash can delete all data that was not durable, or a part of it.</summary>
+/// <summary>A log on a simulated disk. A crash can lose some or all of the data that isn't durable yet.</summary>
 internal sealed class SimulatedDiskStorage : IMemberStorage
 {
     private readonly SimulatedDisk _files;

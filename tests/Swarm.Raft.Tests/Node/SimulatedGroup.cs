@@ -4,8 +4,8 @@ using Microsoft.Extensions.Time.Testing;
 namespace Swarm.Raft.Tests.Node;
 
 /// <summary>
-/// Runs all work queues of all members in one thread. Each step runs one piece of work or delivers one message. A seed selects it. The time
-/// advances only when there is nothing else to do, or sometimes between two steps. The same seed gives the same history.
+/// Runs every member's work queues on one thread. Each step runs one work item or delivers one message, as chosen by the seed, so the same
+/// seed gives the same history. Time advances when there is nothing else to do, and occasionally between steps.
 /// </summary>
 internal sealed class SimulatedGroup
 {
@@ -52,7 +52,7 @@ internal sealed class SimulatedGroup
 
     public int SnapshotsSent { get; set; }
 
-    /// <summary>Runs after a member was created and before it starts.</summary>
+    /// <summary>Runs after a member is created and before it starts.</summary>
     public Action<RaftNode> BeforeStart { get; set; } = static _ => { };
 
     public Member? LeaderOrNone => Members.Values.FirstOrDefault(member => member.Node is { LeadingTerm: > 0 });
@@ -95,7 +95,7 @@ internal sealed class SimulatedGroup
         member.Node.Start();
     }
 
-    /// <summary>Ends the process of a member. Only its disk remains.</summary>
+    /// <summary>Kills a member's process. Only its disk survives.</summary>
     public void Crash(ulong id)
     {
         Member member = Members[id];
@@ -109,7 +109,7 @@ internal sealed class SimulatedGroup
         member.Disk.Crash();
     }
 
-    /// <summary>Runs until a condition is true, or until the maximum number of steps is reached.</summary>
+    /// <summary>Runs until the condition holds or the step limit is reached.</summary>
     public void Until(Func<bool> so, int steps = 200_000)
     {
         for (int i = 0; i < steps; i++)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>A running member of a group. The test plays the role of the other members, and decides when its work queues run.</summary>
+/// <summary>A single running member. The test plays the other members and decides when the work queues run.</summary>
 internal sealed class SingleMember : IRaftTransport
 {
     private readonly WorkQueue _deciding = new();
@@ -65,7 +65,7 @@ internal sealed class SingleMember : IRaftTransport
     {
         while (_deciding.Run() | _writing.Run() | Applying.Run())
         {
-            // Repeat this, because each queue can create work for the others.
+            // Keep going, because each queue can create work for the others.
         }
     }
 

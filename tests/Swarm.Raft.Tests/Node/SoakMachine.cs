@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>A state machine with a constant size: each entry replaces the oldest one. A snapshot contains the complete state.</summary>
+/// <summary>A fixed-size state machine in which each entry replaces the oldest one. A snapshot contains the full state.</summary>
 internal sealed class SoakMachine(int places) : IRaftStateMachine
 {
     private readonly ReadOnlyMemory<byte>[] _state = new ReadOnlyMemory<byte>[places];
@@ -9,7 +9,7 @@ internal sealed class SoakMachine(int places) : IRaftStateMachine
     private long _applied;
     private long _appliedMeanwhile;
 
-    /// <summary>The number of written snapshots.</summary>
+    /// <summary>The number of snapshots written.</summary>
     public int Snapshots => Volatile.Read(ref _snapshots);
 
     /// <summary>The number of entries that were applied while a snapshot was being written.</summary>
@@ -52,7 +52,7 @@ internal sealed class SoakMachine(int places) : IRaftStateMachine
 
         public void Dispose()
         {
-            // The state needs no cleanup.
+            // Nothing to release.
         }
     }
 }

@@ -6,9 +6,9 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Tests.Node;
 
 /// <summary>
-/// Writes entries of 1 MiB to a real disk, encrypted and with the default options. So a snapshot is due after every 64 entries. A snapshot
-/// must not block the writer or the log. The use of memory and disk must stay constant. The test runs for some seconds, and
-/// <c>eng/checks/soak.sh raft</c> runs it for any time. It runs alone, because it measures the whole process.
+/// Writes 1 MiB entries to a real disk with encryption and the default options, so a snapshot is due every 64 entries. Snapshots must not
+/// block the writer or the log, and memory and disk usage must stay flat. Runs for a few seconds by default; <c>eng/checks/soak.sh raft</c>
+/// runs it for any duration. Runs in isolation because it measures the whole process.
 /// </summary>
 [Collection(nameof(SoakTests))]
 [CollectionDefinition(nameof(SoakTests), DisableParallelization = true)]
@@ -20,18 +20,17 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
     private const int MinSnapshots = 4;
     private const long Mebibyte = 1024 * 1024;
 
-    // Used memory, except the entries in the log: the state and the buffers of the disk. The garbage collector also keeps some unused memory
-    // for a while.
+    // Memory in use, excluding log entries: the state and the disk buffers. The GC also holds on to some unused memory for a while.
     private const long MaxInUse = 128;
     private const long MaxHeap = 1024;
     private const long MaxResident = 1280;
 
-    // Used disk space: the segments, the prepared segment and two snapshots.
+    // Disk usage: the segments, the preallocated segment and two snapshots.
     private const long MaxDisk = 640;
 
     private static readonly string? Minutes = Environment.GetEnvironmentVariable("SWARM_RAFT_SOAK_MINUTES");
 
-    // Checked only by eng/checks/soak.sh raft. A test must not depend on the speed of the machine.
+    // Only checked by eng/checks/soak.sh raft, because tests must not depend on machine speed.
     private static readonly TimeSpan MaxDelay = TimeSpan.FromSeconds(2);
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-raft-soak-").FullName;
 
@@ -42,7 +41,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
     {
         TimeSpan time = TimeSpan.FromMinutes(double.Parse(Minutes ?? "0", CultureInfo.InvariantCulture));
 
-        // Memory that earlier tests of this process still use.
+        // Memory still held by earlier tests in this process.
         long elsewhere = GC.GetTotalMemory(forceFullCollection: true) / Mebibyte;
         var first = RaftInitialState.Bootstrap(new ConfChange(ConfChangeType.AddNode, 1));
         using var cipher = new AesGcmLogCipher(1, new byte[AesGcmLogCipher.KeyBytes]);
@@ -116,8 +115,8 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
 
         waiting.Clear();
 
-        // The length of the log depends on the speed of the disk, because entries are written during a snapshot, too.
-        // The last snapshot may still be in progress, with its buffers.
+        // Log length depends on disk speed, because writes continue during a snapshot. The last snapshot may still be in progress and
+        // holding its buffers.
         long inLog = 0,
             inUse = 0;
         await Eventually.TrueAsync("unused memory is released", async () =>
@@ -140,7 +139,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         Assert.All(samples, static s => Assert.True(s is { Heap: < MaxHeap, Resident: < MaxResident, Disk: < MaxDisk }, s.ToString()));
         if (time >= TimeSpan.FromMinutes(2))
         {
-            // There must be no slow growth either: the last third needs no more than the third before.
+            // Catch slow growth too: the last third must not use more than the middle third.
             Sample[] before = [.. samples.Skip(samples.Count / 3).Take(samples.Count / 3)];
             Sample[] after = [.. samples.Skip(samples.Count * 2 / 3)];
             Assert.True(after.Average(static s => s.Heap) < (1.2 * before.Average(static s => s.Heap)) + 16, "the heap grows");
@@ -161,7 +160,7 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         }
     }
 
-    /// <summary>The maximum of several measurements, in MiB.</summary>
+    /// <summary>The peak of several measurements, in MiB.</summary>
     private readonly record struct Sample(int Count, long Heap, long Resident, long Disk)
     {
         public Sample With(string directory)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>Tests bugs on the real threads of a member. Without the handling of these exceptions, the process of the tests ends.</summary>
+/// <summary>Tests exceptions thrown on a member's real threads. If they went unhandled, they would crash the test process.</summary>
 public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
 {
     private readonly InvalidOperationException _bug = new("a bug");

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Node;
 
-/// <summary>Tests reads whose index is known, but is not applied in time.</summary>
+/// <summary>Tests reads whose read index is known but is not applied in time.</summary>
 public sealed class WaitingReadTests
 {
     [Fact]

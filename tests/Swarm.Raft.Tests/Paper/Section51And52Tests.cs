@@ -251,7 +251,7 @@ public sealed class Section51And52Tests
             collisions += members.Count(static m => m.Node.Role != RaftRole.Follower) > 1 ? 1 : 0;
         }
 
-        // With five random values out of ten, two members have the same smallest value in a third of all cases.
+        // When five members each pick one of ten values, about a third of the runs have a tie for the smallest.
         Assert.InRange(collisions, 80, 200);
     }
 

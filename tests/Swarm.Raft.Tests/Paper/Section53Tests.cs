@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Paper;
 
-/// <summary>Tests log replication (paper §5.3) and repeated messages (§5.5).</summary>
+/// <summary>Tests log replication (paper §5.3) and duplicate messages (§5.5).</summary>
 public sealed class Section53Tests
 {
     [Fact]
@@ -131,12 +131,12 @@ public sealed class Section53Tests
     {
         var subject = new TestMember([1, 2, 3], [1, 1, 1], new HardState(1, 0, 2));
 
-        // An old message with entries before the commit index. The response contains the commit index.
+        // A stale message with entries below the commit index. The response reports the commit index.
         RaftMessage answer = Assert.Single(subject.Append(2, 2, 0, 0, 0, TestMember.Entry(1, 1)));
         Assert.Equal((false, 2UL), (answer.Reject, answer.Index));
         Assert.Equal(3UL, subject.Node.LastIndex);
 
-        // A commit index after the end of the log contradicts an earlier response of this member.
+        // A commit index beyond the end of the log contradicts this member's earlier response.
         Assert.Throws<RaftStateException>(() =>
             subject.Step(
                 new RaftMessage
@@ -189,7 +189,7 @@ public sealed class Section53Tests
         Assert.Equal(11UL, follower.Node.Committed);
         Assert.Equal([.. leads, 8UL], follower.Applied.Select(static e => e.Term));
 
-        // At most one rejection for each different term (end of §5.3).
+        // At most one rejection per distinct term (end of §5.3).
         Assert.InRange(rounds, 1, 6);
     }
 

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Swarm.Raft.Tests.Paper;
 
-/// <summary>The member under test. It does all its work immediately, and records the results.</summary>
+/// <summary>The member under test. It does all its work synchronously and records the results.</summary>
 internal sealed class TestMember
 {
     internal TestMember(
@@ -39,7 +39,7 @@ internal sealed class TestMember
 
     internal RawNode Node { get; }
 
-    /// <summary>The messages that were sent since the last <see cref="TakeSent"/>.</summary>
+    /// <summary>The messages sent since the last <see cref="TakeSent"/>.</summary>
     internal List<RaftMessage> Sent { get; } = [];
 
     /// <summary>All written entries, in order.</summary>
@@ -172,7 +172,7 @@ internal sealed class TestMember
         return this;
     }
 
-    /// <summary>Makes this member the leader. The other members have its first entry, and know that this entry is committed.</summary>
+    /// <summary>Makes this member the leader, with its first entry replicated to the others and known by them to be committed.</summary>
     internal TestMember LeadWith(params ulong[] others)
     {
         Lead(others);

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Tests.Paper;
 
 /// <summary>
-/// Tests rules that only the thesis contains: leadership transfers (§3.10), membership changes (§4), CheckQuorum (§6.2), pre-votes (§9.6)
-/// and flow control (§10.2.1).
+/// Tests rules found only in the thesis: leadership transfer (§3.10), membership changes (§4), CheckQuorum (§6.2), pre-vote (§9.6) and flow
+/// control (§10.2.1).
 /// </summary>
 public sealed class ThesisTests
 {
@@ -101,7 +101,7 @@ public sealed class ThesisTests
         Assert.Equal(ProposalResult.Accepted, subject.Node.ProposeConfChange(new ConfChange(ConfChangeType.AddNode, 4)));
     }
 
-    // Otherwise all members could use the former members after a power failure, and need the vote of one that is off.
+    // Otherwise a power failure could revert every member to the old configuration, which needs a vote from a member that is shut down.
     [Theory]
     [InlineData(EntryType.ConfChange, true)]
     [InlineData(EntryType.Normal, false)]

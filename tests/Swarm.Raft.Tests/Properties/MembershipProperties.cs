@@ -5,7 +5,7 @@ using Swarm.Raft.Internal;
 namespace Swarm.Raft.Tests.Properties;
 
 /// <summary>
-/// Tests random sequences of membership changes against a model that stores flags for each id. Also checks the safety rules.
+/// Tests random sequences of membership changes against a model that keeps flags per ID, and checks the safety properties.
 /// </summary>
 public sealed class MembershipProperties
 {
@@ -123,7 +123,7 @@ public sealed class MembershipProperties
         Assert.Empty(next.Except(outgoing));
         Assert.True(outgoing.Length > 0 || (next.Length == 0 && !after.AutoLeave));
 
-        // This rule makes every change safe: a quorum before and a quorum after the change always have a common member (paper §6).
+        // This is what makes every change safe: any old quorum and any new quorum overlap (paper §6).
         ulong[] all = [.. before.AllIds().Union(after.AllIds())];
         for (int some = 0; some < 1 << all.Length; some++)
         {

@@ -6,10 +6,9 @@ using Swarm.Raft.Tests.Transcripts;
 namespace Swarm.Raft.Tests.Properties;
 
 /// <summary>
-/// Runs six <see cref="RawNode"/>s with random events from a seed. Three of them are members at first. The events are: lost, repeated and
-/// reordered messages, slow disks, slow applying, ticks at different speeds, crashes, membership changes, leadership transfers and
-/// snapshots. It checks the rules of <see cref="SafetyRules"/> after each event, and also reads. At the end, it checks that the group makes
-/// progress without faults.
+/// Drives six <see cref="RawNode"/>s, three of them initial members, with seeded random events: lost, duplicated and reordered messages,
+/// slow disks, slow applies, uneven ticks, crashes, membership changes, leadership transfers and snapshots. Checks
+/// <see cref="SafetyRules"/> after each event, and validates reads. Finally checks that the group makes progress once the faults stop.
 /// </summary>
 internal sealed class RandomGroup
 {
@@ -76,7 +75,7 @@ internal sealed class RandomGroup
         }
     }
 
-    /// <summary>The number of events. It shows whether the run tested enough.</summary>
+    /// <summary>Event counts, which show whether the run covered enough.</summary>
     internal (int Terms, ulong Applied, int Reads, int Changes, int Snapshots, int Crashes) Counts { get; private set; }
 
     internal void Run(int steps)
@@ -180,7 +179,7 @@ internal sealed class RandomGroup
             return;
         }
 
-        // Leases are only safe if the clocks run at a similar speed.
+        // Leases are only safe if the clocks run at similar rates.
         for (int i = 0; i < Pool && _random.Next(Pool) == 0; i++)
         {
             Array.ForEach(_members, static member => member.Node.Tick());
@@ -310,7 +309,7 @@ internal sealed class RandomGroup
     {
         RaftStatus now = member.Node.Status;
 
-        // A snapshot can only contain entries that are also on the disk and applied, because only then the configuration is known.
+        // A snapshot can only cover entries that are both persisted and applied, because only then is the configuration known.
         if (
             now.Applied > member.Node.SnapshotIndex
             && now.Applied == (ulong)member.Applied.Count
@@ -339,7 +338,7 @@ internal sealed class RandomGroup
         }
     }
 
-    /// <summary>Checks the safety rules (paper, figure 3) for the changes of this member since the last check.</summary>
+    /// <summary>Checks the safety properties (paper, figure 3) against what changed in this member since the last check.</summary>
     private void Check(int at)
     {
         Member member = _members[at];
@@ -401,7 +400,7 @@ internal sealed class RandomGroup
         return member.Log.Where(e => e.Index == index - 1).Select(static e => (ulong?)e.Term).FirstOrDefault();
     }
 
-    /// <summary>Stops all faults. Checks that all members get all entries, and that a new entry can be committed (liveness).</summary>
+    /// <summary>Stops all faults, then checks that every member catches up and that a new entry can be committed (liveness).</summary>
     private void Recover()
     {
         _cuts.Clear();

@@ -2,9 +2,7 @@
 
 namespace Swarm.Raft.Tests.Properties;
 
-/// <summary>
-/// Tests random histories of <see cref="RawNode"/>s. An error contains its seed.
-/// </summary>
+/// <summary>Tests random histories of <see cref="RawNode"/>s. Failures report their seed.</summary>
 public sealed class RandomGroupTests
 {
     private const int Steps = 10_000;
@@ -37,7 +35,7 @@ public sealed class RandomGroupTests
                 + $"{counts.Average(static c => c.Snapshots):F1} snapshots, {counts.Average(static c => c.Crashes):F0} crashes"
         );
 
-        // A history without events proves nothing.
+        // An uneventful history proves nothing.
         if (seeds.Length >= 50)
         {
             Assert.True(counts.Average(static c => c.Terms) >= 5 && counts.Average(static c => (double)c.Applied) >= 30);

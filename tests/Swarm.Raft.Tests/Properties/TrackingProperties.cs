@@ -3,7 +3,7 @@ using CsCheck;
 
 namespace Swarm.Raft.Tests.Properties;
 
-/// <summary>Tests the window of messages in flight, and the log, against simple lists.</summary>
+/// <summary>Tests the in-flight message window and the log against plain lists.</summary>
 public sealed class TrackingProperties
 {
     [Fact]

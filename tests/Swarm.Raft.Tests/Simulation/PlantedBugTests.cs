@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>Tests that random simulations find known bugs. There is no special scenario for any of these bugs.</summary>
+/// <summary>Tests that random simulations find known bugs without any scenario tailored to them.</summary>
 [Level(TestLevel.Long)]
 public sealed class PlantedBugTests(ITestOutputHelper output)
 {
@@ -31,7 +31,7 @@ public sealed class PlantedBugTests(ITestOutputHelper output)
             }
             catch (RaftSimulationException)
             {
-                // A group that only stops working proves nothing. The simulation must find the wrong result.
+                // A group that merely stalls proves nothing. The simulation must catch an incorrect result.
             }
         }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>Known bugs of Raft implementations. Each bug is added to members without this bug.</summary>
+/// <summary>Known bugs in Raft implementations, injected into otherwise correct members.</summary>
 internal static class PlantedBugs
 {
     internal static IRaftSimulationWrapper Make(string bug) =>
@@ -15,7 +15,7 @@ internal static class PlantedBugs
             _ => throw new ArgumentOutOfRangeException(nameof(bug), bug, "no such bug"),
         };
 
-    /// <summary>A member loses its vote when its process ends. So it can vote for another candidate in the same term.</summary>
+    /// <summary>A member forgets its vote on restart, so it can vote for another candidate in the same term.</summary>
     private sealed class VoteNotPersisted : IRaftSimulationWrapper
     {
         public IRaftStorage Storage(ulong member, IRaftStorage storage) => new Forgetful(storage);
@@ -136,8 +136,8 @@ internal static class PlantedBugs
 
             internal ulong ReportedCommit { get; set; }
 
-            // This number of other members, together with the leader, is a majority. The leader was elected with the entries of earlier
-            // terms, so they are on its own disk.
+            // This many other members form a majority with the leader. The leader was elected with the entries from earlier terms, so they
+            // are already on its disk.
             internal ulong Counted =>
                 Own == ulong.MaxValue || Matched.Count == 0
                     ? 0
@@ -148,19 +148,19 @@ internal static class PlantedBugs
         }
     }
 
-    /// <summary>A leader uses its lease without a timeout. So it responds to reads as long as it thinks that it leads.</summary>
+    /// <summary>A leader's lease never expires, so it serves reads for as long as it believes it is the leader.</summary>
     private sealed class StaleRead : IRaftSimulationWrapper
     {
         public Task ReadBarrierAsync(RaftNode node) => node.LeadingTerm != 0 ? Task.CompletedTask : node.ReadBarrierAsync();
     }
 
-    /// <summary>A new member with an empty disk gets the id of a removed member.</summary>
+    /// <summary>A new member with an empty disk reuses the ID of a removed member.</summary>
     private sealed class ReusedId : IRaftSimulationWrapper
     {
         public ulong NewMember(ulong fresh, IReadOnlyList<ulong> removed) => removed.Count > 0 ? removed[^1] : fresh;
     }
 
-    /// <summary>A member starts only from its snapshot, although its log contains later entries.</summary>
+    /// <summary>A member recovers only its snapshot and ignores the newer entries in its log.</summary>
     private sealed class SnapshotOverNewerLog : IRaftSimulationWrapper
     {
         public RaftInitialState Recovered(ulong member, RaftInitialState state) =>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>Tests Raft members with faults, from seeds. <c>eng/checks/simulate.sh raft</c> runs any number of seeds, and can repeat one.</summary>
+/// <summary>Tests Raft members under seeded faults. <c>eng/checks/simulate.sh raft</c> runs any number of seeds, or replays one.</summary>
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     [Fact]

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>Summarizes the events of many seeds. It shows whether the runs tested enough.</summary>
+/// <summary>Summarizes the events of many seeds, to show whether the runs covered enough.</summary>
 internal static class SimulationHistogram
 {
     internal static string Of(List<RaftSimulationReport> reports)

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <summary>
-/// Tests groups with members of this software and members that behave like SwarmKit managers. Those use no pre-votes, have a tick interval
-/// of one second, and vote only for healthy members.
+/// Tests mixed groups in which some members behave like SwarmKit managers: they don't use pre-vote, tick once per second, and only vote for
+/// healthy members.
 /// </summary>
 public sealed class SwarmKitMemberTests(ITestOutputHelper output)
 {

@@ -4,7 +4,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests the cipher that programs use.</summary>
+/// <summary>Tests the production cipher.</summary>
 public sealed class AesGcmLogCipherTests : DiskTestBase
 {
     private static readonly byte[] One = [.. Enumerable.Repeat((byte)1, 32)];
@@ -65,8 +65,7 @@ public sealed class AesGcmLogCipherTests : DiskTestBase
         using var cipher = new AesGcmLogCipher(1, One);
         byte[] text = new byte[1000 + cipher.Overhead];
         byte[] associated = new byte[17];
-        // The runtime sometimes allocates memory itself, for example to recompile a method. An allocation of the cipher would occur in
-        // every round.
+        // The runtime occasionally allocates, for example to recompile a method. An allocation by the cipher would show up in every round.
         long min = long.MaxValue;
         for (int round = 0; round < 10; round++)
         {

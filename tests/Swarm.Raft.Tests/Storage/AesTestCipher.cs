@@ -5,7 +5,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>AES-256-GCM with keys that are derived from their numbers. The nonce and the tag follow the text.</summary>
+/// <summary>AES-256-GCM with keys derived from their numbers. The nonce and tag follow the ciphertext.</summary>
 internal sealed class AesTestCipher : ILogCipher
 {
     private const int NonceSize = 12;

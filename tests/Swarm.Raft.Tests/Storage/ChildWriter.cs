@@ -5,7 +5,7 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Tests.Storage;
 
 /// <summary>
-/// Writes a log until the process is killed. The test program does this instead of running tests, if an environment variable contains a
+/// Writes a log until the process is killed. The test executable does this instead of running tests when an environment variable names a
 /// directory.
 /// </summary>
 internal static class ChildWriter

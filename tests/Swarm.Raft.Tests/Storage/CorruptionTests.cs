@@ -4,14 +4,14 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests that an incomplete end is truncated, and that corrupt durable data leads to an error with the position.</summary>
+/// <summary>Tests that a torn tail is truncated, and that corruption in durable data causes an error that gives the position.</summary>
 public sealed class CorruptionTests : DiskTestBase
 {
     private const string First = "/raft/0000000000000001.log";
     private const string Second = "/raft/0000000000000002.log";
 
     /// <summary>
-    /// Creates two segments with small batches. Each batch is durable. The last segment is either closed normally or left by a power failure.
+    /// Creates two segments of small, durable batches. The last segment is either closed cleanly or cut off by a power failure.
     /// </summary>
     private RaftRecovery[] SmallLog(bool closed, ILogCipher? cipher)
     {
@@ -49,7 +49,7 @@ public sealed class CorruptionTests : DiskTestBase
         return [.. states];
     }
 
-    // A power failure can leave an earlier note of the end of the log. This is the earliest one.
+    // A power failure can leave a stale end-of-log marker. This writes the earliest possible one.
     private void LoseEnd()
     {
         using IBlockFile file = Disk.Open(PathOf("log-end"), writable: true);
@@ -245,7 +245,7 @@ public sealed class CorruptionTests : DiskTestBase
         disk.Sync();
         long end = Disk.ReadAll(First).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
 
-        // Two records are being written. One sector of the first record is lost.
+        // Two records are in flight, and one sector of the first is lost.
         disk.Write(Entries(1, 4, 1, 2000), null);
         disk.Write(Entries(1, 5, 1, 2000), null);
         disk.Sync();
@@ -270,7 +270,7 @@ public sealed class CorruptionTests : DiskTestBase
             Assert.Equal(3, found.State.Entries.Length);
             Assert.Equal(-1, Disk.ReadAll(First).AsSpan((int)found.TruncatedOffset).IndexOfAnyExcept((byte)0));
 
-            // Write the same record at the same position again. The old record after it must not become valid again.
+            // Rewrite the same record at the same position. The stale record after it must not become valid again.
             again.Write(Entries(1, 4, 1, 2000), null);
             again.Sync();
             Disk.KillProcess();
@@ -291,7 +291,7 @@ public sealed class CorruptionTests : DiskTestBase
             }
         }
 
-        // Simulate a lost write to a position that was written before. All records have the same size. The last one closes the log.
+        // Simulate a lost write to a previously written position. All records are the same size, and the last one closes the log.
         byte[] bytes = Disk.ReadAll(First);
         int size = RecordHeader.Total(BatchCodec.FixedSize(true) + BatchCodec.EntryOverhead + 10);
         int end = ((bytes.AsSpan().LastIndexOfAnyExcept((byte)0) + 8) & ~7) - RecordHeader.Size;

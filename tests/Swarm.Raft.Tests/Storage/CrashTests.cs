@@ -4,8 +4,8 @@ using CsCheck;
 namespace Swarm.Raft.Tests.Storage;
 
 /// <summary>
-/// Tests random histories against <see cref="LogModel"/>. At any moment, the program can be killed, the power can fail, or a call can fail.
-/// Each start must find all durable data, and no data that was never written or is out of order.
+/// Tests random histories against <see cref="LogModel"/>. At any point the process can be killed, the power can fail, or a call can fail.
+/// Every restart must recover all durable data, and nothing that was never written or is out of order.
 /// </summary>
 public sealed class CrashTests
 {

@@ -3,7 +3,7 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests that the checksum matches the standard, for each way of calculating it.</summary>
+/// <summary>Tests that every checksum implementation matches the standard.</summary>
 public sealed class Crc32CTests
 {
     [Fact]

@@ -6,7 +6,7 @@ namespace Swarm.Raft.Tests.Storage;
 /// <summary>Tests that the log stops after an error. Each call fails once with ENOSPC and once with EIO.</summary>
 public sealed class DiskFaultTests : DiskTestBase
 {
-    /// <summary>Uses all functions of a disk, and reports how far it got.</summary>
+    /// <summary>Exercises every disk operation and reports how far it got.</summary>
     private sealed class Life(DiskFaultTests test)
     {
         internal RaftDisk? Disk { get; private set; }
@@ -106,7 +106,7 @@ public sealed class DiskFaultTests : DiskTestBase
 
     private static void AssertRejectsAll(RaftDisk disk)
     {
-        // The disk may already be disposed. Then its failure property shows that it was not closed normally.
+        // The disk may already be disposed, in which case its failure property shows that it wasn't closed cleanly.
         Assert.ThrowsAny<Exception>(() => disk.Write(default, new HardState(2, 0, 0)));
         Assert.ThrowsAny<Exception>(disk.Sync);
     }
@@ -160,7 +160,7 @@ public sealed class DiskFaultTests : DiskTestBase
             Disk.FailAt(Disk.Calls + 1, InputOutput);
             Assert.Throws<LogIOException>(disk.Sync);
 
-            // The cache of the system contains all data, and marks it as written.
+            // The OS cache has all the data and considers it written.
             Disk.KillProcess();
             RaftRecovery found = Recover();
             Assert.Equal(2, found.State.Entries.Length);
@@ -191,7 +191,7 @@ public sealed class DiskFaultTests : DiskTestBase
                 Assert.Throws<LogIOException>(() => disk.Append(newer));
                 Disk.KillProcess();
 
-                // The mark is only in the cache of the system. The next start uses it, but the power fails before it is durable.
+                // The marker is only in the OS cache. The next startup relies on it, but the power fails before it is durable.
                 Disk.FailAt(Disk.Calls + call, InputOutput);
                 try
                 {

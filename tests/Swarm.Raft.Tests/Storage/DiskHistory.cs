@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Runs one random history of a member's disk, from a seed.</summary>
+/// <summary>Runs one seeded random history against a member's disk.</summary>
 internal sealed class DiskHistory
 {
     private readonly SplitMix _random;
@@ -201,7 +201,7 @@ internal sealed class DiskHistory
         ulong tail = (ulong)_options.KeepEntries;
         ulong keepFrom = Math.Max(_model.Last.KeepFrom, index + 1 > tail ? index + 1 - tail : 1);
 
-        // During a key rotation, the entries with the old key are also deleted.
+        // A key rotation also deletes the entries encrypted with the old key.
         return index >= _rotateAt ? Math.Max(keepFrom, _rotateAt + 1) : keepFrom;
     }
 
@@ -235,7 +235,7 @@ internal sealed class DiskHistory
             return;
         }
 
-        // Maintenance at this moment must not delete data that the log still needs.
+        // Maintenance at this point must not delete data that the log still needs.
         _disk!.Write(ready);
         for (int i = _random.Next(4); i > 0; i--)
         {
@@ -287,7 +287,7 @@ internal sealed class DiskHistory
         }
     }
 
-    // A log that failed to write accepts no more data. A log continues after a failed snapshot.
+    // A log accepts no more data after a failed write, but carries on after a failed snapshot.
     private void CheckStopped()
     {
         if (_disk?.Failure is not null)

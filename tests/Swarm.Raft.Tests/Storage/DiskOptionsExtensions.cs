@@ -5,7 +5,7 @@ namespace Swarm.Raft.Tests.Storage;
 
 internal static class DiskOptionsExtensions
 {
-    /// <summary>Selects the disk and the cipher for the next call. A log that is already open keeps its own.</summary>
+    /// <summary>Selects the disk and cipher for the next call. A log that is already open is not affected.</summary>
     internal static RaftDiskOptions With(this RaftDiskOptions options, IBlockFileSystem files, ILogCipher? cipher = null)
     {
         options.FileSystem = files;

@@ -3,10 +3,10 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Contains a simulated disk with the directory of one member, and short methods for tests.</summary>
+/// <summary>Provides a simulated disk with one member's directory, and test helpers.</summary>
 public abstract class DiskTestBase
 {
-    // After a slash, Path.Combine adds no backslash. So the paths in errors are the same on Windows.
+    // Path.Combine adds no backslash after a trailing slash, so paths in error messages are the same on Windows.
     internal const string Home = "/raft/";
     internal const int NoSpace = 28;
     internal const int InputOutput = 5;
@@ -22,7 +22,7 @@ public abstract class DiskTestBase
     internal RaftDisk Open(out RaftRecovery recovered, ILogCipher? cipher = null) =>
         RaftDisk.Open(Options.With(Disk, cipher), Me, out recovered);
 
-    /// <summary>Gets the state that a member would find at its next start.</summary>
+    /// <summary>Returns the state that a member would recover on restart.</summary>
     internal RaftRecovery Recover(ILogCipher? cipher = null)
     {
         using RaftDisk disk = RaftDisk.Open(Options.With(Disk, cipher), Me, out RaftRecovery recovered);

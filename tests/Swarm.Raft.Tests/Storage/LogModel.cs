@@ -3,8 +3,8 @@
 namespace Swarm.Raft.Tests.Storage;
 
 /// <summary>
-/// Calculates the states that a disk may return, without a disk. It stores the state after each step at which a write can be interrupted.
-/// After a crash, the disk must return the last durable state or a later one.
+/// An in-memory model of the states that a disk may recover. It records the state at every point where a write can be interrupted. After a
+/// crash, the disk must recover the last durable state or a later one.
 /// </summary>
 internal sealed class LogModel
 {
@@ -18,7 +18,7 @@ internal sealed class LogModel
     {
         internal ulong LastIndex => Math.Max((ulong)Entries.Length, Snapshot);
 
-        /// <summary>Gets the first difference to a recovered state; null if there is none.</summary>
+        /// <summary>Returns the first difference from a recovered state, or null.</summary>
         internal string? Differs(RaftInitialState read)
         {
             if (read.HardState != Hard)
@@ -74,7 +74,7 @@ internal sealed class LogModel
     internal void Took(ulong index, ulong term, ulong keepFrom) =>
         Add(Last with { Snapshot = index, SnapshotTerm = term, KeepFrom = keepFrom });
 
-    /// <summary>Notes that term and vote are written before the entries, and the commit index after them.</summary>
+    /// <summary>Records that the term and vote are written before the entries, and the commit index after them.</summary>
     internal void Voted(HardState? hard)
     {
         if (hard is { } h)
@@ -90,10 +90,10 @@ internal sealed class LogModel
         Add(Last with { Snapshot = index, SnapshotTerm = term, KeepFrom = index + 1, Entries = entries });
     }
 
-    /// <summary>Notes that all data is durable.</summary>
+    /// <summary>Records that all data is durable.</summary>
     internal void Synced() => _possible.RemoveRange(0, _possible.Count - 1);
 
-    /// <summary>Checks the recovered state after a crash. It is durable from now on.</summary>
+    /// <summary>Checks the state recovered after a crash, which is durable from then on.</summary>
     internal void Recovered(RaftInitialState read)
     {
         State? found = _possible.Find(s => s.Differs(read) is null);

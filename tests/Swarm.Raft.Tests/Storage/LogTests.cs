@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests that entries and the hard state can be written, overwritten and read again.</summary>
+/// <summary>Tests that entries and the hard state can be written, overwritten and read back.</summary>
 public sealed class LogTests : DiskTestBase
 {
     [Fact]

@@ -4,7 +4,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests the log on a real disk. Runs alone, because it measures the memory of the whole process.</summary>
+/// <summary>Tests the log on a real disk. Runs in isolation because it measures the memory of the whole process.</summary>
 [Collection(nameof(RealFileTests))]
 [CollectionDefinition(nameof(RealFileTests), DisableParallelization = true)]
 public sealed class RealFileTests : IDisposable
@@ -91,7 +91,7 @@ public sealed class RealFileTests : IDisposable
             using Process writer = Start(options.Directory);
             try
             {
-                // The child process reports each durable entry. After some time it is killed while it writes the next entries.
+                // The child process reports each durable entry, and is eventually killed while it writes more.
                 for (int i = 0; i < 200 + (round * 137); i++)
                 {
                     string? line = writer.StandardOutput.ReadLine();
@@ -169,7 +169,7 @@ public sealed class RealFileTests : IDisposable
             }
         }
 
-        // Do this first, so that the buffers already have their final size.
+        // Warm up, so that the buffers reach their final size.
         Append(0, 600, 1);
         Append(600, 3600, 60);
         disk.UseSnapshot(DiskTestBase.WriteSnapshot(disk, 3600, 1));
@@ -177,7 +177,7 @@ public sealed class RealFileTests : IDisposable
         Append(3600, 4200, 1);
         Append(4200, 6000, 60);
 
-        // Less than one byte for each entry: the runtime may sometimes allocate a little memory itself.
+        // Allow less than one byte per entry, because the runtime itself occasionally allocates.
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 600);
     }
 
@@ -207,7 +207,8 @@ public sealed class RealFileTests : IDisposable
             memory = i is 100 or 200 ? GC.GetTotalMemory(forceFullCollection: true) - memory : memory;
         }
 
-        // The disk contains: the entries between two snapshots, the kept entries, a started segment, a prepared segment, and the snapshots.
+        // The disk holds the entries between two snapshots, the retained entries, a partial segment, a preallocated segment, and the
+        // snapshots.
         Assert.InRange(disked, 16 << 20, 46 << 20);
         Assert.InRange(memory, -16 << 20, 4 << 20);
     }

@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests that a log which has lost its end does not open, and that its repair keeps the old files.</summary>
+/// <summary>Tests that a log with a missing tail fails to open, and that repairing it keeps the old files.</summary>
 public sealed class RepairTests : DiskTestBase
 {
     public static TheoryData<FileCorruption> Damages => [.. Enum.GetValues<FileCorruption>()];

@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Storage;
 
-/// <summary>Tests key rotation in a storage that a member uses.</summary>
+/// <summary>Tests key rotation while a member is using the storage.</summary>
 public sealed class RotationTests : DiskTestBase
 {
     private readonly Steps _writing = new();
@@ -33,7 +33,7 @@ public sealed class RotationTests : DiskTestBase
         storage.Write([new Ready { HardState = new HardState(1, 0, 10) }]);
         Assert.Equal((1, 0), (_desired, _ended));
 
-        // This snapshot does not contain enough entries, so another snapshot is requested.
+        // This snapshot doesn't cover enough entries, so another one is requested.
         Take(storage, 9);
         Assert.Equal((2, 0), (_desired, _ended));
         Take(storage, 10);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Transcripts;
 
-/// <summary>A <see cref="RawNode"/> with the content of its disk. A restart uses only this content.</summary>
+/// <summary>A <see cref="RawNode"/> and the contents of its disk, which are all that survives a restart.</summary>
 internal sealed class Member
 {
     private readonly List<LogEntry> _log = [];
@@ -11,9 +11,9 @@ internal sealed class Member
     private HardState _hard;
     private SnapshotMetadata _snapshot;
 
-    /// <summary>Creates a member of a new group. Without members in the configuration, it can be added to a group later.</summary>
-    /// <param name="members">The first configuration.</param>
-    /// <param name="states">The content of each snapshot of all members: all entries up to the snapshot.</param>
+    /// <summary>Creates a member of a new group. With an empty configuration, it can be added to a group later.</summary>
+    /// <param name="members">The initial configuration.</param>
+    /// <param name="states">The contents of every member's snapshots: all entries up to the snapshot index.</param>
     internal Member(RaftOptions options, ConfState members, Dictionary<ulong, LogEntry[]> states)
     {
         Options = options;
@@ -31,7 +31,7 @@ internal sealed class Member
     /// <summary>True if committed entries wait until the test applies them.</summary>
     internal bool HoldsApplying { get; set; }
 
-    /// <summary>All applied entries, from the first one on.</summary>
+    /// <summary>All entries applied since the beginning of the log.</summary>
     internal List<LogEntry> Applied { get; private set; } = [];
 
     internal IReadOnlyList<LogEntry> Log => _log;
@@ -44,7 +44,7 @@ internal sealed class Member
 
     internal void Stop() => Stopped = true;
 
-    /// <summary>Starts from the disk. Data that was not written is lost, and so is applied data that is not in the snapshot.</summary>
+    /// <summary>Restarts from disk. Unwritten data is lost, and so is applied state that isn't in the snapshot.</summary>
     internal void Restart()
     {
         Stopped = false;
@@ -54,7 +54,7 @@ internal sealed class Member
         Node = Start();
     }
 
-    /// <summary>Replaces the content of the disk, and starts from it.</summary>
+    /// <summary>Replaces the contents of the disk and restarts from it.</summary>
     internal void Replace(HardState hard, IReadOnlyList<LogEntry> log)
     {
         _log.Clear();
@@ -63,7 +63,7 @@ internal sealed class Member
         Restart();
     }
 
-    /// <summary>Takes the work to do. Nothing is on the disk yet.</summary>
+    /// <summary>Takes the pending work without persisting it.</summary>
     internal Ready Take()
     {
         Ready ready = Node.TakeReady();
@@ -71,7 +71,7 @@ internal sealed class Member
         return ready;
     }
 
-    /// <summary>Writes the data of the oldest <see cref="Ready"/> to the disk, and applies its committed entries.</summary>
+    /// <summary>Persists the oldest <see cref="Ready"/> and applies its committed entries.</summary>
     internal (Ready Ready, RaftMessage[] Promises) Write()
     {
         Ready ready = _writing.Dequeue();

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Transcripts;
 
-/// <summary>Checks the safety rules (paper, figure 3) after each command of each transcript, independent of the expected output.</summary>
+/// <summary>Checks the safety properties (paper, figure 3) after every transcript command, regardless of the expected output.</summary>
 internal sealed class SafetyRules
 {
     private readonly Dictionary<ulong, ulong> _leaders = [];
@@ -43,7 +43,7 @@ internal sealed class SafetyRules
         }
     }
 
-    /// <summary>Deletes the information about a member, because its disk was replaced.</summary>
+    /// <summary>Forgets a member whose disk was replaced.</summary>
     internal void Forget(ulong id) => _terms.Remove(id);
 
     private static void Matching(Member a, Member b)

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Swarm.Raft.Tests.Transcripts;
 
-/// <summary>Runs the work of the members, delivers messages, and prints both.</summary>
+/// <summary>Runs the members' work, delivers messages, and prints both.</summary>
 internal sealed partial class Transcript
 {
     private void Stabilise(ulong[] among)
@@ -42,7 +42,7 @@ internal sealed partial class Transcript
         }
     }
 
-    /// <summary>Stabilises the group without output. Then prints the final state of each member.</summary>
+    /// <summary>Silently stabilizes the group, then prints each member's final state.</summary>
     private void Settle(ulong[] among)
     {
         _quiet = true;
@@ -148,8 +148,8 @@ internal sealed partial class Transcript
         || to.Stopped;
 
     /// <summary>
-    /// Takes all messages, or only some. Filters are a type, or the members: "2->", "->1", "2->1". A number at the end limits the number of
-    /// messages.
+    /// Takes all messages, or those that match a filter: a type, or members as in "2->", "->1" and "2->1". A trailing number limits the
+    /// count.
     /// </summary>
     private void Take(string[] words, Func<RaftMessage, bool> what) => Take(words, m =>
         {
@@ -247,7 +247,7 @@ internal sealed partial class Transcript
         }
     }
 
-    /// <summary>Checks a value, independent of the expected output.</summary>
+    /// <summary>Asserts a value, regardless of the expected output.</summary>
     private void Expect(string[] words)
     {
         Member member = _members[Number(words[0])];

@@ -5,8 +5,8 @@ using System.Text;
 namespace Swarm.Raft.Tests.Transcripts;
 
 /// <summary>
-/// Runs a transcript. Lines that start with "&gt; " are commands (see README.md). Indented lines are the output of these commands, and are
-/// generated again. All other lines are comments.
+/// Runs a transcript. Lines that start with "&gt; " are commands (see README.md). Indented lines are their output, which is regenerated.
+/// All other lines are comments.
 /// </summary>
 internal sealed partial class Transcript
 {
@@ -338,8 +338,8 @@ internal sealed partial class Transcript
     }
 
     /// <summary>
-    /// Advances the time until the member starts an election. This must not happen before the minimum election timeout, and not after twice
-    /// this time (paper §5.2).
+    /// Advances time until the member starts an election, which must happen between the minimum election timeout and twice that (paper
+    /// §5.2).
     /// </summary>
     private void TickElection(ulong id, RawNode node)
     {

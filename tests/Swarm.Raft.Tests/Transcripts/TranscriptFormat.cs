@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Swarm.Raft.Tests.Transcripts;
 
-/// <summary>Formats entries and messages for transcripts. Only the fields that are used by the type of the message are included.</summary>
+/// <summary>Formats entries and messages for transcripts, including only the fields that each message type uses.</summary>
 internal static class TranscriptFormat
 {
     internal static string Of(LogEntry entry) => $"{entry.Term}/{entry.Index} {What(entry)}";
@@ -13,7 +13,7 @@ internal static class TranscriptFormat
 
     internal static string Of(in RaftMessage m) => $"{m.From}->{m.To} {Name(m.Type)}{(m.Term == 0 ? "" : $" term {m.Term}")}{Rest(m)}";
 
-    /// <summary>Formats the data or the membership change of an entry. Long sequences of the same letter are shortened.</summary>
+    /// <summary>Formats an entry's data or membership change. Long runs of the same letter are abbreviated.</summary>
     internal static string What(LogEntry entry)
     {
         if (entry.Type == EntryType.Normal)

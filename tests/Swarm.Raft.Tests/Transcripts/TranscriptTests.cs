@@ -2,8 +2,7 @@
 namespace Swarm.Raft.Tests.Transcripts;
 
 /// <summary>
-/// Tests that each transcript has the expected output. SWARM_REWRITE_TRANSCRIPTS=1 writes the current output into the files. Then check the
-/// difference.
+/// Tests that each transcript produces the expected output. Set SWARM_REWRITE_TRANSCRIPTS=1 to update the files, then review the diff.
 /// </summary>
 public sealed class TranscriptTests
 {

@@ -167,10 +167,10 @@ public sealed class RaftMessageCodecTests
         return to.WrittenSpan.ToArray();
     }
 
-    /// <summary>Decodes data, and checks the kind of error and the allocated memory.</summary>
+    /// <summary>Decodes the data, and checks the exception type and how much memory was allocated.</summary>
     private static void DecodeHostile(byte[] data)
     {
-        // The objects of an exception or of an empty snapshot need some memory, too.
+        // An exception or an empty snapshot also needs some memory.
         const int Objects = 32 * 1024;
         long before = GC.GetAllocatedBytesForCurrentThread();
         try

@@ -4,7 +4,7 @@ using System.Text;
 
 namespace Swarm.Raft.Tests.Transport;
 
-/// <summary>A member with a <see cref="TcpRaftTransport"/> on loopback. Its state is a list of texts.</summary>
+/// <summary>A member with a <see cref="TcpRaftTransport"/> on loopback. Its state is a list of strings.</summary>
 internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDisposable
 {
     private readonly Lock _gate = new();
@@ -64,10 +64,10 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
             Listen = $"127.0.0.1:{TestPorts.Take()}",
         };
 
-    /// <summary>Starts the first members of a group.</summary>
+    /// <summary>Starts the initial members of a group.</summary>
     public static TcpMember[] StartGroup(params TcpRaftTransportOptions[] options) => [.. options.Select(o => StartOne(o, options))];
 
-    /// <summary>Starts one of the first members of a group.</summary>
+    /// <summary>Starts one of the initial members of a group.</summary>
     public static TcpMember StartOne(TcpRaftTransportOptions own, params TcpRaftTransportOptions[] all) =>
         new(
             own.Id,
@@ -75,10 +75,10 @@ internal sealed class TcpMember : IRaftStateMachine, IRaftObserver, IAsyncDispos
             own
         );
 
-    /// <summary>Starts a member that another member adds later.</summary>
+    /// <summary>Starts a member that will be added to the group later.</summary>
     public static TcpMember Join(TcpRaftTransportOptions options) => new(options.Id, new RaftInitialState(), options);
 
-    /// <summary>Waits until a condition is true. It is checked after each change of this member.</summary>
+    /// <summary>Waits for a condition, which is rechecked whenever this member changes.</summary>
     public Task UntilAsync(Func<bool> condition)
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

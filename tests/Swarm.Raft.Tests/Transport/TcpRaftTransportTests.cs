@@ -84,7 +84,7 @@ public sealed class TcpRaftTransportTests
             other = TcpMember.Join(two),
             wrong = TcpMember.Join(three);
 
-        // Member 1 expects member 2 of its own group, and member 4, on the ports of two other programs.
+        // Member 1 expects to find members 2 and 4 of its own group on ports that belong to two other programs.
         TcpRaftTransportOptions nine = TcpMember.Options(9);
         await using TcpMember caller = TcpMember.StartOne(nine, nine, two, three with { Id = 4 });
         await caller.UntilAsync(() => caller.Problems.Count(p => p.Contains("rejected the connection", StringComparison.Ordinal)) == 2);
@@ -176,7 +176,7 @@ public sealed class TcpRaftTransportTests
             c = members[2],
             d = members[3];
 
-        // Two of four members are no majority, so nothing can be committed. But they can exchange requests.
+        // Two of four members are not a majority, so nothing can be committed, but they can still exchange requests.
         await Task.WhenAll(members.Select(m => m.UntilAsync(() => m.Node.Members.Voters.Count == 4)));
         foreach ((TcpMember from, ulong to) in ((TcpMember, ulong)[])[(a, 3), (a, 4), (c, 1), (d, 1)])
         {

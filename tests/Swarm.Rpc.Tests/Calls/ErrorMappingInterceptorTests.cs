@@ -40,7 +40,7 @@ public sealed class ErrorMappingInterceptorTests
         Assert.Single(_notes.Lines);
     }
 
-    /// <summary>The server uses an ended call again. A read that continues would take a request of the next call.</summary>
+    /// <summary>The server reuses completed calls, so a pending read could consume a request from the next call.</summary>
     [Fact]
     public async Task ServiceEndsDuringARead_CallEndsAfterTheRead()
     {
@@ -86,7 +86,7 @@ public sealed class ErrorMappingInterceptorTests
         );
     }
 
-    /// <summary>A task of the service can still try to read after the end of the call.</summary>
+    /// <summary>A task started by the service can still try to read after the call completes.</summary>
     [Fact]
     public async Task ReadAfterTheEnd_IsCanceled()
     {
@@ -128,7 +128,7 @@ public sealed class ErrorMappingInterceptorTests
         await call;
     }
 
-    /// <summary>The server uses an ended call again. A write that continues could corrupt the responses of the next call.</summary>
+    /// <summary>The server reuses completed calls, so a pending write could corrupt the next call's responses.</summary>
     [Fact]
     public async Task ServiceEndsDuringAWrite_CallEndsAfterTheWrite()
     {
@@ -182,7 +182,7 @@ public sealed class ErrorMappingInterceptorTests
             Task.FromException<bool>(new IOException("The client reset the request stream."));
     }
 
-    /// <summary>A stream without a request. A canceled read ends only when the test ends it.</summary>
+    /// <summary>A stream that never yields a request. A canceled read only completes when the test completes it.</summary>
     private sealed class SlowStream : IAsyncStreamReader<string>
     {
         public TaskCompletionSource<bool> Next { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -198,7 +198,7 @@ public sealed class ErrorMappingInterceptorTests
         }
     }
 
-    /// <summary>Sends to a client that does not read. A canceled write ends only when the test ends it.</summary>
+    /// <summary>Writes to a client that doesn't read. A canceled write only completes when the test completes it.</summary>
     private sealed class SlowWriter : IServerStreamWriter<string>
     {
         public TaskCompletionSource Written { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -5,7 +5,7 @@ using static Swarm.Rpc.Tests.TestCalls;
 
 namespace Swarm.Rpc.Tests;
 
-/// <summary>Tests calls in a simulated network that are canceled or reach their deadline.</summary>
+/// <summary>Tests call cancellation and deadlines in a simulated network.</summary>
 public sealed class InMemoryCancellationTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

@@ -19,7 +19,7 @@ public sealed class LinkFuzzTests
     public Task Bytes_NeverCrashALink_NeverReachAForbiddenMethod_AndAllCallsEnd() =>
         Fuzzer.RunAsync(static () => Task.FromResult<IFuzzTarget>(new Target()));
 
-    // The first byte is the size of the parts in which the rest arrives. A server and a client both get it.
+    // The first byte is the chunk size in which the rest arrives. The input is fed to both a server and a client.
     private sealed class Target : IFuzzTarget
     {
         private const int MaxCalls = 2;
@@ -205,7 +205,7 @@ public sealed class LinkFuzzTests
         public void Close() { }
     }
 
-    // An exception of the work ends the test.
+    // An exception in a work item fails the test.
     private sealed class QueueMailbox : Mailbox
     {
         private readonly Queue<(SendOrPostCallback Work, object? State)> _queue = new();

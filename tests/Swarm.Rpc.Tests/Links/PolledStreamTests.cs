@@ -10,7 +10,7 @@ using Swarm.Rpc.Links;
 
 namespace Swarm.Rpc.Tests.Links;
 
-/// <summary>Tests the sockets below a link. These tests need no TLS, so they also run under Wine.</summary>
+/// <summary>Tests the sockets underneath a link. These tests don't need TLS, so they also run under Wine.</summary>
 public sealed class PolledStreamTests
 {
     [Fact]

@@ -25,7 +25,7 @@ public sealed class MonitoredTcpStreamTests
         await using var stream = new MonitoredTcpStream(socket, timeout);
         Task write = stream.WriteAsync(new byte[Size], cancellationToken).AsTask();
 
-        // This time is the test case, not a pause for synchronization: the peer reads nothing for 3 times the timeout.
+        // This delay is the scenario, not synchronization: the peer reads nothing for three times the timeout.
         using var pause = new PeriodicTimer(timeout);
         for (int i = 0; i < 3; i++)
         {

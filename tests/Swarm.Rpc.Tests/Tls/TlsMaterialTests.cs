@@ -28,9 +28,8 @@ public sealed class TlsMaterialTests
     }
 
     /// <summary>
-    /// After a rotation of the root, nodes send a certificate of the new root that the old root has signed. .NET treats it as a root and has
-    /// no public way to send it, so <see cref="TlsMaterial"/> sets a private field. If this test fails with a new version of .NET, that
-    /// field has changed.
+    /// After a root rotation, nodes send the new root cross-signed by the old one. .NET treats that certificate as a root and has no public
+    /// way to send it, so <see cref="TlsMaterial"/> sets a private field. If this test fails on a new .NET version, that field has changed.
     /// </summary>
     [Fact]
     public async Task Context_CrossCertificateThatLooksLikeARoot_IsSent()
@@ -50,7 +49,7 @@ public sealed class TlsMaterialTests
 
         (X509Certificate2Collection atServer, _) = await ConnectAsync(TlsMaterial.Of(Issue("manager1", NodeRole.Manager)), material);
 
-        // Other systems can omit it. The next test shows that nodes do not need it.
+        // Other platforms may omit it. The next test shows that nodes don't need it.
         Assert.True(atServer.Contains(cross) || !OperatingSystem.IsLinux());
     }
 
@@ -107,7 +106,7 @@ public sealed class TlsMaterialTests
         _ca.IssueCredentials(id, role, "cluster1", TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
 
     /// <summary>
-    /// Signs the root with another key. Like Go, it keeps the subject and the extensions. So the certificate names itself as its issuer.
+    /// Cross-signs the root with another key. Like Go, it keeps the subject and extensions, so the certificate names itself as its issuer.
     /// </summary>
     private X509Certificate2 CrossSign()
     {
@@ -124,8 +123,8 @@ public sealed class TlsMaterialTests
         );
     }
 
-    /// <summary>Connects two sides.</summary>
-    /// <returns>The certificates that each side has received. The first is the certificate of the peer.</returns>
+    /// <summary>Connects a client to a server.</summary>
+    /// <returns>The certificates that each side received, starting with the peer's own.</returns>
     private static async Task<(X509Certificate2Collection AtServer, X509Certificate2Collection AtClient)> ConnectAsync(
         TlsMaterial server,
         TlsMaterial client

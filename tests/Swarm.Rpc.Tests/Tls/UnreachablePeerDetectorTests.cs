@@ -10,7 +10,7 @@ public sealed class UnreachablePeerDetectorTests
     [Fact]
     public void Step_NoResponseToRepeatedPackets_IsUnreachableAfterTheTimeout()
     {
-        // The connection was idle for an hour before. The intervals between the packets grow.
+        // The connection has been idle for an hour. Retransmissions back off.
         for (int second = 0; second < 5; second++)
         {
             Assert.False(Step(second, repeats: 1 + second, sinceSent: second % 3, sinceResponse: 3600 + second));
@@ -30,13 +30,13 @@ public sealed class UnreachablePeerDetectorTests
     [Fact]
     public void Step_ProgramThatDoesNotRead_IsNeverUnreachable()
     {
-        // The kernel of the other machine responds to each probe. A check can see a probe before its response arrives.
+        // The peer's kernel responds to every probe. A check can see a probe before its response arrives.
         for (int second = 0; second < 600; second++)
         {
             Assert.False(Step(second, probes: second % 20 == 19 ? 1 : 0, sinceSent: second, sinceResponse: second % 20));
         }
 
-        // The buffer of the other machine was full before the data arrived. So the kernel repeats the packet instead.
+        // The peer's buffer was already full when the data arrived, so the kernel retransmits the packet instead of probing.
         for (int second = 600; second < 1200; second++)
         {
             Assert.False(Step(second, repeats: 7, sinceSent: second % 100, sinceResponse: second % 100));

@@ -7,7 +7,7 @@ namespace Swarm.Rpc.Tests.Tls;
 
 public sealed class WriteErrorInterceptorTests
 {
-    // The HTTP layer passes the exception of the connection's reader to a write that is in progress.
+    // The HTTP layer surfaces the connection reader's exception through a pending write.
     [Fact]
     public async Task Write_ServerRejectsTheCertificate_FailsAsACallWithTheReason()
     {

@@ -6,7 +6,7 @@ using Swarm.Unix;
 
 namespace Swarm.Runtime.Docker.Tests.Containers;
 
-/// <summary>Tests which socket a task gets that mounts the socket of the engine.</summary>
+/// <summary>Tests which socket a task gets when it mounts the engine's socket.</summary>
 [Needs(TestMachine.Linux)]
 public sealed class TaskSocketsTests : IDisposable
 {

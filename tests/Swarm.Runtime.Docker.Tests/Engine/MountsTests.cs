@@ -86,7 +86,7 @@ public class MountsTests
         Assert.Equal("/missing", Created(fake).GetProperty("HostConfig").GetProperty("Mounts")[0].GetProperty("Source").GetString());
     }
 
-    // Such an engine accepts bind mounts only as text. It creates a missing source as a directory that belongs to root.
+    // Such an engine only accepts bind mounts as strings, and creates a missing source as a root-owned directory.
     [Fact]
     public async Task Prepare_BindOfAMissingPathOnTheOldestEngine_IsLeftToTheEngineToMake()
     {

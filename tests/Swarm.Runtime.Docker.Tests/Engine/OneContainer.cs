@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
-/// <summary>A task of node "node", and the data of its container from the engine.</summary>
+/// <summary>A task on node "node", and the engine's data for its container.</summary>
 internal static class OneContainer
 {
     public const string Id = "c1";

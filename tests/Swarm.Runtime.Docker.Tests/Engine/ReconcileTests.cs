@@ -147,7 +147,7 @@ public sealed class ReconcileTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    // Waits for the call that removes the container, then for the removal.
+    // Completes when the container is removed.
     private Task Gone(string id)
     {
         lock (_removed)

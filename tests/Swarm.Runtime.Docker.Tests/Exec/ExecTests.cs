@@ -71,7 +71,7 @@ public sealed class ExecTests
         Assert.Equal(["h=24&w=80", "h=50&w=132"], fake.Calls.Where(static c => c.Path == "/exec/e1/resize").Select(static c => c.Query));
     }
 
-    // An engine continues a program whose client has disconnected.
+    // An engine keeps a process running after its client disconnects.
     [Fact]
     public async Task Dispose_ProgramRuns_SendsSignalsInTheContainer()
     {
@@ -145,7 +145,7 @@ public sealed class ExecTests
         Assert.Contains("one-shot", fake.Calls.Single(static c => c.Path == "/containers/c1/stats").Query, StringComparison.Ordinal);
     }
 
-    // The first program is "e1". The others send signals. After the signal KILL, no program runs.
+    // The first exec is "e1", and the others send signals. Nothing is running after SIGKILL.
     private static FakeEngine Engine(Func<FakeCall, Task> start, ConcurrentQueue<string>? signals = null)
     {
         int programs = 0;

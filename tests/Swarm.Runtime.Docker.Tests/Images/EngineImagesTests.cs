@@ -92,7 +92,7 @@ public sealed class EngineImagesTests
         Assert.Equal("the archive", load.Body);
     }
 
-    // The engine has already stored the name of the image then, but it cannot start a container.
+    // By then the engine has already stored the image name, but it cannot start a container from it.
     [Fact]
     public async Task Load_LayerIsMissing_FailsWithTheReasonOfTheEngine()
     {

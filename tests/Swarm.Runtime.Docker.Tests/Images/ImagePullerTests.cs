@@ -12,7 +12,7 @@ public class ImagePullerTests
 {
     private const string Credentials = """{"username":"me","password":"pass?>word","serveraddress":"registry.example"}""";
 
-    // Only for pulls that never end. In all other tests, a busy machine can need more time for a response.
+    // Only for pulls that never finish. In other tests, a busy machine may need longer to respond.
     private static readonly TimeSpan Stall = TimeSpan.FromMilliseconds(200);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -8,7 +8,7 @@ namespace Swarm.Runtime.Docker.Tests.Logs;
 
 public class LineSplitterTests
 {
-    // The second space ends the details, which most lines do not have.
+    // The second space terminates the details, which most lines don't have.
     private const string T1 = "2026-01-02T03:04:05.123456789Z  ";
     private const string T2 = "2026-01-02T03:04:06.000000001Z  ";
     private const int Chunk = 16 * 1024;
@@ -52,7 +52,7 @@ public class LineSplitterTests
         string text = string.Concat(Enumerable.Range(0, length).Select(static i => (char)('a' + (i % 26))));
         string sent = string.Concat(text.Chunk(Chunk).Select((part, i) => (i == 0 ? T1 : T2) + new string(part)));
 
-        // If a line of the program fills exactly one chunk, its line break arrives as a separate chunk.
+        // If a line of output fills exactly one chunk, its line break arrives as a separate chunk.
         sent += length % Chunk == 0 ? T2 + "\n" : "\n";
         List<TaskLogLine> lines = Split($"{sent}{T2}next\n", 1024 * 1024);
 

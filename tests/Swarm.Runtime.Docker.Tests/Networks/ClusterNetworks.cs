@@ -6,7 +6,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 
-/// <summary>Networks of a cluster, and the part of a node that connects tasks to them.</summary>
+/// <summary>Cluster networks, and the node component that connects tasks to them.</summary>
 internal sealed class ClusterNetworks(params ContainerNetwork[] networks) : ITaskDependencies, ITaskNetworks, IAttachableNetworks
 {
     public event EventHandler? Changed;

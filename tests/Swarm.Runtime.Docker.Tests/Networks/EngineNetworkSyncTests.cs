@@ -100,7 +100,7 @@ public class EngineNetworkSyncTests
         await sync.UpdateAsync(networks, "node", Cancel);
         Assert.Equal(["back", "back-swarm-n1"], engine.Names);
 
-        // The machine restarts. The engine cannot start the container, because the node is not ready yet.
+        // The machine reboots. The engine cannot start the container, because the node is not ready yet.
         engine.Remove("back");
         engine.Containers["users"] = ["back-swarm-n1"];
         await sync.UpdateAsync(networks, "node", Cancel);
@@ -112,7 +112,7 @@ public class EngineNetworkSyncTests
         Assert.Equal(isRejected ? ["back-swarm-n1"] : ["back-swarm-n1", "back"], engine.Names);
     }
 
-    // The node cannot know whether a request had an effect if the engine stopped meanwhile.
+    // If the engine stops during a request, the node cannot tell whether the request took effect.
     [Theory]
     [InlineData("")]
     [InlineData("no such driver")]
@@ -149,7 +149,7 @@ public class EngineNetworkSyncTests
         var networks = new ClusterNetworks { Endpoints = ["e1"], Disconnected = ["e1"] };
         await using var fake = new FakeEngine(call =>
         {
-            // The engine responds to this request after the start, which moves the link into the container.
+            // The engine only responds to this request after the container starts, which moves the link into the container.
             networks.Disconnected = call.Path == "/containers/container-of-e1/json" ? [] : networks.Disconnected;
             return engine.AnswerAsync(call);
         });
@@ -163,7 +163,7 @@ public class EngineNetworkSyncTests
     [Fact]
     public async Task Update_ContainerOfAUserCannotBeConnectedYet_TriesAgain()
     {
-        // The node has joined again under another id, so it creates the network again.
+        // The node has rejoined under a different ID, so it re-creates the network.
         var engine = new EngineWithNetworks { Driver = "swarm-n1", Containers = { ["users"] = ["back"] } };
         engine.Add("back", "former", "former-id");
         int attempts = 0;
@@ -286,7 +286,7 @@ public class EngineNetworkSyncTests
     [Fact]
     public async Task Attachment_WhileTheContainerJoins_IsCheckedAgainSoon()
     {
-        // While a container joins a network, the engine has no id for it.
+        // While a container is joining a network, the engine has no ID for it.
         string key = "ep-e1";
         var engine = new EngineWithNetworks { Containers = { ["c"] = ["back"] } };
         engine.Add("back", "node", "back-id", "e1");

@@ -12,19 +12,19 @@ internal sealed class EngineWithNetworks
     private readonly List<JsonObject> _networks = [];
     private int _created;
 
-    /// <summary>The names of the networks of each container.</summary>
+    /// <summary>Each container's network names.</summary>
     public ConcurrentDictionary<string, string[]> Containers { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The containers that do not run.</summary>
+    /// <summary>The containers that are not running.</summary>
     public HashSet<string> Stopped { get; init; } = [];
 
-    /// <summary>The labels of containers. The others belong to users.</summary>
+    /// <summary>Labels by container. Containers without an entry belong to users.</summary>
     public Dictionary<string, Dictionary<string, string>> ContainerLabels { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The driver of the networks that already exist.</summary>
     public string Driver { get; init; } = "bridge";
 
-    /// <summary>The state of the engine's own swarm mode.</summary>
+    /// <summary>The state of the engine's own Swarm mode.</summary>
     public string SwarmState { get; init; } = "inactive";
 
     public IReadOnlyList<string> Names
@@ -67,7 +67,7 @@ internal sealed class EngineWithNetworks
         }
     }
 
-    /// <summary>Removes a network, as a user does.</summary>
+    /// <summary>Removes a network, as a user would.</summary>
     public void Remove(string name) => Read(all => all.RemoveAll(n => (string)n["Name"]! == name));
 
     public async Task AnswerAsync(FakeCall call)

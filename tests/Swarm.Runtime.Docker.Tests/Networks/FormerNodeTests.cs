@@ -9,7 +9,7 @@ using ApiNode = Swarm.Api.Objects.Node;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 
-/// <summary>Tests what a node does with containers and networks that it created under an earlier id.</summary>
+/// <summary>Tests what a node does with containers and networks that it created under a previous ID.</summary>
 public class FormerNodeTests
 {
     private const string Driver = "swarm-n1";
@@ -18,12 +18,12 @@ public class FormerNodeTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Theory]
-    [InlineData("former", Driver, "", true)] // the label of the container
-    [InlineData("former", "", Driver, true)] // a network of the same node, as before this label existed
+    [InlineData("former", Driver, "", true)] // identified by the container's label
+    [InlineData("former", "", Driver, true)] // no label, but on one of this node's networks
     [InlineData("former", "", "", false)]
     [InlineData("former", "swarm-n2", "swarm-n2", false)] // another node on this machine
-    [InlineData("node", Driver, Driver, false)] // the current id
-    [InlineData("", Driver, Driver, false)] // a container of a user
+    [InlineData("node", Driver, Driver, false)] // the current ID
+    [InlineData("", Driver, Driver, false)] // a user's container
     public void Find_Container_BelongsToTheNodeIfItsDriverIsTheSame(string owner, string driver, string networkDriver, bool expected)
     {
         ContainerListResponse[] containers = [new() { ID = "c", Labels = Labels(owner, driver) }];
@@ -63,7 +63,7 @@ public class FormerNodeTests
         await executor.ReconcileAsync(["known-task"], Cancel);
         await executor.ConfigureAsync(new ApiNode { Id = "node" }, Cancel);
 
-        // Until then, everything continues.
+        // Nothing has been removed yet.
         Assert.Equal(["known", "old", "others", "users"], engine.Containers.Keys.Order(StringComparer.Ordinal));
         await using ITaskController controller = executor.CreateController(ClusterNetworks.Join(OneContainer.Task(), _back), networks);
         await controller.PrepareAsync(Cancel);
@@ -71,7 +71,7 @@ public class FormerNodeTests
         Assert.Equal(["known", "others", "users"], engine.Containers.Keys.Order(StringComparer.Ordinal));
         Assert.Equal(["back"], engine.Names);
 
-        // The volumes of the container stay.
+        // The container's volumes are kept.
         Assert.Equal("force=1", Assert.Single(fake.Calls, static c => c is { Method: "DELETE", Path: "/containers/old" }).Query);
     }
 

@@ -5,7 +5,9 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
-/// <summary>Somebody starts the container of an ended task again. The managers have replaced the task, so the container must stop.</summary>
+/// <summary>
+/// Someone restarts the container of a finished task. The managers have already replaced the task, so the container must be stopped.
+/// </summary>
 public sealed class FinishedTaskGuardTests : IAsyncDisposable
 {
     private const string Started =

@@ -11,7 +11,7 @@ public class TaskEndTests
 {
     private const string Removed = "container web.1.task1 was removed externally";
 
-    // Another container, and the container of the task.
+    // An unrelated container, and the task's container.
     private static readonly string _list = JsonSerializer.Serialize(
         new[] { new { Id = "c2", Labels = OneContainer.Labels("task2") }, new { OneContainer.Id, Labels = OneContainer.Labels() } }
     );
@@ -46,8 +46,7 @@ public class TaskEndTests
         Assert.Single(fake.Calls, IsAboutMemory);
     }
 
-    // During a forced removal, an engine first kills the container. Then it reports the status "removing" or "dead". Finally the container
-    // disappears.
+    // During a forced removal, an engine kills the container, reports it as "removing" or "dead", and finally deletes it.
     [Theory]
     [InlineData("removing")]
     [InlineData("dead")]
@@ -241,11 +240,11 @@ public class TaskEndTests
         Assert.Equal(text, end.Message);
         Assert.Equal("t=7", Assert.Single(fake.Calls, static call => call.Path == "/containers/c1/stop").Query);
 
-        // Clients must not be connected to a container that stops.
+        // Clients must not be routed to a container that is stopping.
         Assert.Equal(["task1"], drained);
     }
 
-    // The disk of the engine can have errors while its containers run.
+    // The engine can hit disk errors while its containers are running.
     [Fact]
     public async Task Wait_EngineCannotReadTheContainerForAMoment_Continues()
     {
@@ -275,7 +274,7 @@ public class TaskEndTests
 
     [Theory]
     [InlineData(true)]
-    [InlineData(false)] // The disk of the engine has errors. Its containers continue.
+    [InlineData(false)] // The engine has disk errors, but its containers keep running.
     public async Task Wait_ContainerCannotBeReadForMinutes_FailsOnlyIfOthersCanBeRead(bool canReadOthers)
     {
         bool isRepaired = false;
@@ -326,7 +325,7 @@ public class TaskEndTests
             });
     }
 
-    // The controller is new, as after a restart of the node.
+    // The controller is new, as it would be after a node restart.
     [Fact]
     public async Task Stop_ContainerCannotBeRead_SendsAllRequests()
     {
@@ -377,7 +376,7 @@ public class TaskEndTests
         Assert.EndsWith("input/output error", error.Message, StringComparison.Ordinal);
     }
 
-    // The task gets a replacement. Otherwise, its node would try again forever.
+    // The task gets replaced. Otherwise its node would retry forever.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -408,7 +407,7 @@ public class TaskEndTests
         Assert.Equal(isPrepared, fake.Calls.Any(static call => call.Path == "/containers/c1/stop"));
     }
 
-    // Containers can continue while the engine is updated.
+    // Containers can keep running while the engine is upgraded.
     [Fact]
     public async Task Wait_EngineHasNoCommonVersionForAMoment_Continues()
     {
@@ -436,7 +435,7 @@ public class TaskEndTests
 
     private static bool IsAboutMemory(FakeCall call) => call.Query.Contains("\"oom\"", StringComparison.Ordinal);
 
-    // Requests for past events end. Requests for future events stay open.
+    // Requests for past events complete, while requests for future events stay open.
     private static Task EventsAsync(FakeCall call) => IsAboutMemory(call) ? call.JsonAsync("") : HangAsync(call);
 
     private static async Task HangAsync(FakeCall call)

@@ -385,7 +385,7 @@ public sealed class InProcessExecutorTests
         return lines;
     }
 
-    /// <summary>Runs a call in its own mailbox, like an agent, until no mailbox has work.</summary>
+    /// <summary>Runs a call in its own mailbox, as an agent does, until all mailboxes are idle.</summary>
     private Task Run(Func<CancellationToken, Task> call)
     {
         Task? task = null;

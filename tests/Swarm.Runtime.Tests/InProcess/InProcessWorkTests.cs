@@ -10,7 +10,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Tests;
 
-/// <summary>Tests of what work gets from the application: grace period, configuration and log.</summary>
+/// <summary>Tests what the application provides to work: grace period, configuration and logging.</summary>
 public sealed class InProcessWorkTests
 {
     private readonly FakeTimeProvider _time = new();

@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>The tasks of one overlay network run on Docker Engines, or on nodes of this project, but not on both.</summary>
+/// <summary>The tasks on an overlay network run either on Docker Engines or on native nodes, never both.</summary>
 public sealed class NetworkReachTests
 {
     private readonly PlacementQueue _queue = new();
@@ -85,7 +85,7 @@ public sealed class NetworkReachTests
         };
         Assert.Equal(["t1 -> both"], Run(Tasks(1, onBoth)));
 
-        // The tasks that decided end. The remaining task has no influence on the next ones.
+        // The tasks that determined the choice go away. The remaining task does not affect later placements.
         _queue.TaskRemoved("old");
         _queue.TaskRemoved("other");
         _queue.TaskChanged(Make.Pending("t2", with: Also(In("back"), "host-ours2")), Make.Now);

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>A pending task is tried again only after a change of the right kind, so each kind must be reported correctly.</summary>
+/// <summary>A pending task is retried only after a relevant kind of change, so each kind must be reported correctly.</summary>
 public sealed class NodeDifferenceTests
 {
     public static TheoryData<string, NodeChangeKinds, Action<Node>> Changes =>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>A mistake in the list of plugins is found when the scheduler is created.</summary>
+/// <summary>An invalid plugin list is detected when the scheduler is created.</summary>
 public sealed class PluginRulesTests
 {
     public static TheoryData<string, string> Mistakes =>

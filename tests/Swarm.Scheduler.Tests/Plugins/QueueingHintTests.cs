@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>A task that a plugin rejected is tried again only after a change that the plugin's hints select.</summary>
+/// <summary>A task rejected by a plugin is retried only after a change that matches the plugin's hints.</summary>
 public sealed class QueueingHintTests
 {
     [Theory]

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>Tests plugins that reserve resources of a node.</summary>
+/// <summary>Tests plugins that reserve node resources.</summary>
 public sealed class ReservationTests
 {
     private readonly PlacementQueue _queue = new(new PlacementOptions().WithPlugins([new SeatPlugin()]));
@@ -25,7 +25,7 @@ public sealed class ReservationTests
         Assert.Equal("no suitable node (all seats are taken on 1 node)", tasks["t3"].Status.Err);
         Assert.Equal("seats=1", PendingReason.Of(tasks["t3"]));
 
-        // The task uses its reservation until it has stopped.
+        // The task holds its reservation until it has stopped.
         ClusterTask stopping = tasks["t1"].Clone();
         stopping.DesiredState = TaskState.Shutdown;
         _queue.TaskChanged(stopping, Make.Now);
@@ -79,7 +79,7 @@ public sealed class ReservationTests
         return written;
     }
 
-    /// <summary>Each node has two seats. Each task needs one of them.</summary>
+    /// <summary>Each node has two seats, and each task needs one.</summary>
     private sealed class SeatPlugin : IFilterPlugin, IReservePlugin
     {
         private static readonly string[] Seats = ["1", "2"];

@@ -89,7 +89,7 @@ public sealed class ScoreTests
         var second = new TestScore(static n => n.Id == "b" ? 40 : 0, weight: 2, "second");
         NodeSet set = Scored(32, [first, second], Make.Node("a"), Make.Node("b"));
 
-        // b has 80 and a has 60. Spread adds 100 for the first task on a node and 50 for the second.
+        // b scores 80 and a scores 60. Spread adds 100 for the first task on a node and 50 for the second.
         Assert.Equal(["b", "a", "b"], Place(set, 3));
     }
 
@@ -113,14 +113,14 @@ public sealed class ScoreTests
 
         Assert.Equal(tasks, Place(set, tasks).Count());
 
-        // The first task needs all scores. Each further task needs one new score.
+        // The first task scores every node. Each subsequent task needs just one new score.
         Assert.Equal(20 + tasks - 1, plugin.Calls);
     }
 
     [Fact]
     public void Place_OnlyDefaultPlugins_ComputesNoScore()
     {
-        // The order of the nodes is already the order of the scores of the strategy.
+        // The nodes are already sorted by the strategy's score.
         var set = new PluginSet(PlacementPlugins.Default);
 
         Assert.Empty(set.ScoresFor(isBinPacked: false));
@@ -139,7 +139,7 @@ public sealed class ScoreTests
         Assert.Equal($"the placement plugin test returned the score {score}: return a number from 0 to 100", error);
     }
 
-    /// <summary>Compares all nodes again, without the order that the scheduler keeps.</summary>
+    /// <summary>Compares all nodes from scratch, ignoring the order that the scheduler maintains.</summary>
     private static NodeInfo? FindBest(NodeSet set, ClusterTask task)
     {
         bool isBinPacked = PlacementLabels.IsBinPacked(task);

@@ -66,7 +66,7 @@ public sealed class PriorityTests
     [InlineData("")]
     public void Run_InvalidPriority_CountsAsZero(string text)
     {
-        // A manager that does not know the label accepts each value.
+        // A manager that does not know the label accepts any value.
         Add("first", age: 1);
         Add("second", age: 2, text: text);
         Add("third", priority: 1);
@@ -180,7 +180,7 @@ public sealed class PriorityTests
                 t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Priority] = text ?? $"{priority}" } };
             }), Make.Now);
 
-    /// <summary>Returns the tasks that got a node, in order.</summary>
+    /// <summary>Returns the tasks that were placed, in order.</summary>
     private List<string> Run()
     {
         var placed = new List<string>();

@@ -173,7 +173,7 @@ public sealed class RebalancePlannerTests
     private static ClusterTask[] Tasks(string node, string service, int count, Action<ClusterTask>? with = null) =>
         [.. Enumerable.Range(0, count).Select(i => Make.On(node, $"{service}-{node}-{i}", service, with: with))];
 
-    // The first letter of a node is its zone.
+    // The first letter of a node's name is its zone.
     private static IReadOnlyList<PlannedMove> Plan(string[] names, ClusterTask[] tasks, out NodeSet nodes, int maxMoves = 100)
     {
         nodes = Make.Nodes([.. names.Select(static name => Make.Node(name, with: n => n.Spec.Annotations.Labels["zone"] = name[..1]))]);

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>Shortens explanations, for tests that are not about the amounts of resources.</summary>
+/// <summary>Shortens explanations for tests that do not care about resource quantities.</summary>
 internal static partial class FailureText
 {
     public static string WithoutAmounts(this string text) => Amounts().Replace(text, "$1");

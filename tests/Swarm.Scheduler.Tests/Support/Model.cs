@@ -5,15 +5,15 @@ using Swarm.Api.Objects;
 namespace Swarm.Scheduler.Tests;
 
 /// <summary>
-/// A simple model of placement. It checks all nodes and all tasks again for each task. It shares no code with the tested classes, except
-/// the code that reads one constraint.
+/// A naive placement model that rechecks every node and task for each placement. It shares no code with the classes under test, except for
+/// parsing a single constraint.
 /// </summary>
 internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks, DateTimeOffset now)
 {
     private readonly List<Node> _nodes = [.. nodes];
     private readonly List<ClusterTask> _tasks = [.. tasks];
 
-    /// <summary>The filters in their order, with their texts for one node.</summary>
+    /// <summary>The filters in order, each with its message for a single node.</summary>
     private static readonly string[] Reasons =
     [
         "not available for new tasks",
@@ -33,7 +33,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ClusterTask> ta
         _nodes.Add(node);
     }
 
-    /// <summary>Places tasks one after the other. Returns "task node reservations" or "task: reasons" for each task.</summary>
+    /// <summary>Places tasks one at a time. Returns "task node reservations" or "task: reasons" for each.</summary>
     public List<string> Place(IReadOnlyList<ClusterTask> group)
     {
         var log = new List<string>();

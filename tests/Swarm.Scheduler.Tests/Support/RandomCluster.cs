@@ -48,7 +48,7 @@ internal sealed class RandomCluster(ulong seed)
             n.Description.Resources.Generic.AddRange(OneIn(2) ? [Make.Discrete("ssd", _random.Next(4))] : []);
         });
 
-    /// <summary>Creates the properties that all tasks of one service version have.</summary>
+    /// <summary>Creates the properties shared by all tasks of a service version.</summary>
     public Action<ClusterTask> Shape()
     {
         var spec = new TaskSpec { Placement = new Placement() };
@@ -106,7 +106,7 @@ internal sealed class RandomCluster(ulong seed)
     public List<ClusterTask> Group(string service, int count, Action<ClusterTask> shape, ulong version = 1) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending("p" + _made++, service, (ulong)i, version, shape))];
 
-    /// <summary>Creates a task of the first version of a service. The task has just failed on a node.</summary>
+    /// <summary>Creates a task that belongs to a service's first version and has just failed on a node.</summary>
     public ClusterTask Failed(string node, string service) => Make.On(node, "f" + _made++, service, TaskState.Failed);
 
     /// <summary>Creates a task that is already on a node, in a random state.</summary>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>Rates nodes with a function, and counts the calls.</summary>
+/// <summary>Scores nodes with a delegate and counts the calls.</summary>
 internal sealed class TestScore(Func<NodeInfo, int> score, int weight = 1, string name = "test") : IScorePlugin
 {
     public int Calls { get; private set; }

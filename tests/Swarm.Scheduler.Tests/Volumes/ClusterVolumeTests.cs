@@ -11,7 +11,7 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
 namespace Swarm.Scheduler.Tests;
 
-/// <summary>The scheduler selects a volume for each cluster mount of a task.</summary>
+/// <summary>The scheduler selects a volume for each of a task's cluster mounts.</summary>
 public sealed class ClusterVolumeTests
 {
     private readonly PlacementQueue _queue = new();

@@ -10,7 +10,7 @@ using Mode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.ServiceDiscovery.Tests.Selection;
 
-/// <summary>Tests at which addresses a caller reaches the tasks of a service.</summary>
+/// <summary>Tests which addresses a caller uses to reach a service's tasks.</summary>
 public sealed class ClusterTablesTests
 {
     private readonly ClusterTables _tables = new(new HashSet<IPAddress> { IPAddress.Parse("10.0.1.9") }, ["front"]);
@@ -165,7 +165,7 @@ public sealed class ClusterTablesTests
         _tables.Put(Make.Service("s1", "web", Make.Port(8080, 30000, Mode.Ingress)));
         _tables.Put(Attach(Make.Task("t1", "s1", "n1"), network, "10.0.1.5/24"));
 
-        // This program runs as a task, too.
+        // The caller runs as a task, too.
         _tables.Put(Attach(Make.Task("own", "s2", "n2"), network, ownAddress));
 
         Assert.Equal(["t1 10.0.1.5:8080"], Find("web"));

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace Swarm.ServiceDiscovery.Tests.Support;
 
-/// <summary>Endpoints that a test sets. Records the queries.</summary>
+/// <summary>Endpoints that are set by the test and record each query.</summary>
 internal sealed class FixedEndpoints : ISwarmEndpoints, IDisposable
 {
     private readonly Lock _lock = new();

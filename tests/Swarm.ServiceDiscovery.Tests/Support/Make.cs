@@ -5,7 +5,7 @@ using Mode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.ServiceDiscovery.Tests.Support;
 
-/// <summary>Creates objects of a cluster.</summary>
+/// <summary>Creates cluster objects.</summary>
 internal static class Make
 {
     public static Node Node(

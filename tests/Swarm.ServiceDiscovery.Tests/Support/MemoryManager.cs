@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.ServiceDiscovery.Tests.Support;
 
-/// <summary>The control API of a manager without controllers, with a client in memory. Tests write its objects.</summary>
+/// <summary>The control API of a manager without controllers, with an in-memory client. Tests write objects directly.</summary>
 internal sealed class MemoryManager : IAsyncDisposable
 {
     private const string Socket = "unix:///swarm.sock";
@@ -61,7 +61,7 @@ internal sealed class MemoryManager : IAsyncDisposable
     public Task CreateAsync<T>(T o)
         where T : class, IStoreObject => WriteAsync(tx => tx.Create(o));
 
-    /// <summary>Ends all watches, as if the manager stopped.</summary>
+    /// <summary>Closes all watches, as if the manager had stopped.</summary>
     public ValueTask StopWatchesAsync() => _watch.DisposeAsync();
 
     public async ValueTask DisposeAsync()

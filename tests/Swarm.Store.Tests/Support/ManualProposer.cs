@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Store.Tests.Support;
 
-/// <summary>A log that does nothing by itself. The test commits entries, and starts and ends leadership terms.</summary>
+/// <summary>A log driven entirely by the test, which commits entries and starts and ends leadership terms.</summary>
 internal sealed class ManualProposer : IProposer
 {
     private ILogListener? _listener;
@@ -24,7 +24,7 @@ internal sealed class ManualProposer : IProposer
 
     public void Begin(ulong term = 1) => Listener.StartedLeading(term, Committed);
 
-    /// <summary>Commits the first proposed entry that is not committed.</summary>
+    /// <summary>Commits the oldest uncommitted proposal.</summary>
     public void CommitNext()
     {
         StoreProposal next = Proposed.First(p => p.Index == Committed + 1);

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Store.Tests.Support;
 
-/// <summary>Keeps the warnings of a writer.</summary>
+/// <summary>Records a writer's warnings.</summary>
 internal sealed class RecordingLogger : ILogger
 {
     public List<string> Warnings { get; } = [];

@@ -5,7 +5,7 @@ using Swarm.Store.Writer;
 
 namespace Swarm.Store.Tests.Support;
 
-/// <summary>Records the entries that another log commits. Applies them as a follower does, from their bytes.</summary>
+/// <summary>Records the entries that another log commits, and applies them from their serialized form as a follower would.</summary>
 internal sealed class RecordingProposer(IProposer inner) : IProposer, ILogListener
 {
     private ILogListener? _listener;

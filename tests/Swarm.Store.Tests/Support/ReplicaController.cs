@@ -5,8 +5,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Store.Tests.Support;
 
 /// <summary>
-/// A small orchestrator: each service has one task in each slot from 1 to its replicas. One second after its creation, a task is marked as
-/// running.
+/// A minimal orchestrator that keeps one task in each of a service's slots, from 1 to the replica count. A task is marked as running one
+/// second after it is created.
 /// </summary>
 internal sealed class ReplicaController : IController
 {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Store.Tests.Support;
 
-/// <summary>A controller that consists of delegates.</summary>
+/// <summary>A controller implemented by delegates.</summary>
 internal sealed class ScriptedController(string name) : IController
 {
     public string Name => name;

@@ -6,9 +6,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Store.Tests.Support;
 
 /// <summary>
-/// A controller that depends on the writes of another controller. Each service has a config with the number of its running tasks. This
-/// controller only counts the reported changes and never reads the tasks again. So a missing change, or a change that was rolled back,
-/// causes a wrong number.
+/// A controller that depends on another controller's writes. For each service, it keeps a config with the number of running tasks. It only
+/// counts reported changes and never rereads the tasks, so a missed or rolled-back change leaves the count wrong.
 /// </summary>
 internal sealed class TallyController : IController
 {

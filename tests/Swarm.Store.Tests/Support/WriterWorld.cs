@@ -38,10 +38,10 @@ internal sealed class WriterWorld
 
     public StoreWriter Writer { get; }
 
-    /// <summary>Runs everything that can run without an advance of time.</summary>
+    /// <summary>Runs everything that can run without advancing time.</summary>
     public void Settle() => Loop.RunFor(TimeSpan.Zero);
 
-    /// <summary>Starts a leadership term of the manual log.</summary>
+    /// <summary>Starts a leadership term on the manual log.</summary>
     public WriterWorld Lead(ulong term = 1)
     {
         Manual.Begin(term);
@@ -55,7 +55,7 @@ internal sealed class WriterWorld
         Settle();
     }
 
-    /// <summary>Submits a command. After its entry is committed, it returns the object with the given id.</summary>
+    /// <summary>Submits a command that returns the object with the given ID once its entry is committed.</summary>
     public Task<Service?> Write(Action<IStoreTransaction> write, string answerId = "") => Writer.SubmitAsync<Service?>("test", tx =>
         {
             write(tx);

@@ -8,7 +8,7 @@ public sealed class TreeComparisonTests
 {
     private const int Large = 100_000;
 
-    // Few keys cause many replacements and removals. Many keys cause deep trees.
+    // A small key space causes many replacements and removals; a large one causes deep trees.
     private static readonly Gen<(int Kind, int Key)[]> Histories = Gen.Int[1, 3000]
         .SelectMany(keys => Gen.Select(Gen.Int[0, 9], Gen.Int[0, keys]).Array[0, 3000]);
 
@@ -123,7 +123,7 @@ public sealed class TreeComparisonTests
 
     private readonly record struct CountedKey(int Number) : ITreeKey<CountedKey>
     {
-        // The tests of a class run one after the other. But a sample of CsCheck uses several threads, so it does not read this number.
+        // Tests in a class run sequentially. CsCheck samples use multiple threads, so they do not read this counter.
         public static int Comparisons { get; set; }
 
         public static int Compare(in CountedKey a, in CountedKey b)

@@ -6,7 +6,7 @@ namespace Swarm.Store.Tests.Trees;
 
 public sealed class TreeTests
 {
-    // Few keys cause many replacements and removals. Many keys cause deep trees.
+    // A small key space causes many replacements and removals; a large one causes deep trees.
     private static readonly Gen<(int Keys, (int Kind, int Key)[] Operations)> Histories = Gen.Int[1, 3000]
         .SelectMany(keys => Gen.Select(Gen.Int[0, 9], Gen.Int[0, keys]).Array[0, 4000].Select(ops => (keys, ops)));
 

@@ -5,7 +5,7 @@ using Swarm.Store.Tests.Support;
 
 namespace Swarm.Store.Tests.Writer;
 
-/// <summary>Tests what the writer measures about controllers and commands.</summary>
+/// <summary>Tests the writer's controller and command metrics.</summary>
 public sealed class ControllerMetricsTests
 {
     [Fact]

@@ -460,7 +460,7 @@ public sealed class ControllerTests
         Assert.Equal(100, world.Writer.Committed.TasksBySlot("s", 1).Count());
     }
 
-    // Creates one service when another service exists.
+    // Creates a service once another service exists.
     private static Func<IController> Follow(string make, string after) =>
         () =>
             new ScriptedController(make)

@@ -7,7 +7,7 @@ using Swarm.Store.Tests.Support;
 
 namespace Swarm.Store.Tests.Writer;
 
-/// <summary>Size limits of entries, versions, the rules for applying entries, and rejected commands without effects.</summary>
+/// <summary>Tests entry size limits, versions, the rules for applying entries, and that rejected commands have no effect.</summary>
 public sealed class EntryTests
 {
     [Fact]
@@ -222,7 +222,7 @@ public sealed class EntryTests
         world.Settle();
         world.CommitNext();
 
-        // If a follower joined the two writes of "a", the name "one" or "two" would still be in use.
+        // If a follower coalesced the two writes to "a", the name "one" or "two" would still be in use.
         Task swap = world.Write(tx =>
         {
             tx.Update(Renamed(tx, "a", "three"));

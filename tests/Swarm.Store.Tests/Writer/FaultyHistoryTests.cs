@@ -10,8 +10,8 @@ using Swarm.Store.Writer;
 namespace Swarm.Store.Tests.Writer;
 
 /// <summary>
-/// Loses leadership at random times. The store must reach the same state as a store without faults that ran only the commands in the log.
-/// No result of a command may contradict the log.
+/// Loses leadership at random times. The store must reach the same state as a fault-free store that ran only the commands in the log, and
+/// no command result may contradict the log.
 /// </summary>
 public sealed class FaultyHistoryTests
 {
@@ -47,7 +47,7 @@ public sealed class FaultyHistoryTests
             }
         }
 
-        // Check that the test really covered these cases.
+        // Verify that the test actually exercised these cases.
         Assert.True(lost > 100 && late > 100 && drained > 50, $"lost {lost}, late {late}, drained {drained}");
         string[] expected = ["AlreadyExists", "NotFound", "NotLeader", "OutcomeUnknown", "Success"];
         Assert.Equal(expected, outcomes.Keys);
@@ -100,7 +100,7 @@ public sealed class FaultyHistoryTests
         return run;
     }
 
-    // Leadership moves to another manager. Usually all entries are committed before. Sometimes they are not, because the wait is limited.
+    // Hands leadership over to another manager. Usually every entry is committed first, but not always, because the wait is bounded.
     private static void HandOver(Run run, SeededRandom random)
     {
         StoreWriter writer = run.World.Writer;
@@ -124,7 +124,7 @@ public sealed class FaultyHistoryTests
         ulong before;
         int rounds = 0;
 
-        // The store is idle if nothing is written for longer than the longest timer of the controller.
+        // The store is idle once nothing has been written for longer than the controller's longest timer.
         do
         {
             before = writer.Committed.Index;
@@ -138,7 +138,7 @@ public sealed class FaultyHistoryTests
         CheckFeed(run);
     }
 
-    // A reader that follows the feed from the start must see all states of the log.
+    // A reader that follows the feed from the start must see every state in the log.
     private static void CheckFeed(Run run)
     {
         var known = new Dictionary<(ObjectKind, string), IStoreObject>();
@@ -168,7 +168,7 @@ public sealed class FaultyHistoryTests
             objects.OrderBy(o => o.Kind).ThenBy(o => o.Id, StringComparer.Ordinal);
     }
 
-    // The version of an object must be exactly the index of the entry that wrote the object.
+    // An object's version must equal the index of the entry that wrote it.
     private static void CheckVersions(Run run)
     {
         for (int i = 0; i < run.Log.Requests.Count; i++)
@@ -226,7 +226,7 @@ public sealed class FaultyHistoryTests
                     break;
             }
 
-            // A result must depend only on committed entries. This includes the service that the command found.
+            // A result must depend only on committed entries, and that includes the service the command saw.
             if (sent.Error is null or SwarmErrorCode.AlreadyExists && sent.Saw.Length > 0)
             {
                 Assert.True(
@@ -248,7 +248,7 @@ public sealed class FaultyHistoryTests
         world.Settle();
         Dictionary<string, int> written = faulty.MarksInLog();
 
-        // Within an entry, the commands are in the order in which they were sent.
+        // Within an entry, commands appear in the order they were sent.
         foreach (Sent sent in faulty.Sent.Where(s => written.ContainsKey(s.Mark)).OrderBy(s => written[s.Mark]))
         {
             healthy.Send(sent.Mark, sent.Kind, sent.Name, sent.Replicas);
@@ -279,7 +279,7 @@ public sealed class FaultyHistoryTests
 
         public int ToldAt { get; set; } = -1;
 
-        /// <summary>The mark of the service that the command found in its last run.</summary>
+        /// <summary>The mark of the service that the command saw the last time it ran.</summary>
         public string Saw { get; set; } = "";
 
         public ulong SawVersion { get; set; }
@@ -317,7 +317,7 @@ public sealed class FaultyHistoryTests
             });
         }
 
-        /// <summary>The index of the entry that contains the write of each command.</summary>
+        /// <summary>Maps each command to the index of the entry that contains its write.</summary>
         public Dictionary<string, int> MarksInLog()
         {
             var marks = new Dictionary<string, int>();
@@ -336,13 +336,13 @@ public sealed class FaultyHistoryTests
             return marks;
         }
 
-        /// <summary>Whether there was a time without a service of this name, between the start of the command and its result.</summary>
+        /// <summary>Whether, at any point between the command's start and its result, no service had this name.</summary>
         public bool WasAbsent(Sent sent)
         {
             string? id = Log.States[sent.SentAt].GetByName<Service>(sent.Name)?.Id;
             for (int i = sent.SentAt; id is not null && i < sent.ToldAt; i++)
             {
-                // This can also be a time within an entry, because commands ran between its actions.
+                // That point may fall within an entry, because commands ran between its actions.
                 if (
                     Log.Requests[i] is { } entry
                     && entry.Action.Any(a => a.Action == StoreActionKind.StoreActionRemove && a.Service?.Id == id)

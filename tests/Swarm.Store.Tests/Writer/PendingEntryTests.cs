@@ -8,7 +8,7 @@ using Swarm.Store.Writer;
 
 namespace Swarm.Store.Tests.Writer;
 
-/// <summary>Several controllers write a new task. The log must contain it only once.</summary>
+/// <summary>When several controllers write to a new task, the log must contain it only once.</summary>
 public sealed class PendingEntryTests
 {
     private readonly PendingEntry _entry = new(1, StoreRoot.Empty);

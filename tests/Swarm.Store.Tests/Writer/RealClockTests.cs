@@ -5,7 +5,7 @@ using Swarm.Store.Tests.Support;
 
 namespace Swarm.Store.Tests.Writer;
 
-/// <summary>The writer with real threads.</summary>
+/// <summary>Tests the writer on real threads.</summary>
 public sealed class RealClockTests
 {
     [Fact]

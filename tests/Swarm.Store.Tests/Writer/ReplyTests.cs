@@ -6,7 +6,7 @@ using Swarm.Store.Tests.Support;
 
 namespace Swarm.Store.Tests.Writer;
 
-/// <summary>A command has no result before the entries that it depends on are committed.</summary>
+/// <summary>A command does not return until the entries it depends on are committed.</summary>
 public sealed class ReplyTests
 {
     private readonly WriterWorld _world = new(configure: o => o.MaxCommandsPerTurn = 1);

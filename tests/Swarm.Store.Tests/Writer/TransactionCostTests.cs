@@ -12,7 +12,7 @@ public sealed class TransactionCostTests
 {
     private const int Tasks = 1_000;
 
-    // A short list needs less. A write that must copy the path to its object again needs more than 1,000 bytes more.
+    // A short list allocates less than this. A write that has to recopy the path to its object allocates over 1,000 extra bytes.
     private const int MaxBytesOfAList = 300;
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class TransactionCostTests
         tx.CommitUpdate(tx.EndUpdate());
         tx.BeginEntry(2);
 
-        // The first write to a node of the tree copies this node, and some writes enlarge lists. The minimum excludes both.
+        // The first write to a tree node copies it, and some writes resize lists. Taking the minimum excludes both.
         tx.BeginUpdate(new Timestamp(), new RandomStream(2), keepsTasks: false);
         long min = long.MaxValue;
         foreach (string id in ids)

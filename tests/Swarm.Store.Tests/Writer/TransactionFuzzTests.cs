@@ -8,9 +8,9 @@ using Swarm.Store.Tests.Support;
 namespace Swarm.Store.Tests.Writer;
 
 /// <summary>
-/// Runs transactions of random writes over few ids and names, so that names move between objects and extensions are created and removed
-/// within one transaction. The writer applies each entry also as a follower does, and throws if the states differ. So this test compares
-/// the joined writes with the single writes.
+/// Runs transactions of random writes over a few IDs and names, so that names move between objects and extensions are created and removed
+/// within one transaction. The writer also applies each entry as a follower would, and throws if the states differ, so this test compares
+/// the coalesced writes with the individual ones.
 /// </summary>
 public sealed class TransactionFuzzTests
 {
@@ -38,7 +38,7 @@ public sealed class TransactionFuzzTests
                     {
                         if (writes.Length % 3 == 0)
                         {
-                            // If a transaction throws at its end, it is rolled back completely. Other transactions have already written to the
+                            // A transaction that throws at the end is rolled back completely, although others have already written to the
                             // same entry.
                             rejected++;
                             world.Write(tx =>

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests that the checker reports broken rules, and nothing else.</summary>
+/// <summary>Tests that the checker reports rule violations, with no false positives.</summary>
 public sealed class ClusterHistoryCheckerTests : IDisposable
 {
     private readonly SimulationLoop _loop = new(1);
@@ -24,7 +24,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
         _writer.Start();
         _loop.RunUntil(() => _writer.IsLeading, TimeSpan.FromSeconds(1));
 
-        // Two tasks in one slot. The checker must ignore them, because they are older than the checker.
+        // Two tasks in one slot, which the checker must ignore because they predate it.
         Make(Task("old-1", TaskState.Running));
         Make(Task("old-2", TaskState.Running));
         _checker = new ClusterHistoryChecker(_writer);

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests that objects are reported which the managers should have deleted, and no others.</summary>
+/// <summary>Tests that exactly those objects that the managers should have deleted are reported.</summary>
 public sealed class ClusterLeftoversTests
 {
     private static readonly Cluster Cluster = new()

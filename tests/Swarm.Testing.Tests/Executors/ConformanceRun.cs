@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>Connects the kit to the test framework: lists the cases and runs one of them.</summary>
+/// <summary>Adapts the conformance kit to the test framework by listing its cases and running them one at a time.</summary>
 internal static class ConformanceRun
 {
     public static TheoryData<string> Names(IExecutorConformanceTarget target) =>

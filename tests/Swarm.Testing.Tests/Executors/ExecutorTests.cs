@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>Runs the conformance cases for all executors of this repository.</summary>
+/// <summary>Runs the conformance cases against every executor in this repository.</summary>
 public sealed class ExecutorTests
 {
     [SupportedOSPlatform("linux")]

@@ -2,7 +2,7 @@
 namespace Swarm.Testing.Tests.Executors;
 
 /// <summary>
-/// Checks that the kit accepts a correct executor with all features. Then adds one fault at a time and checks that the matching cases find
+/// Checks that the kit passes a correct, full-featured executor, then injects one fault at a time and checks that the matching cases detect
 /// it.
 /// </summary>
 public sealed class FaultTests
@@ -11,7 +11,7 @@ public sealed class FaultTests
 
     public static TheoryData<string> CasesWithoutExitCodes => ConformanceRun.Names(WithoutExitCodes());
 
-    // Each fault, and the prefix of the cases that must find it.
+    // Each fault, with the prefix of the cases that must detect it.
     public static TheoryData<Fault, string> Faults =>
         new()
         {

@@ -13,7 +13,7 @@ internal sealed class InProcessTarget : IExecutorConformanceTarget
 {
     private readonly ConcurrentDictionary<string, Counted> _works = new();
 
-    // Work inside the host process cannot be killed, and ends with the process.
+    // In-process work cannot be killed, and does not outlive its host process.
     public ConformanceFeatures Features =>
         ConformanceFeatures.Exits
         | ConformanceFeatures.Logs
@@ -27,7 +27,7 @@ internal sealed class InProcessTarget : IExecutorConformanceTarget
         return new(new InProcessExecutor(new ThreadPoolMailboxFactory(), options).Register("conformance", RunAsync));
     }
 
-    // A crash of the program also ends the work.
+    // A process crash takes the work down with it.
     public ValueTask DetachAsync(IExecutor executor, CancellationToken cancellationToken) =>
         new(executor.ReconcileAsync([], cancellationToken));
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>Tests of the kit itself: coverage and names of its cases.</summary>
+/// <summary>Tests the kit itself: the coverage and names of its cases.</summary>
 public sealed class KitTests
 {
     [Theory]

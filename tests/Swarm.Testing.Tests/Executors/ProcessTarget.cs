@@ -11,13 +11,13 @@ using Swarm.Runtime.Process;
 
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>The target for the process executor. The work is a shell script that writes its process id to a file.</summary>
+/// <summary>The target for the process executor. The work is a shell script that writes its PID to a file.</summary>
 [SupportedOSPlatform("linux")]
 internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
 {
     private const string Controllers = "/sys/fs/cgroup/cgroup.controllers";
 
-    // The memory controller of a kernel belongs to cgroup v2 or v1. The executor supports limits only with v2.
+    // The kernel's memory controller is bound to either cgroup v1 or v2. The executor supports limits only on v2.
     private static readonly bool HasLimits =
         File.Exists(Controllers) && File.ReadAllText(Controllers).Contains("memory", StringComparison.Ordinal);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>A directory that is created on first use and deleted at the end.</summary>
+/// <summary>A directory that is created on first use and deleted on disposal.</summary>
 internal sealed class TemporaryPlace : IDisposable
 {
     private string? _path;

@@ -8,7 +8,7 @@ using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The requests of users for jobs and scheduled jobs, and the ends of their tasks.</summary>
+/// <summary>User requests for batch jobs and scheduled jobs, and the completion of their tasks.</summary>
 internal static class BatchJobSteps
 {
     private const int MaxJobs = 3;
@@ -23,8 +23,8 @@ internal static class BatchJobSteps
     ];
 
     /// <summary>
-    /// Waits until all nodes are ready. Then completes all tasks of all jobs, until the last run of each job has ended. Removes the jobs
-    /// that have a schedule. All nodes must run and be active.
+    /// Waits until all nodes are ready, then completes job tasks until every job's last run has finished. Removes scheduled jobs. All nodes
+    /// must be running and active.
     /// </summary>
     public static void End(HistoryCluster history)
     {
@@ -33,7 +33,7 @@ internal static class BatchJobSteps
             history.TryCall(() => history.Client.Services.RemoveAsync(job.Id), SwarmErrorCode.NotFound);
         }
 
-        // A global job also starts a task on a node that becomes ready later. Nobody would complete this task.
+        // A global job also starts a task on a node that becomes ready later, and nothing would complete that task.
         history.Require(
             history.RunUntil(() => history.Cluster.Nodes.All(node => IsReady(history, node)), TimeToEnd),
             $"not all nodes are ready after {TimeToEnd}"
@@ -117,7 +117,7 @@ internal static class BatchJobSteps
         ClusterTask[] tasks = [.. history.State.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
         IEnumerable<ClusterTask> completed = tasks.Where(static t => t.ObservedState() == TaskState.Complete);
 
-        // A part can be done twice: a lost node completes its task after another node has got a new one.
+        // A slot can be completed twice if a lost node finishes its task after another node has been given a replacement.
         bool isComplete = job.Spec.ReplicatedJob is { } replicated
             ? completed.Select(static t => t.Slot).Distinct().Count() == (int)replicated.TotalCompletions
             : history

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The requests of operators for the complete cluster: limits, the root certificate, and moves of running tasks.</summary>
+/// <summary>Cluster-wide operator requests: limits, root rotation and rebalancing.</summary>
 internal static class ClusterSteps
 {
     private const int MaxHistory = 5;
@@ -19,7 +19,7 @@ internal static class ClusterSteps
         new("move running tasks", 5, Rebalance),
     ];
 
-    /// <summary>Waits until no task moves, and until the new root certificate has replaced the former one.</summary>
+    /// <summary>Waits until no task is moving and the root rotation has completed.</summary>
     public static void End(HistoryCluster history)
     {
         history.TryCall(() => history.Client.Rebalancing.StopAsync());
@@ -59,7 +59,7 @@ internal static class ClusterSteps
 
     private static bool ChangeRoot(HistoryCluster history)
     {
-        // The join tokens change with the root. A node that joins at the same time would need a new one.
+        // Rotating the root also changes the join tokens, so a node that is joining at the same time would need a new one.
         if (
             GetCluster(history).RootCa.RootRotation is not null
             || history.Cluster.Nodes.Any(static n => n.Node is not { NodeId.Length: > 0 })
@@ -84,7 +84,7 @@ internal static class ClusterSteps
             return false;
         }
 
-        // Earlier moves can still be in progress.
+        // Earlier moves may still be in progress.
         history.TryCall(
             () => history.Client.Rebalancing.StartAsync(plan, maxParallel: 1 + history.Random.Next(3)),
             SwarmErrorCode.FailedPrecondition

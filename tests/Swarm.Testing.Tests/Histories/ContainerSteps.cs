@@ -35,10 +35,10 @@ internal static class ContainerSteps
         new("a script replaces a volume", 3, ReplaceVolume),
     ];
 
-    /// <summary>Gets the highest number of replicas with which a service keeps its kind.</summary>
+    /// <summary>Gets the maximum replica count that suits this kind of service.</summary>
     public static ulong GetMaxReplicas(ServiceSpec spec) => spec.Annotations.Name is Database or Renamed ? 1 : ulong.MaxValue;
 
-    /// <summary>Gives up the data that is really lost. All other tasks must find their data without a command.</summary>
+    /// <summary>Abandons data that really is lost. All other tasks must find their data without intervention.</summary>
     public static void End(HistoryCluster history)
     {
         history.RunFor(TimeSpan.FromMinutes(3));
@@ -93,7 +93,7 @@ internal static class ContainerSteps
         return Deploy(history, old.Spec.Annotations.Name == Database ? Renamed : Database);
     }
 
-    // As on a real engine, a volume can be deleted only while no container has it.
+    // As on a real engine, a volume can be deleted only while no container is using it.
     private static bool ReplaceVolume(HistoryCluster history)
     {
         if (FindDatabase(history) is not { Spec.Replicated.Replicas: 1 } service || history.Rules.FindData(Rows) is not { } disk)
@@ -127,7 +127,7 @@ internal static class ContainerSteps
             );
     }
 
-    // The names are fixed, so a service that was removed returns to its data.
+    // The names are fixed, so a service that is removed and redeployed finds its data again.
     private static bool Deploy(HistoryCluster history)
     {
         string[] names = FindDatabase(history) is null ? [Database, Reader, Shards, Web] : [Reader, Shards, Web];
@@ -138,7 +138,7 @@ internal static class ContainerSteps
     {
         if (name is Database or Renamed)
         {
-            // Who removes a service and its volume wants a new start.
+            // A user who removes both a service and its volume wants a fresh start.
             history.Rules.SetGone(Rows, isGone: false);
         }
 
@@ -247,7 +247,7 @@ internal static class ContainerSteps
                 .Any(t => t.ObservedState() == TaskState.Running && SimulatedEngine.GetVolumes(t).Contains(volume))
         );
 
-    // The former node gets an empty disk at its next start.
+    // The old node gets an empty disk the next time it starts.
     private static bool ReplaceDisk(HistoryCluster history, bool joinsAgain)
     {
         if (
@@ -258,7 +258,7 @@ internal static class ContainerSteps
             return false;
         }
 
-        // The cluster cannot notice in time that a volume is lost which is only some seconds old, or whose service is as new.
+        // The cluster cannot detect a lost volume in time if the volume or its service is only a few seconds old.
         if (
             history.State.Get<Node>(node.Node!.NodeId) is not { } stored
             || !history.Disks[node.Name].Volumes.All(v => IsKnown(history, stored, v))

@@ -7,7 +7,7 @@ using Swarm.Core;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The requests of users for secrets with versions, and for the history of services.</summary>
+/// <summary>User requests for versioned secrets and service revisions.</summary>
 internal static class DataSteps
 {
     private const int MaxSecrets = 3;
@@ -21,8 +21,8 @@ internal static class DataSteps
         new("return to a revision", 3, RollBack),
     ];
 
-    /// <summary>Creates one more version of each secret. All services that follow a secret must then use it.</summary>
-    /// <returns>A function that returns the first service that uses an older version; null if there is none.</returns>
+    /// <summary>Creates one more version of each secret, which every service that follows the secret must then use.</summary>
+    /// <returns>A function that returns the first service still using an older version, or null if there is none.</returns>
     public static Func<string?> CreateLastVersions(HistoryCluster history)
     {
         foreach (Secret secret in GetLatest(history).ToList())
@@ -48,7 +48,7 @@ internal static class DataSteps
     private static IEnumerable<Secret> GetUsed(HistoryCluster history, Service service) =>
         service.Spec.Task.ResourceReferences.Select(r => history.State.Get<Secret>(r.ResourceId)).OfType<Secret>();
 
-    // All versions have the name of the first version, which can be removed.
+    // All versions share the name of the first version, which may have been removed.
     private static string NameOf(Secret secret) => DataVersion.Of(secret.Spec.Annotations).Name;
 
     private static IEnumerable<Secret> GetLatest(HistoryCluster history) =>
@@ -95,7 +95,7 @@ internal static class DataSteps
             return false;
         }
 
-        // A service can start to use a version while it is removed.
+        // A service may start using a version while it is being removed.
         history.TryCall(
             () => history.Client.Secrets.RemoveOldVersionsAsync(NameOf(secret), keep: 3),
             SwarmErrorCode.NotFound,
@@ -143,7 +143,7 @@ internal static class DataSteps
         history.TryCall(async () => revisions = await history.Client.Services.GetHistoryAsync(service.Id));
         ulong number = revisions!.Revisions[history.Random.Next(revisions.Revisions.Count)].Number;
 
-        // The revision can be removed in the meantime, or use a secret that no longer exists.
+        // The revision may have been removed in the meantime, or may use a secret that no longer exists.
         history.TryCall(
             () => history.Client.Services.RollBackAsync(service.Id, number),
             SwarmErrorCode.FailedPrecondition,

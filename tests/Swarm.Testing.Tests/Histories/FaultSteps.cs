@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>Faults of tasks, nodes, links and of the leader.</summary>
+/// <summary>Task, node, link and leader faults.</summary>
 internal static class FaultSteps
 {
-    /// <summary>Gets the faults after which the managers still know each task.</summary>
+    /// <summary>Gets the faults that do not make the managers lose track of any task.</summary>
     public static IReadOnlyList<Operation> OfTasksAndLeader { get; } =
     [
         new("tasks fail", 6, static history => EndTasks(history, static (workload, id) => workload.Fail(id))),
@@ -12,11 +12,11 @@ internal static class FaultSteps
         new("the leader fails", 6, LoseLeadership),
     ];
 
-    /// <summary>Gets the faults of nodes and links.</summary>
+    /// <summary>Gets the node and link faults.</summary>
     public static IReadOnlyList<Operation> OfNodes { get; } =
     [new("a node crashes", 3, Crash), new("a node starts again", 4, Restart), new("a link fails", 2, Cut), new("all links work", 4, Heal)];
 
-    /// <summary>Ends all faults. All nodes run again.</summary>
+    /// <summary>Clears all faults and brings every node back.</summary>
     public static void End(HistoryCluster history)
     {
         history.Cluster.Network.StopFaults();

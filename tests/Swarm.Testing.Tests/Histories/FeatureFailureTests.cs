@@ -10,8 +10,8 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// The leader of a complete cluster fails at each step of a job, a schedule, an update of secrets, a move of tasks, a move of a volume and a
-/// change of the root certificate. The next leader finishes the work, and repeats nothing.
+/// Fails the leader of a full cluster at each step of a job, a schedule, a secret update, a rebalance, a volume move and a root rotation.
+/// The next leader must finish the work without repeating any of it.
 /// </summary>
 public sealed class FeatureFailureTests
 {
@@ -104,7 +104,7 @@ public sealed class FeatureFailureTests
                 });
             },
 
-            // A repeated request must not create a third version.
+            // A retried request must not create a third version.
             Request = static client => client.Secrets.CreateAsync(Version(2)),
             Repeated = [SwarmErrorCode.AlreadyExists],
             FindProblem = static history =>
@@ -133,7 +133,7 @@ public sealed class FeatureFailureTests
         {
             Before = static history =>
             {
-                // All tasks start on two of three nodes.
+                // All tasks start on two of the three nodes.
                 Node late = history.State.All<Node>().Single(static n => n.Description.Hostname == "node-3");
                 history.TryCall(() => history.Client.Nodes.UpdateAsync(late.Id, static spec => spec.Availability = Availability.Pause));
                 Create(history, 9);

@@ -9,7 +9,7 @@ using Swarm.Store;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// A simulated cluster for random histories. It checks each committed entry, and the leftovers whenever the managers are idle.
+/// A simulated cluster for random histories. It checks every committed entry, and checks for leftovers whenever the managers are idle.
 /// </summary>
 internal sealed class HistoryCluster : IDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class HistoryCluster : IDisposable
     private int _names;
 
     /// <summary>Starts a cluster with one manager.</summary>
-    /// <param name="seed">The seed of the cluster and of all choices.</param>
+    /// <param name="seed">The seed for the cluster and all random choices.</param>
     /// <param name="workers">The number of workers.</param>
     public HistoryCluster(ulong seed, int workers = 3)
     {
@@ -49,10 +49,10 @@ internal sealed class HistoryCluster : IDisposable
 
     public PlannedWorkRules Rules { get; }
 
-    /// <summary>Gets the disk of the container engine of each node, by its name.</summary>
+    /// <summary>Gets each node's container engine disk, by node name.</summary>
     public SortedDictionary<string, EngineDisk> Disks { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets or sets the disk of the next node that has none. Null means an empty disk.</summary>
+    /// <summary>Gets or sets the disk for the next node that needs one. Null means an empty disk.</summary>
     public EngineDisk? NextDisk { get; set; }
 
     /// <summary>Gets the names of the volumes on destroyed disks.</summary>
@@ -62,7 +62,7 @@ internal sealed class HistoryCluster : IDisposable
 
     public SimulatedCluster Cluster { get; }
 
-    /// <summary>Gets the storage system with the cluster volumes.</summary>
+    /// <summary>Gets the storage system that backs the cluster volumes.</summary>
     public SimulatedStorage Storage { get; } = new();
 
     public SeededRandom Random { get; }
@@ -71,16 +71,16 @@ internal sealed class HistoryCluster : IDisposable
 
     public StoreView State => Cluster.State;
 
-    /// <summary>Gets how often each kind of step was executed.</summary>
+    /// <summary>Gets how many times each kind of step has run.</summary>
     public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Gets or sets whether the manager can have lost the connection to a node with running tasks. Then a slot can have two tasks that really
-    /// run: the managers cannot stop the first one.
+    /// Gets or sets whether the manager may have lost contact with a node that has running tasks. If so, two tasks can actually be running
+    /// in one slot, because the managers cannot stop the first.
     /// </summary>
     public bool HasLostNodes { get; set; }
 
-    /// <summary>Gets the steps until now, for the message of a failed test.</summary>
+    /// <summary>Gets the steps taken so far, for failure messages.</summary>
     public List<string> Steps { get; } = [];
 
     public void Dispose()
@@ -94,12 +94,12 @@ internal sealed class HistoryCluster : IDisposable
     /// <summary>Creates a new name for an object.</summary>
     public string NewName(string prefix) => $"{prefix}-{++_names}";
 
-    /// <summary>Runs a call. Repeats it while no manager leads.</summary>
+    /// <summary>Makes a call, retrying while there is no leader.</summary>
     /// <param name="allowed">
-    /// The errors that are a correct response, for example because a fault or an earlier attempt has changed the object. With another
-    /// error, the test fails.
+    /// Errors that are legitimate responses, for example because a fault or an earlier attempt changed the object. Any other error fails
+    /// the test.
     /// </param>
-    /// <returns>False if the response was one of these errors.</returns>
+    /// <returns>False if the call failed with one of the allowed errors.</returns>
     public bool TryCall(Func<Task> call, params SwarmErrorCode[] allowed)
     {
         try
@@ -118,7 +118,7 @@ internal sealed class HistoryCluster : IDisposable
         }
     }
 
-    /// <summary>Selects one object; null if there is none.</summary>
+    /// <summary>Picks one object, or returns null if there are none.</summary>
     public T? Pick<T>(IEnumerable<T> objects)
         where T : class
     {
@@ -126,15 +126,14 @@ internal sealed class HistoryCluster : IDisposable
         return all.Length == 0 ? null : all[Random.Next(all.Length)];
     }
 
-    /// <summary>Lets some time pass.</summary>
     public void RunFor(TimeSpan time)
     {
         Cluster.Loop.RunFor(time);
         Check();
     }
 
-    /// <summary>Runs until a condition is true. Checks the condition only after a commit, and after a task started or ended.</summary>
-    /// <returns>False if the condition was not true in time.</returns>
+    /// <summary>Runs until a condition holds. It is evaluated only after a commit, or when a task starts or stops.</summary>
+    /// <returns>False if the time limit was reached first.</returns>
     public bool RunUntil(Func<bool> condition, TimeSpan limit)
     {
         (ulong Index, long Workload, bool Result) last = (ulong.MaxValue, 0, false);
@@ -174,7 +173,7 @@ internal sealed class HistoryCluster : IDisposable
         }
     }
 
-    /// <summary>Fails the test with the seed and the last steps, unless a condition is true.</summary>
+    /// <summary>Asserts a condition, including the seed and the most recent steps in the failure message.</summary>
     public void Require(bool condition, string message) =>
         Assert.True(
             condition,
@@ -201,7 +200,7 @@ internal sealed class HistoryCluster : IDisposable
         return new SimulatedEngine(disk, time, (task, on) => Rules.OnStart(task, on));
     }
 
-    // Compares the tasks that really run, not what the managers know.
+    // Looks at the tasks that are actually running, not at what the managers believe.
     private void RequireOneTaskInEachSlot()
     {
         foreach (

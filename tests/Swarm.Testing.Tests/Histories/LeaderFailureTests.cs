@@ -6,7 +6,7 @@ using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The leader of a complete cluster fails at each step of a request. The request is finished anyway, and only once.</summary>
+/// <summary>Fails the leader of a full cluster at each step of a request, which must still complete exactly once.</summary>
 public sealed class LeaderFailureTests
 {
     private const string Web = "web";
@@ -31,7 +31,7 @@ public sealed class LeaderFailureTests
             Request = static client => client.Services.EditAsync(Web, static spec => spec.Task.ForceUpdate = 1),
             FindProblem = static history =>
             {
-                // A repeated request that finds only new tasks has no update status.
+                // A retried request that finds only new tasks leaves no update status.
                 Service service = history.State.GetByName<Service>(Web)!;
                 int updated = history.State.TasksByService(service.Id).Count(static t => t.IsActive() && t.Spec.ForceUpdate == 1);
                 int started = history.Cluster.Workload.Started;

@@ -5,33 +5,33 @@ using Swarm.Core;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// Lets the leader of a simulated cluster fail after each log entry that follows from a request. Entries in flight are committed late. The next
-/// leader has new controllers, reactors and sessions. It must finish the request.
+/// Fails the leader of a simulated cluster after each log entry that a request produces. In-flight entries are committed late. The next
+/// leader starts with fresh controllers, reactors and sessions, and must complete the request.
 /// </summary>
 internal sealed class LeaderFailures
 {
-    // Requests that cause more entries are interrupted at evenly spaced entries.
+    // Requests that produce more entries than this are interrupted at evenly spaced entries.
     private const int MaxFailures = 40;
     private const int Workers = 2;
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StableTime = TimeSpan.FromMinutes(1);
 
-    /// <summary>Gets the preparation, during which the leader does not fail.</summary>
+    /// <summary>Gets the setup, during which the leader does not fail.</summary>
     public Action<HistoryCluster> Before { get; init; } = static _ => { };
 
-    /// <summary>Gets the request. A client repeats it if it gets no response.</summary>
+    /// <summary>Gets the request, which the client retries if it gets no response.</summary>
     public required Func<SwarmClient, Task> Request { get; init; }
 
-    /// <summary>Gets the errors that a repeated request gets if the first attempt has succeeded.</summary>
+    /// <summary>Gets the errors that a retry gets if the first attempt succeeded.</summary>
     public SwarmErrorCode[] Repeated { get; init; } = [];
 
-    /// <summary>Gets a function that returns what is not finished yet; null if everything is finished.</summary>
+    /// <summary>Gets a function that describes what is still unfinished, or returns null when everything is done.</summary>
     public required Func<HistoryCluster, string?> FindProblem { get; init; }
 
-    /// <summary>Gets the work that happens meanwhile, for example tasks that complete. It runs each second.</summary>
+    /// <summary>Gets the background activity to run every second, such as completing tasks.</summary>
     public Action<HistoryCluster> EachSecond { get; init; } = static _ => { };
 
-    /// <summary>Gets the simulated time in which the request must be finished.</summary>
+    /// <summary>Gets the simulated time within which the request must complete.</summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(5);
 
     /// <summary>Runs the request without a failure, and then once for each entry.</summary>
@@ -54,7 +54,7 @@ internal sealed class LeaderFailures
         ulong start = history.State.Index;
         history.Steps.Add(failure is null ? "the leader does not fail" : $"the leader fails after entry {failure}");
 
-        // The call only starts here. So the leader can fail before it responds.
+        // Start the call without waiting for it, so that the leader can fail before it responds.
         Task request = Task.CompletedTask;
         history.Cluster.Call(() =>
         {

@@ -5,7 +5,7 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The requests of operators for nodes.</summary>
+/// <summary>Operator requests for nodes.</summary>
 internal static class NodeSteps
 {
     private const int MaxNodes = 7;

@@ -8,13 +8,14 @@ using Swarm.Store;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// The promises about data, drains and canaries. The steps say what the user has allowed, so the rules do not trust the records of the leader.
+/// The invariants for data, drains and canaries. The steps report what the user has allowed, so that the checks need not trust the
+/// leader's own records.
 /// </summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item>No task starts away from its data unless a user said so, and two tasks never run on this data at the same time.</item>
-/// <item>A drain that starts first keeps one ready task in each slot until its deadline.</item>
-/// <item>Before the promotion, no more slots get the new spec than there are canaries.</item>
+/// <item>No task starts away from its data unless a user allowed it, and two tasks never use that data at the same time.</item>
+/// <item>A start-first drain keeps one ready task in each slot until its deadline.</item>
+/// <item>Before promotion, no more slots get the new spec than there are canaries.</item>
 /// </list>
 /// </remarks>
 internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter writer) : IDisposable
@@ -27,7 +28,7 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
     private readonly List<string> _violations = [];
     private StoreView _before = writer.Committed;
 
-    /// <summary>Gets the earliest time at which the last drain of each node may stop all tasks.</summary>
+    /// <summary>Gets, for each node, the earliest time at which its latest drain may stop all tasks.</summary>
     public Dictionary<string, DateTimeOffset> Deadlines { get; } = new(StringComparer.Ordinal);
 
     public void Dispose() => _feed.Dispose();
@@ -35,20 +36,20 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
     /// <summary>Reads all entries from now on.</summary>
     public FeedReader Follow() => writer.Feed.Subscribe(int.MaxValue);
 
-    /// <summary>Allows the task of a slot to start without its data.</summary>
+    /// <summary>Allows a slot's task to start without its data.</summary>
     public void GiveUp(ClusterTask task) => _data.Remove(SimulatedEngine.GetVolumes(task).Single());
 
-    /// <summary>Requires the task of a slot to start on the disk with the copy of its data.</summary>
+    /// <summary>Requires a slot's task to start on the disk that holds the copy of its data.</summary>
     public void UseCopy(ClusterTask task, EngineDisk disk) => _data[SimulatedEngine.GetVolumes(task).Single()] = disk;
 
-    /// <summary>Gets the disk on which a task has last run with a volume. Null if there is none.</summary>
+    /// <summary>Gets the disk on which a task last ran with a volume, or null if there is none.</summary>
     public EngineDisk? FindData(string volume)
     {
         ReadEntries();
         return _data.GetValueOrDefault(volume);
     }
 
-    /// <summary>Forbids each start with a volume whose files are gone, or allows it again.</summary>
+    /// <summary>Sets whether a volume's files are gone, in which case no task may start with it.</summary>
     public void SetGone(string volume, bool isGone)
     {
         if (isGone)
@@ -66,7 +67,7 @@ internal sealed class PlannedWorkRules(HistoryCluster history, StoreWriter write
         ReadEntries();
         _startedOn[task.Id] = disk;
 
-        // A node that was cut off does not know yet that its task was replaced.
+        // A partitioned node does not know yet that its task has been replaced.
         if (history.State.Get<ClusterTask>(task.Id)?.DesiredState != TaskState.Running)
         {
             return;

@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>Tests what a user reads about data, drains and canaries, on complete simulated nodes. All services start on node-1.</summary>
+/// <summary>Tests user-facing output about data, drains and canaries on full simulated nodes. All services start on node-1.</summary>
 public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 {
     private readonly HistoryCluster _history = new(seed: 1, workers: 0);
@@ -31,7 +31,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
     void IProgress<string>.Report(string value) => _lines.Add(value);
 
-    // nomad#14293: the drain was complete while its tasks still stopped.
+    // nomad#14293: the drain was reported complete while its tasks were still stopping.
     [Fact]
     public void Drain_SaysWhatHappens_AndEndsWhenNothingRuns()
     {

@@ -7,8 +7,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// Runs random requests and faults on a simulated cluster. Then the faults end: all services must run, the managers must become idle, and
-/// removed services must leave nothing.
+/// Runs random requests and faults against a simulated cluster. Once the faults stop, every service must run, the managers must go idle,
+/// and removed services must leave nothing behind.
 /// </summary>
 internal static class RandomHistory
 {
@@ -17,7 +17,7 @@ internal static class RandomHistory
     private static readonly TimeSpan IdleTime = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan UnusedNodeTimeout = TimeSpan.FromMinutes(15);
 
-    // One of three histories has no faults of nodes. There, the tasks that really run follow stricter rules.
+    // One history in three has no node faults, which allows stricter checks on the tasks that are actually running.
     private const ulong SeedsPerQuietHistory = 3;
 
     private static readonly Operation[] Quiet =
@@ -35,10 +35,10 @@ internal static class RandomHistory
     /// <summary>Gets all kinds of steps.</summary>
     public static IReadOnlyList<Operation> Operations { get; } = [.. Quiet, .. FaultSteps.OfNodes, .. ContainerSteps.Faults];
 
-    /// <summary>Runs one history. Fails the test if a rule is broken.</summary>
-    /// <param name="seed">The seed. It decides everything.</param>
+    /// <summary>Runs one history, and fails the test if a rule is violated.</summary>
+    /// <param name="seed">The seed, which fully determines the history.</param>
     /// <param name="steps">The number of steps.</param>
-    /// <returns>How often each kind of step was executed.</returns>
+    /// <returns>How many times each kind of step ran.</returns>
     public static IReadOnlyDictionary<string, int> Run(ulong seed, int steps)
     {
         using var history = new HistoryCluster(seed);
@@ -81,7 +81,7 @@ internal static class RandomHistory
         FaultSteps.End(history);
         foreach (Node node in history.State.All<Node>())
         {
-            // A node that never joined completely can disappear at any time.
+            // A node that never finished joining can disappear at any time.
             history.TryCall(
                 () => history.Client.Nodes.UpdateAsync(node.Id, static spec => spec.Availability = NodeSpec.Types.Availability.Active),
                 SwarmErrorCode.NotFound
@@ -96,7 +96,7 @@ internal static class RandomHistory
                 history.RunFor(TimeSpan.FromSeconds(5));
             }
 
-            // While an update makes progress, the managers write the service often.
+            // The managers write to the service frequently while an update is in progress.
             while (
                 !history.TryCall(
                     () => history.Client.Services.EditAsync(service.Id, spec => ServiceSteps.MakeRunnable(spec, history.State)),

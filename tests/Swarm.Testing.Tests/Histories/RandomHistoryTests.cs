@@ -6,8 +6,8 @@ using Xunit.Sdk;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// Runs all operations in random order on simulated clusters. <c>eng/checks/simulate.sh histories</c> runs any number of seeds, and can repeat
-/// one.
+/// Runs all operations in random order on simulated clusters. Use <c>eng/checks/simulate.sh histories</c> to run any number of seeds or to
+/// replay one.
 /// </summary>
 public sealed class RandomHistoryTests
 {
@@ -36,7 +36,7 @@ public sealed class RandomHistoryTests
             }
             catch (Exception e) when (e is XunitException or SwarmException or InvalidOperationException or TimeoutException)
             {
-                // Run the other seeds, too: their errors show whether there is one cause or several.
+                // Keep going with the other seeds: their failures show whether there is one cause or several.
                 failures.Add(e.Message.StartsWith("seed ", StringComparison.Ordinal) ? e.Message : $"seed {seed}: {e}");
             }
         }

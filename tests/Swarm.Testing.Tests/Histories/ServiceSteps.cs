@@ -11,7 +11,7 @@ using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The requests of users for replicated and global services.</summary>
+/// <summary>User requests for replicated and global services.</summary>
 internal static class ServiceSteps
 {
     private const int MaxServices = 8;
@@ -27,16 +27,16 @@ internal static class ServiceSteps
         new("remove a service", 3, Remove),
     ];
 
-    /// <summary>Whether a service runs all the time.</summary>
+    /// <summary>Whether a service is long-running, as opposed to a batch job.</summary>
     public static bool IsPermanent(Service service) => service.Spec.Replicated is not null || service.Spec.Global is not null;
 
     /// <summary>
-    /// Changes a service so that it fits into the cluster and starts all its tasks. A new spec also resets the restart attempts and ends a
-    /// pause.
+    /// Modifies a service so that it fits in the cluster and can start all its tasks. A new spec also resets the restart attempts and
+    /// resumes a paused update.
     /// </summary>
     public static void MakeRunnable(ServiceSpec spec, IStoreReader state)
     {
-        // After a rollback, a service can refer to a removed version of a secret.
+        // After a rollback, a service may reference a secret version that has been removed.
         foreach (
             ResourceReference missing in spec
                 .Task.ResourceReferences.Where(r => r.ResourceType == ResourceType.Secret && state.Get<Secret>(r.ResourceId) is null)
@@ -86,7 +86,7 @@ internal static class ServiceSteps
 
             if (random.Next(4) == 0)
             {
-                // Two tasks of this service cannot run on one node.
+                // Two tasks of this service cannot share a node.
                 s.Endpoint = new EndpointSpec
                 {
                     Ports =
@@ -130,7 +130,7 @@ internal static class ServiceSteps
             return false;
         }
 
-        // The managers can write the service more often than the client repeats its update. Canaries prevent a second update.
+        // The managers may write to the service more often than the client retries its update. Canaries block a second update.
         SwarmErrorCode[] ofCanaries = Canaries.GetCount(service.Spec) > 0 ? [SwarmErrorCode.FailedPrecondition] : [];
         history.TryCall(() => history.Client.Services.EditAsync(service.Id, change), [SwarmErrorCode.OutOfSequence, .. ofCanaries]);
         return true;
@@ -143,7 +143,7 @@ internal static class ServiceSteps
             return false;
         }
 
-        // An automatic rollback can use the previous spec first.
+        // An automatic rollback may consume the previous spec first.
         history.TryCall(
             () => history.Client.Services.RollBackAsync(service.Id),
             SwarmErrorCode.FailedPrecondition,
@@ -184,7 +184,7 @@ internal static class ServiceSteps
         };
         if (random.Next(3) == 0)
         {
-            // The node gives names to the first kind, and numbers to the second.
+            // On the node, the first kind is a named resource and the second is a discrete one.
             var resource = new DiscreteGenericResource { Kind = random.Next(2) == 0 ? "gpu" : "license", Value = 1 + random.Next(2) };
             spec.Task.Resources.Reservations.Generic.Add(new GenericResource { DiscreteResourceSpec = resource });
         }

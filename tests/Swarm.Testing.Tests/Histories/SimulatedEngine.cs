@@ -7,7 +7,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The disk of a container engine. It survives its node.</summary>
+/// <summary>A container engine's disk, which outlives its node.</summary>
 internal sealed record EngineDisk(string Id)
 {
     public SortedSet<string> Volumes { get; } = new(StringComparer.Ordinal);
@@ -15,23 +15,25 @@ internal sealed record EngineDisk(string Id)
     /// <summary>Gets the identities of the volumes that tasks and scripts have created.</summary>
     public Dictionary<string, string> Identities { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>Gets the ids of the tasks that have a container.</summary>
+    /// <summary>Gets the IDs of the tasks that have a container.</summary>
     public HashSet<string> Created { get; } = new(StringComparer.Ordinal);
 
     public string GetIdentity(string volume) => Identities.GetValueOrDefault(volume, VolumeIdentity.Foreign);
 
-    /// <summary>Gets the containers that run, by the id of their task.</summary>
+    /// <summary>Gets the running containers, by task ID.</summary>
     public SortedDictionary<string, SimulatedEngine.Container> Running { get; } = new(StringComparer.Ordinal);
 }
 
-/// <summary>A container engine from one start of its machine to the next crash. Its containers need some seconds to start and to stop.</summary>
+/// <summary>
+/// A container engine that lives from machine startup until the next crash. Its containers take a few seconds to start and stop.
+/// </summary>
 internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action<ClusterTask, EngineDisk> onStart)
     : ExecutorBase(RuntimePlugins.Docker)
 {
     /// <summary>The image whose containers never become ready.</summary>
     public const string BadImage = "bad";
 
-    /// <summary>The image that has a volume without a name.</summary>
+    /// <summary>The image that has an anonymous volume.</summary>
     public const string ImageWithVolume = "with-volume";
 
     public static IEnumerable<string> GetVolumes(ClusterTask task, bool isReadOnly = false) =>

@@ -6,7 +6,7 @@ using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 
 namespace Swarm.Testing.Tests.Histories;
 
-/// <summary>The requests of users for cluster volumes. Only one task can use a volume.</summary>
+/// <summary>User requests for cluster volumes, each of which only one task can use.</summary>
 internal static class VolumeSteps
 {
     private const int MaxVolumes = 2;
@@ -20,7 +20,7 @@ internal static class VolumeSteps
         new("activate a volume", 15, static history => SetAvailability(history, Availability.Active)),
     ];
 
-    /// <summary>Whether the tasks of a service need a volume.</summary>
+    /// <summary>Whether a service's tasks need a volume.</summary>
     public static bool IsUsedBy(ServiceSpec spec) => spec.Task.ResourceReferences.Any(static r => r.ResourceType == ResourceType.Volume);
 
     /// <summary>Activates all volumes, so that all services can run.</summary>
@@ -28,11 +28,11 @@ internal static class VolumeSteps
     {
         while (SetAvailability(history, Availability.Active))
         {
-            // There can be another drained volume.
+            // There may be more drained volumes.
         }
     }
 
-    /// <summary>Removes all volumes, which no service uses any more. The storage system must delete them.</summary>
+    /// <summary>Removes all volumes, which must no longer be in use by any service. The storage system must delete them.</summary>
     public static void RemoveAll(HistoryCluster history)
     {
         foreach (Volume volume in history.State.All<Volume>().ToList())
@@ -40,7 +40,7 @@ internal static class VolumeSteps
             DateTimeOffset end = history.Cluster.Loop.Now + TimeToRelease;
             while (history.State.Get<Volume>(volume.Id) is { PendingDelete: false })
             {
-                // The last node can still release the volume.
+                // The last node may still be releasing the volume.
                 history.Require(history.Cluster.Loop.Now < end, $"volume {volume.Spec.Annotations.Name} is still in use");
                 history.TryCall(
                     () => history.Client.Volumes.RemoveAsync(volume.Id),

@@ -8,8 +8,8 @@ using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 namespace Swarm.Testing.Tests;
 
 /// <summary>
-/// Tests a volume for one task in simulated clusters whose nodes, managers and storage plugin fail. The simulated storage system reports calls
-/// that would corrupt data.
+/// Tests a single-task volume in simulated clusters whose nodes, managers and storage plugin fail. The simulated storage system reports any
+/// call that would corrupt data.
 /// </summary>
 public sealed class VolumeScenarioTests
 {
@@ -116,7 +116,7 @@ public sealed class VolumeScenarioTests
         return cluster;
     }
 
-    // Creates a volume and a service with one task that uses it. Returns the id of the volume.
+    // Creates a volume and a single-task service that uses it. Returns the volume ID.
     private string Create(SimulatedCluster cluster, RetryingCalls calls)
     {
         string id = calls
@@ -131,7 +131,7 @@ public sealed class VolumeScenarioTests
         return id;
     }
 
-    // The task runs, and the volume is available only on its node.
+    // Waits until the task is running and the volume is available only on its node.
     private void WaitForUser(SimulatedCluster cluster) =>
         WaitFor(
             cluster,

@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests calls between hosts with different clocks. A request contains the remaining time, not the time of one clock.</summary>
+/// <summary>Tests calls between hosts with skewed clocks. A request carries the time remaining, not an absolute deadline.</summary>
 public sealed class DeadlineTests
 {
     [Theory]

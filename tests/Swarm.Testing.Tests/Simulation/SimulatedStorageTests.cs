@@ -5,7 +5,7 @@ using Csi = Swarm.Api.Csi;
 
 namespace Swarm.Testing.Tests;
 
-/// <summary>Tests that the simulated storage reports calls in an order that could corrupt data.</summary>
+/// <summary>Tests that the simulated storage reports call sequences that could corrupt data.</summary>
 public sealed class SimulatedStorageTests
 {
     private const string Node = "node-1";

@@ -7,7 +7,7 @@ public sealed class GossipCipherTests
 {
     private static readonly byte[] Nonce = new byte[GossipCipher.NonceBytes];
 
-    /// <summary>Test case 2 of the specification of GCM, with the version and the nonce that the protocol adds.</summary>
+    /// <summary>Test case 2 from the GCM specification, plus the version and nonce that the protocol adds.</summary>
     [Fact]
     public void EncryptPacket_KnownValues_HasTheFormatOfTheProtocol()
     {
@@ -45,7 +45,7 @@ public sealed class GossipCipherTests
         Assert.NotNull(before.DecryptPacket(after.EncryptPacket("x"u8, Nonce)));
         Assert.Null(after.DecryptPacket(before.EncryptPacket("x"u8, Nonce)));
 
-        // So members switch to the next key only when all members have it: the second key is used, not the oldest.
+        // That's why members only switch to a key once everyone has it: they encrypt with the second key, not the oldest.
         using GossipCipher second = Create(2, 1, 3);
         Assert.NotNull(after.DecryptPacket(second.EncryptPacket("x"u8, Nonce)));
     }

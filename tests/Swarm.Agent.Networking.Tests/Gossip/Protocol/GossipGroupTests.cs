@@ -3,7 +3,7 @@ using Swarm.Tests.Gossip;
 
 namespace Swarm.Agent.Networking.Tests.Gossip;
 
-/// <summary>Runs groups with loss, delay, partitions and restarts. After a quiet time, all members must agree.</summary>
+/// <summary>Runs groups with loss, delay, partitions and restarts. After a quiet period, all members must converge.</summary>
 public sealed class GossipGroupTests
 {
     private static readonly TimeSpan Quiet = TimeSpan.FromMinutes(5);
@@ -66,7 +66,7 @@ public sealed class GossipGroupTests
         group.Kill(group.Members[2]);
         group.RunUntil(() => group.FindDifference().Length == 0, TimeSpan.FromMinutes(1));
 
-        // It starts again with its name, but without the memory of its earlier times.
+        // It restarts under the same name, but has forgotten its earlier timestamps.
         group.Members[2].Values[("net1", "a")] = "after the restart";
         group.Start(group.Members[2]);
         group.RunUntil(() => group.FindDifference().Length == 0, TimeSpan.FromMinutes(2));
@@ -109,7 +109,7 @@ public sealed class GossipGroupTests
         group.RunUntil(() => group.FindDifference().Length == 0, TimeSpan.FromSeconds(2));
     }
 
-    /// <summary>After an hour, the members of both sides no longer know each other.</summary>
+    /// <summary>After an hour, the two sides have forgotten each other.</summary>
     [Theory]
     [Slow(KeepFirstRow = true)]
     [InlineData(1, 2)]
@@ -189,14 +189,14 @@ public sealed class GossipGroupTests
                     lost[(member.Name, other.Name)] = seconds;
                     if (seconds == 30)
                     {
-                        // The description of a large group is expensive, so it is only created here.
+                        // Describing a large group is expensive, so only do it on failure.
                         Assert.Fail($"{member.Name} does not see {other.Name}:\n{group}");
                     }
                 }
             }
         }
 
-        // One probe and one response in each second, help for failed probes, and broadcasts about suspicions.
+        // One probe and one response per second, plus indirect probes and suspicion broadcasts.
         Assert.InRange(packets / (300.0 * members), 1, 10);
     }
 

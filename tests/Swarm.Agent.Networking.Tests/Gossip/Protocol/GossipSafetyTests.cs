@@ -7,14 +7,14 @@ using Change = Swarm.Agent.Networking.Wire.EntryEvent.Types.Change;
 
 namespace Swarm.Agent.Networking.Tests.Gossip;
 
-/// <summary>A member of this project must not harm the others, whatever happens.</summary>
+/// <summary>Whatever happens, our member must not harm the others.</summary>
 public sealed class GossipSafetyTests
 {
     private static readonly IPEndPoint Docker = IPEndPoint.Parse("10.0.0.9:7946");
 
     /// <summary>
-    /// 500 histories with loss, restarts, partitions, corrupt messages and messages that arrive again. Encryption prevents most of this in
-    /// reality. Afterwards, the group must repair itself.
+    /// 500 histories with loss, restarts, partitions, and corrupt and replayed messages. In practice, encryption prevents most of this. The
+    /// group must heal afterward.
     /// </summary>
     [Fact]
     public void RandomHistories_WithCorruptAndReplayedMessages_EndWithAgreement()
@@ -175,7 +175,7 @@ public sealed class GossipSafetyTests
         Assert.Equal(1, Assert.Single(deleted.Value));
     }
 
-    /// <summary>Docker Engines find the container to remove in the value of the deletion.</summary>
+    /// <summary>Docker Engines use a deleted entry's value to find the container to remove.</summary>
     [Fact]
     public void DeletedEntries_KeepTheirValues()
     {
@@ -210,7 +210,7 @@ public sealed class GossipSafetyTests
         Assert.All(entries, static e => Assert.Equal((Change.Deleted, 1), (e.Change, e.Value.Length)));
     }
 
-    /// <summary>Docker Engines stop with an error if they receive such a member.</summary>
+    /// <summary>Docker Engines crash if they receive such a member.</summary>
     [Theory]
     [InlineData(0)]
     [InlineData(3)]
@@ -333,7 +333,7 @@ public sealed class GossipSafetyTests
         }
     }
 
-    /// <summary>Creates a member that knows one Docker Engine, which is in the same network.</summary>
+    /// <summary>Creates a member that knows one Docker Engine on the same network.</summary>
     private static GossipMachine CreateJoined(out DateTimeOffset now)
     {
         now = DateTimeOffset.UnixEpoch;

@@ -5,7 +5,9 @@ using Swarm.Agent.Networking.Wire;
 
 namespace Swarm.Agent.Networking.Tests.Gossip;
 
-/// <summary>Reads and writes messages in the format that Docker Engines use: Go's MessagePack library with the old texts, and protobuf.</summary>
+/// <summary>
+/// Reads and writes messages in Docker Engine's formats: Go's MessagePack library with the legacy string encoding, and protobuf.
+/// </summary>
 public sealed class GossipWireTests
 {
     private static readonly DateTimeOffset Now = DateTimeOffset.UnixEpoch;
@@ -260,7 +262,7 @@ public sealed class GossipWireTests
 
             if (machine.TakeOutputs().Any(static o => o is GossipOutput.NameInUse))
             {
-                // A corrupt message can contain this member with another address.
+                // A corrupt message can list this member with a different address.
                 ignored += machine.Statistics.IgnoredMessages;
                 machine = Create();
             }

@@ -51,12 +51,12 @@ public sealed class LzwTests
             }
             catch (InvalidDataException)
             {
-                // This is the correct result for most of them.
+                // Expected for most of these inputs.
             }
         }
     }
 
-    /// <summary>Compresses as Go's library does it, which Docker Engines use.</summary>
+    /// <summary>Compresses like the Go library that Docker Engines use.</summary>
     internal static byte[] Compress(byte[] data)
     {
         const int clear = 256;
@@ -77,7 +77,7 @@ public sealed class LzwTests
             }
         }
 
-        // Returns false if all codes are in use. Then all codes are free again.
+        // Returns false if the codes have run out, in which case they are all freed.
         bool UseNextCode()
         {
             width += ++last == 1 << width ? 1 : 0;

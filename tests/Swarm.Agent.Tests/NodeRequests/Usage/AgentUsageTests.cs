@@ -87,7 +87,7 @@ public sealed class AgentUsageTests
         _manager.Requests!.Send(new NodeRequest { ScaledServices = new ScaledServices { Services = { service } } });
         _world.Until(() => _manager.LoadReports.Count(static r => r.Services.Count > 0) == 2, "two reports with a load");
 
-        // The second task has no measurement. That is not the same as no load.
+        // The second task has no measurement, which is not the same as zero load.
         Assert.Equal(
             [("t1", "cpu", 1.5), ("t1", "memory", 4096)],
             Assert.Single(_manager.LoadReports[^1].Services).Values.Select(static v => (v.TaskId, v.Source, v.Value))

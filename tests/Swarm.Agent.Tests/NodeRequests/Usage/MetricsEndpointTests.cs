@@ -12,7 +12,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Agent.Tests.Requests;
 
-/// <summary>Tests how metrics are read from a page in Prometheus's format.</summary>
+/// <summary>Tests reading metrics in the Prometheus text format.</summary>
 public sealed class MetricsEndpointTests
 {
     [Theory]

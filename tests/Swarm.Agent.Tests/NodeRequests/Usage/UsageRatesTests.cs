@@ -30,7 +30,7 @@ public sealed class UsageRatesTests
     [Theory]
     [InlineData(10, 30, 10, 2_000_000_000)]
     [InlineData(10, 11, 4, 250_000_000)]
-    [InlineData(10, 4, 1, 0)] // A process ended and took its time with it.
+    [InlineData(10, 4, 1, 0)] // A process exited and took its CPU time with it.
     public void Update_ProcessorTime_IsDividedByTheElapsedTime(int before, int after, int seconds, long nanoCpus)
     {
         Update(0, ("t1", before));

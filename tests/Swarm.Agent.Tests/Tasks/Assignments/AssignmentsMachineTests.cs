@@ -34,7 +34,7 @@ public sealed class AssignmentsMachineTests
         Assert.Equal(["+task kept", "+task new", "-task old"], outputs.Select(Text));
     }
 
-    // A new leader can have less data than the last one for a short time.
+    // A new leader can briefly have less data than the previous one.
     [Fact]
     public void Step_CompleteWithoutUsedDependencies_KeepsThemUntilNothingUsesThem()
     {
@@ -162,7 +162,7 @@ public sealed class AssignmentsMachineTests
     [Fact]
     public void Step_AnyMessages_FollowsTheModel()
     {
-        // A message that is complete or incremental, with a matching or wrong token. It updates and removes tasks and secrets.
+        // A complete or incremental message, with a matching or mismatched token, that updates and removes tasks and secrets.
         Gen<(bool Complete, bool InChain, (bool Task, bool Put, int Id)[] Changes)> message = Gen.Select(
             Gen.Bool,
             Gen.Frequency((9, Gen.Const(true)), (1, Gen.Const(false))),

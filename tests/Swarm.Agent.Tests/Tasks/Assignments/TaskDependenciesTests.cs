@@ -7,7 +7,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Tests.Assignments;
 
-/// <summary>Tests secrets that managers send for one task.</summary>
+/// <summary>Tests task-specific secrets.</summary>
 public sealed class TaskDependenciesTests
 {
     [Fact]

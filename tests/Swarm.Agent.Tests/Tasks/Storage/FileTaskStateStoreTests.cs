@@ -122,11 +122,11 @@ public sealed class FileTaskStateStoreTests : IDisposable
             }
         }
 
-        // The writes had about 2.4 MB.
+        // The writes totaled about 2.4 MB.
         Assert.InRange(new FileInfo(FilePath).Length, 1, 1_500_000);
     }
 
-    // After a power loss, the end of a file can be missing, or contain zeros.
+    // After a power loss, the tail of a file can be missing or zero-filled.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -156,7 +156,7 @@ public sealed class FileTaskStateStoreTests : IDisposable
         await AssertReplacedAsync();
     }
 
-    // The length, its complement, the checksum and the content of a record.
+    // A record's length, length complement, checksum and content.
     [Theory]
     [InlineData(3)]
     [InlineData(4)]
@@ -178,7 +178,7 @@ public sealed class FileTaskStateStoreTests : IDisposable
     [Needs(TestMachine.Linux)]
     public async Task Load_DiskCannotReadTheFile_ContinuesWithANewFile()
     {
-        // Each read at the start of this file fails with an I/O error.
+        // Every read at the start of this file fails with an I/O error.
         Directory.CreateDirectory(Path.GetDirectoryName(FilePath)!);
         File.CreateSymbolicLink(FilePath, "/proc/self/mem");
         await AssertReplacedAsync();

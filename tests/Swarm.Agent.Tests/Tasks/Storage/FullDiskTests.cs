@@ -6,7 +6,7 @@ using Swarm.Tests.Agents;
 
 namespace Swarm.Agent.Tests;
 
-/// <summary>The agent cannot write the states of its tasks, because the disk is full.</summary>
+/// <summary>Tests an agent that cannot save its task states because the disk is full.</summary>
 public sealed class FullDiskTests
 {
     private readonly FakeManager _manager = new("a:1");
@@ -43,7 +43,7 @@ public sealed class FullDiskTests
         _world.Until(() => Problem() == "", "the end of the problem");
     }
 
-    // The managers move only tasks that have not started.
+    // The managers only reschedule tasks that haven't started.
     [Theory]
     [InlineData(2)]
     [InlineData(3)]

@@ -26,7 +26,7 @@ public sealed class TaskExecTests
         await using TaskExec exec = await manager.Client.Tasks.ExecAsync("t1", ["sh", "-c", "x"], options, Cancel);
         Assert.Null(exec.ExitCode);
 
-        // This is more than one message can contain.
+        // This is more than fits in one message.
         await exec.WriteInputAsync(Encoding.UTF8.GetBytes(new string('a', 100_000)), Cancel);
         await exec.ResizeAsync(new TerminalSize { Rows = 50, Columns = 132 }, Cancel);
         await exec.CloseInputAsync(Cancel);

@@ -43,7 +43,7 @@ public class ImageReferenceTests
     public void FindError_BadReference_SaysWhatIsWrong(string text, string why) =>
         Assert.Contains(why, ImageReference.FindError(text), StringComparison.Ordinal);
 
-    // Managers accept what the grammar allows, because other engines can know other algorithms.
+    // Managers accept anything the grammar allows, because other engines may support other algorithms.
     [Fact]
     public void IsValid_DigestOfAnUnknownAlgorithm_IsTrue() => Assert.True(ImageReference.IsValid("a@md5:" + Hex));
 

@@ -5,17 +5,15 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.DockerClients.Tests.Replay;
 
-/// <summary>Repeats recorded runs on a cluster of this project, with the same clients.</summary>
-/// <param name="cluster">Two machines that belong to no cluster. Both have the image <c>busybox:local</c>.</param>
-/// <param name="files">
-/// A directory with the files of the recorded runs. <c>312-c.yml</c> becomes the file <c>c.yml</c> before run 312.
-/// </param>
+/// <summary>Replays recorded runs against a Swarm cluster, using the same clients.</summary>
+/// <param name="cluster">Two machines that are not in a cluster. Both have the <c>busybox:local</c> image.</param>
+/// <param name="files">The directory with the files that the runs use. <c>312-c.yml</c> becomes <c>c.yml</c> before run 312.</param>
 internal sealed partial class CaptureReplay(ApiCluster cluster, string files, AcceptedDifferences accepted) : IAsyncDisposable
 {
     // The directory in which the runs were recorded.
     private const string RecordedDirectory = "/home/user";
 
-    // An interrupted run with an accepted difference can wait for lines that never come.
+    // An interrupted run with an accepted difference may wait for lines that never arrive.
     private static readonly TimeSpan ShortLimit = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromMilliseconds(200);
@@ -25,15 +23,15 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
     private TimeSpan _repeatLimit = Limit;
 
     /// <summary>
-    /// Gets the timeout of a run. While many runs still differ, set SWARM_REPLAY_LIMIT to a small number of seconds. Then a run that
-    /// never ends delays the others only for a short time.
+    /// Gets the timeout for one run. While many runs still differ, set SWARM_REPLAY_LIMIT to a few seconds so that a hanging run doesn't
+    /// hold up the rest.
     /// </summary>
     private static TimeSpan Limit { get; } =
         int.TryParse(Environment.GetEnvironmentVariable("SWARM_REPLAY_LIMIT"), CultureInfo.InvariantCulture, out int seconds)
             ? TimeSpan.FromSeconds(seconds)
             : TestLimits.Hang;
 
-    /// <summary>Repeats runs in their order.</summary>
+    /// <summary>Replays the runs in order.</summary>
     public async Task<IReadOnlyList<ReplayedRun>> RunAsync(IEnumerable<CapturedRun> runs)
     {
         var results = new List<ReplayedRun>();
@@ -106,7 +104,7 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
             environment["DOCKER_API_VERSION"] = version;
         }
 
-        // A client in the background follows events. It connects later than the next runs, but must not miss their events.
+        // A background client that follows events may connect after the next runs have started, but must not miss their events.
         string command = run.Find("until") is null
             ? run.Command
             : string.Create(CultureInfo.InvariantCulture, $"{run.Command} --since {DateTimeOffset.UtcNow.ToUnixTimeSeconds()}");
@@ -122,7 +120,7 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
                 .Replace(RecordedDirectory, cluster.Directory, StringComparison.Ordinal);
     }
 
-    // When the runs were recorded, more time passed between them. So a run can be too early for the state that Docker had reached.
+    // The runs were recorded with longer gaps between them, so a replay can arrive before the cluster reaches the state that Docker was in.
     private async Task<ReplayedRun> RepeatAsync(ReplayedRun result)
     {
         var watch = Stopwatch.StartNew();
@@ -131,7 +129,7 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
         {
             if (watch.Elapsed > _repeatLimit)
             {
-                // If many runs never match, the sum of their times still has a limit.
+                // Keeps the total time bounded even if many runs never match.
                 _repeatLimit /= 2;
                 return result;
             }
@@ -152,7 +150,7 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
             bool interrupted = await client.EndAsync();
             _outputs[run.Id] = client.Output.Trim();
 
-            // After Ctrl-C, the docker command ends with 130 if it waits for the server, and with 0 if it is processing a message.
+            // After Ctrl-C, the Docker CLI exits with 130 if it was waiting for the server, and with 0 if it was processing a message.
             int exitCode = interrupted && client.ExitCode == 0 && run.ExitCode == 130 ? 130 : client.ExitCode;
             ReplayedRun result = ReplayedRun.Compare(run, exitCode, Recorded(client.Output), Recorded(client.Error));
             return inTime || endsWithLines

@@ -6,8 +6,8 @@ using Swarm.Tests.Engines;
 namespace Swarm.DockerClients.Tests.Replay;
 
 /// <summary>
-/// Repeats the recorded runs of the docker command on a real cluster. Exit codes, outputs and the form of JSON must be those of Docker,
-/// except for the runs in Capture/accepted.txt. The file artifacts/docker-cli-replay.txt gets all differences.
+/// Replays recorded Docker CLI runs against a real cluster. Exit codes, output and JSON shape must match Docker's, except for the runs in
+/// Capture/accepted.txt. All differences are written to artifacts/docker-cli-replay.txt.
 /// </summary>
 public sealed class CaptureReplayTests
 {
@@ -55,7 +55,7 @@ public sealed class CaptureReplayTests
         Assert.True(obsolete.Length == 0, $"These runs match now. Remove them from accepted.txt: {string.Join(' ', obsolete)}");
     }
 
-    // The recorded image ends at once when it is stopped, and its registry has only this image.
+    // The image used in the recording exits as soon as it is stopped, and is the only image in its registry.
     private static async Task<BadInputRegistry> StartRegistryAsync(ApiNode node)
     {
         await node.SucceedAsync(

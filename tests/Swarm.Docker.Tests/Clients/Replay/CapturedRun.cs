@@ -4,14 +4,14 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.DockerClients.Tests.Replay;
 
-/// <summary>One recorded run of a client. The beginning of Capture/runs.txt describes the format and the flags.</summary>
-/// <param name="Id">The number of the run, for example <c>019</c>.</param>
+/// <summary>One recorded client run. The header of Capture/runs.txt describes the format and the flags.</summary>
+/// <param name="Id">The run number, for example <c>019</c>.</param>
 /// <param name="Flags">The flags, for example <c>interrupt</c> or <c>until=092</c>.</param>
-/// <param name="Node">The number of the machine.</param>
-/// <param name="Command">The command, for a shell.</param>
-/// <param name="Input">The standard input. Its last line has no end.</param>
-/// <param name="Output">The standard output.</param>
-/// <param name="Error">The error output.</param>
+/// <param name="Node">The machine number.</param>
+/// <param name="Command">The shell command.</param>
+/// <param name="Input">Standard input, without a trailing newline.</param>
+/// <param name="Output">Standard output.</param>
+/// <param name="Error">Standard error.</param>
 internal sealed partial record CapturedRun(
     string Id,
     IReadOnlyList<string> Flags,
@@ -23,13 +23,13 @@ internal sealed partial record CapturedRun(
     int ExitCode
 )
 {
-    /// <summary>Gets whether more lines than the recorded ones are correct.</summary>
+    /// <summary>Gets whether the output may have more lines than were recorded.</summary>
     public bool IsPartial => Has("cut") || Has("interrupt") || Find("until") is not null;
 
-    /// <summary>Gets whether the run ends by itself and changes nothing. Then it can be repeated.</summary>
+    /// <summary>Gets whether the run exits by itself and changes nothing, which makes it safe to retry.</summary>
     public bool OnlyReads => !Has("interrupt") && Find("until") is null && ReadingCommand().IsMatch(Command);
 
-    /// <summary>Reads the runs of a file, in their order.</summary>
+    /// <summary>Parses the runs in a file, in order.</summary>
     public static IReadOnlyList<CapturedRun> ReadAll(string text) =>
         [.. Header().Matches(text).Select(match => Parse(match, text[(match.Index + match.Length)..End(text, match)]))];
 
@@ -55,7 +55,7 @@ internal sealed partial record CapturedRun(
             int.TryParse(Texts('='), CultureInfo.InvariantCulture, out int code) ? code : 0
         );
 
-        // The first character shows the kind of a line. A space follows, unless the line is empty.
+        // The first character identifies the kind of line. A space follows, unless the line is empty.
         string Texts(char kind) =>
             string.Concat(lines.Where(l => l.StartsWith(kind)).Select(static l => (l.Length > 2 ? l[2..] : "") + "\n"));
     }

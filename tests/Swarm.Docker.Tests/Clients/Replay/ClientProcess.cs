@@ -26,16 +26,15 @@ internal sealed partial class ClientProcess : IDisposable
         );
     }
 
-    /// <summary>Gets the standard output until now.</summary>
+    /// <summary>Gets the standard output so far.</summary>
     public string Output => Read(_output);
 
-    /// <summary>Gets the error output until now.</summary>
+    /// <summary>Gets the standard error so far.</summary>
     public string Error => Read(_error);
 
-    /// <summary>Gets the exit code of the ended client.</summary>
+    /// <summary>Gets the exit code, once the client has exited.</summary>
     public int ExitCode => _process.ExitCode;
 
-    /// <summary>Starts a client.</summary>
     public static ClientProcess Start(string[] command, string input, string directory, IReadOnlyDictionary<string, string> environment)
     {
         var start = new ProcessStartInfo(command[0], command[1..])
@@ -59,13 +58,13 @@ internal sealed partial class ClientProcess : IDisposable
         }
         catch (IOException)
         {
-            // The client ended without reading its input.
+            // The client exited without reading its input.
         }
 
         return client;
     }
 
-    /// <summary>Waits until the client ends, or until a condition is true.</summary>
+    /// <summary>Waits until the client exits or a condition is true.</summary>
     /// <returns>False if neither happened within the timeout.</returns>
     public async Task<bool> WaitAsync(TimeSpan limit, Func<bool> condition)
     {
@@ -84,8 +83,8 @@ internal sealed partial class ClientProcess : IDisposable
         return true;
     }
 
-    /// <summary>Presses Ctrl-C if the client still runs, and waits until it ends.</summary>
-    /// <returns>False if the client had already ended.</returns>
+    /// <summary>Presses Ctrl-C if the client is still running, and waits for it to exit.</summary>
+    /// <returns>False if the client had already exited.</returns>
     public async Task<bool> EndAsync()
     {
         bool runs = !_ended.IsCompleted;

@@ -5,8 +5,8 @@ using System.Text.RegularExpressions;
 namespace Swarm.DockerClients.Tests.Replay;
 
 /// <summary>
-/// Converts the output of a client to lines that are equal for equal behavior. Ids, times, keys and what describes the machine become
-/// placeholders. JSON becomes one line for each value, with the names and the order of the properties.
+/// Normalizes client output so that the same behavior yields the same lines. IDs, times, keys and machine-specific values become
+/// placeholders. JSON is flattened to one line per value, preserving property names and order.
 /// </summary>
 internal static partial class ComparableOutput
 {
@@ -24,13 +24,13 @@ internal static partial class ComparableOutput
             (@"\b[0-9a-f]{64}\b", "<id>"),
             (@"\b[0-9a-z]{25,26}\b", "<id>"),
             (@"(?<=^|\bI[Dd]: ""|\btick |\.)[0-9a-z]{12}(?= |@|""|$)", "<id>"),
-            // The scheduler can select each node that fits.
+            // The scheduler can pick any suitable node.
             (@"@node\d", "@<node>"),
             (@"(?<=:\S+) node\d(?= (Running|Ready|Shutdown|Complete|Remove) )", " <node>"),
             (@"\b(New|Allocated|Assigned|Accepted|Preparing|Ready|Starting|Running) <ago>", "Active <ago>"),
             (@"\b(\d+\.\d+\.\d+)\.\d+(?=/\d+)", "$1.<n>"),
             (@"^\d+(?=/\d+:( |$))", "<n>"),
-            // The reason of this project also names the missing resource. The docker command cuts off long reasons.
+            // Our reason also names the missing resource, and the Docker CLI truncates long reasons.
             (@"(?<=insufficient resources on \d+ nodes?)[:;].*…$", "…"),
             (@"(?<=insufficient resources on \d+ nodes?): [^;]*(?=; |\)""?$)", ""),
             // The machine and its engine.
@@ -39,14 +39,14 @@ internal static partial class ComparableOutput
             (@"(EngineVersion: |\bCPUs: |Memory: (?=[\d.]+GiB))\S+", "$1<machine>"),
             (@"(\bIndex|\bPID|\btime|\btimeNano|Description\.Resources\.\w+|Descriptor\.size): \d+", "$1: <n>"),
             (@"(CertIssuerPublicKey|Issuer Public Key): \S+", "$1: <key>"),
-            // A line with only a number is the version of an object.
+            // A number on its own line is an object version.
             (@"^\d+$", "<n>"),
         }.Select(static p => (new Regex(p.Pattern, RegexOptions.CultureInvariant), p.Replacement)),
     ];
 
-    /// <summary>Converts an output.</summary>
-    /// <param name="run">The run to which the output belongs, recorded or repeated.</param>
-    /// <param name="text">The standard output or the error output.</param>
+    /// <summary>Normalizes one output stream.</summary>
+    /// <param name="run">The run that produced the output, whether recorded or replayed.</param>
+    /// <param name="text">Standard output or standard error.</param>
     public static IReadOnlyList<string> Create(CapturedRun run, string text)
     {
         text = LogFrame().Replace(text.Replace("\r", "", StringComparison.Ordinal), "");
@@ -62,8 +62,8 @@ internal static partial class ComparableOutput
             .Where(line => line.Length > 0 && !PluginList().IsMatch(line))
             .Where(line => !Progress().IsMatch(line) || (run.Has("interrupt") && ProgressOfTask().IsMatch(line)));
 
-        // Lines of different tasks can have any order, and a task can have written more of them. The docker command creates the parts of a
-        // stack in a random order. While tasks are starting, a slot can have several equal tasks.
+        // Lines from different tasks can interleave in any order, and a task may have written more of them. The Docker CLI creates a
+        // stack's objects in random order. While tasks are starting, a slot can have several identical tasks.
         bool isLog = run.Command.Contains(" logs ", StringComparison.Ordinal) || run.Command.Contains("/logs?", StringComparison.Ordinal);
         lines = isLog || run.Has("moment") ? lines.Distinct() : lines;
         return isLog || run.Command.StartsWith("docker stack deploy", StringComparison.Ordinal)
@@ -95,7 +95,7 @@ internal static partial class ComparableOutput
             .Select(static line => TryParse(line, out JsonElement record) ? string.Join("; ", ReadJson(record, "")) : line);
     }
 
-    // The order of the headers has no meaning. Some depend on the length of ids and on the time.
+    // Header order is irrelevant. Some headers depend on ID lengths or the time.
     private static IEnumerable<string> ReadResponse(string text)
     {
         int end = text.IndexOf("\n\n", StringComparison.Ordinal) is >= 0 and var at ? at : text.Length;
@@ -131,7 +131,7 @@ internal static partial class ComparableOutput
                     .Where(static p => p.Name != "Plugins")
                     .SelectMany(p => ReadJson(p.Value, $"{path}.{p.Name}"));
             case JsonValueKind.Array when element.GetArrayLength() > 0:
-                // The server sorts many lists by ids, which are random. So lists of objects are compared without their order.
+                // The server sorts many lists by ID, and IDs are random, so ignore the order of object lists.
                 IEnumerable<string[]> items = element
                     .EnumerateArray()
                     .Select(static item => ReadJson(item, "").Select(static line => Normalize(line, isMoment: false)).ToArray());
@@ -167,7 +167,7 @@ internal static partial class ComparableOutput
         }
     }
 
-    // In a log stream, eight bytes before each line contain the kind of the stream and the length.
+    // In a log stream, each line has an eight-byte header with the stream type and the length.
     [GeneratedRegex(@"[\x01\x02]\x00{3}[\s\S]{4}")]
     private static partial Regex LogFrame();
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.DockerClients.Tests.Replay;
 
-/// <summary>Tests how outputs of the docker command are compared.</summary>
+/// <summary>Tests the normalization of Docker CLI output.</summary>
 [Level(TestLevel.Fast)]
 public sealed class ComparableOutputTests
 {

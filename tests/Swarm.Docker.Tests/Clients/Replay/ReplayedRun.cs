@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.DockerClients.Tests.Replay;
 
-/// <summary>The result of a repeated run.</summary>
+/// <summary>The result of a replayed run.</summary>
 /// <param name="Run">The recorded run.</param>
 /// <param name="Differences">The differences from the recorded run; empty if both match.</param>
 internal sealed record ReplayedRun(CapturedRun Run, IReadOnlyList<string> Differences)
 {
-    /// <summary>Compares a repeated run with the recorded one.</summary>
+    /// <summary>Compares a replayed run with the recording.</summary>
     public static ReplayedRun Compare(CapturedRun run, int exitCode, string output, string error)
     {
         var differences = new List<string>();
@@ -20,7 +20,7 @@ internal sealed record ReplayedRun(CapturedRun Run, IReadOnlyList<string> Differ
         return new ReplayedRun(run, differences);
     }
 
-    /// <summary>Gets whether both outputs have all recorded lines.</summary>
+    /// <summary>Gets whether both output streams contain all the recorded lines.</summary>
     public static bool HasAllLines(CapturedRun run, string output, string error) =>
         !ComparableOutput.Create(run, run.Output).Except(ComparableOutput.Create(run, output)).Any()
         && !ComparableOutput.Create(run, run.Error).Except(ComparableOutput.Create(run, error)).Any();
@@ -49,7 +49,7 @@ internal sealed record ReplayedRun(CapturedRun Run, IReadOnlyList<string> Differ
         return differences.Length > 0 ? differences : ["the lines have another order: " + string.Join(" | ", actual)];
     }
 
-    // Unlike Except, this respects how often a line occurs.
+    // Unlike Except, this preserves duplicates.
     private static List<string> Subtract(IEnumerable<string> lines, IEnumerable<string> others)
     {
         List<string> rest = [.. lines];

@@ -12,7 +12,7 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Tests.Standalone.Support;
 
 /// <summary>
-/// A Docker Engine in memory, on a port of this machine. It has containers, images, networks and volumes, but runs nothing. Thread-safe.
+/// An in-memory Docker Engine on a local port. It has containers, images, networks and volumes, but runs nothing. Thread-safe.
 /// </summary>
 internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDisposable
 {
@@ -27,10 +27,10 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
 
     public Uri Address => new($"tcp://127.0.0.1:{_port}");
 
-    /// <summary>Gets the containers by id, in the form of inspect responses.</summary>
+    /// <summary>Gets the containers by ID, as inspect responses.</summary>
     public ConcurrentDictionary<string, JsonObject> Containers { get; } = new();
 
-    /// <summary>Gets the names of the images.</summary>
+    /// <summary>Gets the images by name.</summary>
     public ConcurrentDictionary<string, string> Images { get; } = new() { ["busybox"] = "sha256:1" };
 
     /// <summary>Gets the networks by name.</summary>
@@ -42,13 +42,13 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
     /// <summary>Gets the requests, for example <c>POST /containers/create?name=web</c>.</summary>
     public ConcurrentQueue<string> Requests { get; } = new();
 
-    /// <summary>Gets or sets the newest version of the API that the engine has.</summary>
+    /// <summary>Gets or sets the engine's maximum API version.</summary>
     public string ApiVersion { get; set; } = "1.51";
 
-    /// <summary>Gets or sets which paths the engine rejects, without their version. Null: none.</summary>
+    /// <summary>Gets or sets a predicate for the unversioned paths that the engine rejects, or null for none.</summary>
     public Func<string, bool>? Rejects { get; set; }
 
-    /// <summary>Gets the settings of TLS. Null: the connections are not encrypted.</summary>
+    /// <summary>Gets the TLS settings, or null for unencrypted connections.</summary>
     public HttpsConnectionAdapterOptions? Tls { get; init; }
 
     public async Task StartAsync()
@@ -86,7 +86,7 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
         await _app.StartAsync(TestContext.Current.CancellationToken);
     }
 
-    /// <summary>Ends all connections, like a crash of the engine. Its containers stay.</summary>
+    /// <summary>Drops all connections, as if the engine had crashed. Its containers remain.</summary>
     public async Task StopAsync()
     {
         lock (_lock)
@@ -101,7 +101,7 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
 
     public JsonObject Info() => Samples.Info(name, labels);
 
-    /// <summary>Creates a container, as another client of the engine would do.</summary>
+    /// <summary>Creates a container, as another client of the engine would.</summary>
     public string Create(string containerName, JsonNode? config = null, string state = "created")
     {
         JsonObject container = Samples.Inspect($"{name[^1]}{Interlocked.Increment(ref _ids):x}", containerName, state);
@@ -113,7 +113,7 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
         return id;
     }
 
-    /// <summary>Runs code while no other request changes the objects of the engine.</summary>
+    /// <summary>Runs code with exclusive access to the engine's objects.</summary>
     public T Use<T>(Func<T> use)
     {
         lock (_lock)
@@ -122,13 +122,13 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
         }
     }
 
-    /// <summary>Finds a container by id, name or start of the id.</summary>
+    /// <summary>Finds a container by ID, name or ID prefix.</summary>
     public JsonObject? Find(string reference) =>
         Containers.GetValueOrDefault(reference)
         ?? Containers.Values.FirstOrDefault(c => c.GetText("Name") == $"/{reference}")
         ?? Containers.FirstOrDefault(c => c.Key.StartsWith(reference, StringComparison.Ordinal)).Value;
 
-    /// <summary>Sends an event to all clients that follow the events.</summary>
+    /// <summary>Sends an event to all subscribers.</summary>
     public void Publish(string action, string id)
     {
         lock (_lock)
@@ -148,7 +148,7 @@ internal sealed class FakeEngine(string name, params string[] labels) : IAsyncDi
         }
     }
 
-    /// <summary>Starts the response to a request for events.</summary>
+    /// <summary>Starts an event stream.</summary>
     public FakeEventStream Subscribe()
     {
         lock (_lock)

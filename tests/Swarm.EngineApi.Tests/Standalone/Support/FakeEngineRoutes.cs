@@ -8,7 +8,7 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Tests.Standalone.Support;
 
-/// <summary>The part of the Engine API that <see cref="FakeEngine"/> has. The responses have the same form as Docker's.</summary>
+/// <summary>The subset of the Engine API that <see cref="FakeEngine"/> implements. Responses have the same shape as Docker's.</summary>
 internal static class FakeEngineRoutes
 {
     public static void Map(IEndpointRouteBuilder routes, FakeEngine engine)
@@ -90,7 +90,7 @@ internal static class FakeEngineRoutes
             WriteAsync(http, new JsonObject { ["ContainersDeleted"] = new JsonArray([engine.Name]), ["SpaceReclaimed"] = 10 })
         );
 
-        // The id of an exec instance starts with the last letter of the engine's name.
+        // An exec ID starts with the last character of the engine's name.
         routes.MapGet("/exec/{id}/json", http =>
             Get(http, "id")[0] == engine.Name[^1]
                 ? WriteAsync(http, new JsonObject { ["ID"] = Get(http, "id") })
@@ -184,7 +184,7 @@ internal static class FakeEngineRoutes
     private static JsonObject? Find(ConcurrentDictionary<string, JsonObject> objects, string reference) =>
         objects.Values.FirstOrDefault(o => o.GetText("Name") == reference || o.GetText("Id") == reference);
 
-    // An action without output has the status 204.
+    // An action without output returns 204.
     private static Task RunAsync(HttpContext http, FakeEngine engine, Func<JsonObject, string> run)
     {
         string? output = engine.Use(() => engine.Find(Get(http, "id")) is { } container ? run(container) : null);

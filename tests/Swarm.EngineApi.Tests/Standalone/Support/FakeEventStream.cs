@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Swarm.EngineApi.Tests.Standalone.Support;
 
-/// <summary>The response to one request for events.</summary>
+/// <summary>The response to one events request.</summary>
 internal sealed class FakeEventStream
 {
     private readonly Channel<string> _lines = Channel.CreateUnbounded<string>();

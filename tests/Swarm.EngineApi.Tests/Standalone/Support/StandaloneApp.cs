@@ -9,7 +9,7 @@ using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Tests.Standalone.Support;
 
-/// <summary>The API in front of several fake engines, on a free port of this machine.</summary>
+/// <summary>The API in front of several fake engines, on a free local port.</summary>
 internal sealed class StandaloneApp : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -36,12 +36,11 @@ internal sealed class StandaloneApp : IAsyncDisposable
 
     public StandaloneCluster Cluster => _app.Services.GetRequiredService<StandaloneCluster>();
 
-    /// <summary>Gets the address of the API.</summary>
     public Uri Address => new(_app.Urls.Single());
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    /// <summary>Starts engines with the names node-1, node-2 and so on, and the API in front of them.</summary>
+    /// <summary>Starts engines named node-1, node-2 and so on, and the API in front of them.</summary>
     public static Task<StandaloneApp> StartAsync(int engines, Action<StandaloneSwarmOptions>? configure = null) =>
         StartAsync([.. Enumerable.Range(1, engines).Select(static i => new FakeEngine($"node-{i}"))], configure);
 
@@ -53,7 +52,7 @@ internal sealed class StandaloneApp : IAsyncDisposable
         return app;
     }
 
-    /// <summary>Waits until the cluster has noticed the state of an engine.</summary>
+    /// <summary>Waits until the cluster sees an engine in the given state.</summary>
     public Task WaitAsync(FakeEngine engine, EngineState state) =>
         Cluster.GetMember(engine.Address.OriginalString).WaitAsync(s => s == state, Cancel).WaitAsync(TestLimits.Hang, Cancel);
 
@@ -77,7 +76,7 @@ internal sealed class StandaloneApp : IAsyncDisposable
         return ((int)response.StatusCode, await response.Content.ReadAsStringAsync(Cancel));
     }
 
-    /// <summary>Creates a container, and returns its id.</summary>
+    /// <summary>Creates a container and returns its ID.</summary>
     public async Task<string> CreateAsync(string name, string body = """{"Image":"busybox"}""")
     {
         (int status, string response) = await PostAsync($"/v1.50/containers/create?name={name}", body);
@@ -85,7 +84,7 @@ internal sealed class StandaloneApp : IAsyncDisposable
         return JsonNode.Parse(response)!["Id"]!.GetValue<string>();
     }
 
-    /// <summary>Opens the stream of events.</summary>
+    /// <summary>Opens the event stream.</summary>
     public async Task<StreamReader> OpenEventsAsync(string query = "") =>
         new(await _http.GetStreamAsync(new Uri(Address, "/events" + query), Cancel));
 

@@ -2,7 +2,7 @@
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Simulates cluster bootstrap with faults. <c>eng/checks/simulate.sh peers</c> runs other seeds.</summary>
+/// <summary>Simulates cluster bootstrap under faults. <c>eng/checks/simulate.sh peers</c> runs more seeds.</summary>
 public sealed class BootstrapSimulationTests
 {
     [Fact]

@@ -4,7 +4,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>A rule that a <see cref="BootstrapWorld"/> breaks on purpose.</summary>
+/// <summary>A bug that a <see cref="BootstrapWorld"/> introduces deliberately.</summary>
 public enum BootstrapBug
 {
     None,
@@ -13,8 +13,7 @@ public enum BootstrapBug
 }
 
 /// <summary>
-/// Bootstraps several peers from a seed. Each request, each write and each decision is its own step, so faults can happen
-/// between all of them.
+/// Bootstraps several peers from a seed. Every request, write and decision is a separate step, so a fault can occur between any two.
 /// </summary>
 internal sealed class BootstrapWorld
 {
@@ -59,18 +58,18 @@ internal sealed class BootstrapWorld
     {
         LostDirectories,
 
-        // Each machine sees the new addresses of a DNS name at another time.
+        // Each machine sees a DNS name's new addresses at a different time.
         GrowingName,
 
-        // Each machine sees any majority. Different lists can block the start, but they must not lead to two clusters.
+        // Each machine sees an arbitrary majority. Differing lists may block startup, but must never produce two clusters.
         ChangingLists,
     }
 
     /// <summary>Gets whether all machines are in the same cluster.</summary>
     public bool IsFormed => _machines.All(m => m.Cluster is not null && m.Cluster == _machines[0].Cluster);
 
-    /// <summary>Runs steps with faults, then without faults.</summary>
-    /// <returns>The rule that was broken. Null if there is none.</returns>
+    /// <summary>Runs steps with faults, then without.</summary>
+    /// <returns>The violated invariant, or null if there is none.</returns>
     public string? Run()
     {
         for (int bursts = _random.Next(120); bursts > 0 && _violation is null; bursts--)
@@ -98,7 +97,7 @@ internal sealed class BootstrapWorld
             Array.ForEach(_machines, Step);
         }
 
-        // Workers without any manager have lost their cluster. They must wait for an operator.
+        // If only workers remain, the cluster is lost and they must wait for an operator.
         bool isLost = _machines.Any(static m => m.Cluster is not null) && !_machines.Any(static m => m.IsManager);
         return _violation ?? (IsFormed || isLost || _scenario == Scenario.ChangingLists ? null : "no cluster although all peers respond");
     }
@@ -244,7 +243,7 @@ internal sealed class BootstrapWorld
 
         public string[] Found { get; set; } = [];
 
-        /// <summary>Gets or sets the part of a divided network.</summary>
+        /// <summary>Gets or sets which side of a network partition the machine is on.</summary>
         public int Side { get; set; }
 
         public IReadOnlyList<string> Stored { get; set; } = [];

@@ -10,7 +10,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Attacks the proof of the secret.</summary>
+/// <summary>Attacks the proof that a peer knows the shared secret.</summary>
 public sealed class FormationCallsTests
 {
     private readonly NodeCredentialsSource _manager = CreateCredentials();
@@ -67,7 +67,7 @@ public sealed class FormationCallsTests
             .CreateConnector(RpcTrust.Unverified)
             .Connect("real:1", SwarmRoleNames.CertificateAuthority);
 
-        // This server has the key of the manager, so the recorded proof has the right root.
+        // This server has the manager's key, so the recorded proof is for the correct root.
         var recorder = new Middle(_manager.Current!.RootPem, new Formation.FormationClient(onward.Invoker));
         await using IAsyncDisposable listener = _host.Listen("recorder:1", [Formation.BindService(recorder)], _manager, _mailbox);
 

@@ -112,7 +112,7 @@ public sealed class JoinFuzzTests
                         await ca.NodeCertificateStatusAsync(NodeCertificateStatusRequest.Parser.ParseFrom(body));
                         break;
                     default:
-                        // Only a caller with a token reaches the code that reads the request for a certificate.
+                        // Only a caller with a token reaches the code that parses the certificate request.
                         string token = manager.Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker;
                         ByteString csr = ByteString.CopyFromUtf8(PemEncoding.WriteString("CERTIFICATE REQUEST", body));
                         string id = (
@@ -125,11 +125,11 @@ public sealed class JoinFuzzTests
             }
             catch (InvalidProtocolBufferException)
             {
-                // gRPC rejects such a message before the service gets it.
+                // gRPC rejects such a message before it reaches the service.
             }
             catch (RpcException e) when (e.StatusCode is not (StatusCode.Internal or StatusCode.Unknown or StatusCode.Unimplemented))
             {
-                // The manager has rejected the call.
+                // The manager rejected the call.
             }
         }
 

@@ -8,7 +8,7 @@ using Swarm.Client;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Runs three hosts with the same peers, with TLS and with directories.</summary>
+/// <summary>Runs three hosts with the same peer list, using TLS and state directories.</summary>
 [Level(TestLevel.Long)]
 public sealed class PeerHostsTests : IDisposable
 {
@@ -104,7 +104,7 @@ public sealed class PeerHostsTests : IDisposable
         static bool NamesTheOption(string text) => text.Contains("swarmctl cluster recover", StringComparison.Ordinal);
     }
 
-    // ManagerCountMachineTests shows with virtual time that the drained node is not promoted later either.
+    // ManagerCountMachineTests uses virtual time to verify that the drained node is not promoted later either.
     [Fact]
     public async Task Machine_IsRemoved_TheOthersContinueWithTheOldAndTheNewList()
     {
@@ -131,7 +131,7 @@ public sealed class PeerHostsTests : IDisposable
             await Task.WhenAll(second.StopAsync(cancel), third.StopAsync(cancel));
         }
 
-        // A deployment gives the new list to one node after the other.
+        // A deployment rolls out the new list one node at a time.
         foreach (string[] list in new[] { _peers, _peers[1..] })
         {
             using IHost second = Build(1, "second", _peers[1..]),
@@ -143,7 +143,7 @@ public sealed class PeerHostsTests : IDisposable
 
         async Task ContinuesAsync(SwarmNode[] nodes, string step)
         {
-            // Two managers survive no more failures than one. So one of them can give up its vote when it stops.
+            // Two managers tolerate no more failures than one, so either may give up its vote when it stops.
             await WaitAsync("both nodes are ready, and their managers vote", () =>
                 nodes.All(static n => n.Status.IsReady) && AreVoters([.. nodes.Where(static n => n.Role == NodeRole.Manager)])
             );

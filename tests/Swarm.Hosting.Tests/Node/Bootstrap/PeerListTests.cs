@@ -6,7 +6,7 @@ using Swarm.Hosting.Internal;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the options of peers, and how a node finds its own entry. No machine has an address of 192.0.2.0/24 (RFC 5737).</summary>
+/// <summary>Tests the peer options, and how a node finds its own entry. No machine has an address in 192.0.2.0/24 (RFC 5737).</summary>
 public sealed class PeerListTests
 {
     private static readonly EffectiveAddresses Defaults = EffectiveAddresses.Of(new SwarmNodeOptions());

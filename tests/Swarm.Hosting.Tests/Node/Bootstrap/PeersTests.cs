@@ -13,7 +13,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests nodes with the same peers and the same secret, also with mistakes in their options.</summary>
+/// <summary>Tests nodes that share a peer list and a secret, including misconfigured ones.</summary>
 public sealed class PeersTests : IDisposable
 {
     internal const string Secret = "0123456789abcdef0123456789abcdef";
@@ -264,7 +264,7 @@ public sealed class PeersTests : IDisposable
             Assert.DoesNotContain(_calls, call => gone.Contains(call.To));
         });
 
-    // A recovery can lose the join of a node. No manager then knows that it was removed.
+    // A recovery can lose the record that a node joined. No manager then knows that the node was removed.
     [Fact]
     public void EphemeralWorker_ThatTheManagersDoNotKnow_JoinsAgain() =>
         _world.Run(async () =>
@@ -279,7 +279,7 @@ public sealed class PeersTests : IDisposable
             await _world.WaitUntilAsync(() => worker.NodeId is { Length: > 0 } id && id != lost);
         });
 
-    // The only manager that is left can be one that has not received the log.
+    // The only remaining manager may be one that never received the log.
     [Fact]
     public void EphemeralHost_FindsAManagerButCannotJoin_SaysWhatToDoIfAllManagersAreLost() =>
         _world.Run(async () =>
@@ -420,7 +420,7 @@ public sealed class PeersTests : IDisposable
 
         Assert.NotEqual("", Assert.Single(nodes.Select(static n => n.ClusterId).Distinct()));
 
-        // The leader can already have promoted further peers.
+        // The leader may already have promoted more peers.
         Assert.Contains(nodes, static n => n.Role == NodeRole.Manager);
         Assert.InRange(nodes.Count(static n => n.Context.Membership.Founders > 0), 0, 1);
     }

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests nodes that were off while their certificates expired, or while the cluster changed its root certificate.</summary>
+/// <summary>Tests nodes that were offline while their certificates expired or the cluster rotated its root certificate.</summary>
 public sealed class CertificateRecoveryTests : IDisposable
 {
     private readonly NodeWorld _world = new();
@@ -120,7 +120,7 @@ public sealed class CertificateRecoveryTests : IDisposable
                 && !issued.Certificate_.Equals(used)
             );
 
-            // The worker opens a new session with the certificate that it has.
+            // The worker opens a new session with its existing certificate.
             await worker.StopAsync();
             worker = await _world.StartAsync(machineB);
             await _world.WaitUntilAsync("the worker is ready again", () => worker.Status.IsReady);
@@ -156,7 +156,7 @@ public sealed class CertificateRecoveryTests : IDisposable
             Assert.Equal(root, joined.Credentials.Current!.RootPem);
         });
 
-    // After a restart, each node would reject such a root as corrupt.
+    // Every node would reject such a root as corrupt after a restart.
     [Fact]
     public void Root_WithACorruptSignature_IsRejected() =>
         _world.Run(async () =>

@@ -8,7 +8,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests that certificates are renewed on request and after a time. Uses simulated time.</summary>
+/// <summary>Tests on-demand and scheduled certificate renewal, in simulated time.</summary>
 public sealed class CertificateRenewerTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
@@ -86,7 +86,7 @@ public sealed class CertificateRenewerTests
         );
         Assert.Equal(before.Pair.KeyPem, worker.Credentials.Current!.Pair.KeyPem);
 
-        // The simulated certificates ignore text after the certificate. So this root is a new one with the same key.
+        // Simulated certificates ignore trailing text, so this is a new root with the same key.
         ByteString root = ByteString.CopyFromUtf8(before.RootPem.ToStringUtf8() + "\n");
         ChangeRoot(cluster, root);
 

@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests that a node applies changes of its role and of the root certificate.</summary>
+/// <summary>Tests that a node applies role changes and root certificate changes.</summary>
 public sealed class IdentityChangeTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -35,7 +35,7 @@ public sealed class IdentityChangeTests
         }
     }
 
-    // The manager issues only certificates of a worker here, so the first promotion seems to be denied.
+    // The manager issues only worker certificates here, so the first promotion appears to be denied.
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>A wrong clock does no lasting harm: when it is right again, the nodes work without a command.</summary>
+/// <summary>A wrong clock does no lasting harm: once it is corrected, the nodes recover without intervention.</summary>
 public sealed class WrongClockTests : IDisposable
 {
     private readonly NodeWorld _world = new();

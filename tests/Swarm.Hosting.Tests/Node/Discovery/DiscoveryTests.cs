@@ -5,7 +5,6 @@ using Swarm.Core;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the discovery of managers.</summary>
 public sealed class DiscoveryTests
 {
     [Fact]

@@ -9,7 +9,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests how a node finds the managers that it does not know yet.</summary>
+/// <summary>Tests how a node finds managers that it does not know yet.</summary>
 public sealed class KnownManagersTests
 {
     [Fact]
@@ -29,7 +29,7 @@ public sealed class KnownManagersTests
         Assert.Equal(["timeout", "closed", "closed"], log.Lines.Select(static line => line.Split(": ")[^1]));
     }
 
-    // In a rollout, all managers that a new node has found can leave before its first session.
+    // During a rollout, all the managers that a new node has found may leave before its first session.
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 0)]

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests that a node discovers managers again after its manager has moved.</summary>
+/// <summary>Tests that a node repeats discovery after its manager moves.</summary>
 public sealed class RediscoveryTests : IDisposable
 {
     private const string OldAddress = "10.9.9.8:4242";
@@ -42,7 +42,7 @@ public sealed class RediscoveryTests : IDisposable
             Assert.Contains("the directory is closed", _world.History, StringComparison.Ordinal);
         });
 
-    // Returns the machine of a stopped worker that knows only old addresses of managers.
+    // Returns the machine of a stopped worker that knows only stale manager addresses.
     private async Task<SimulatedMachine> JoinWithWorkerAsync()
     {
         SwarmNode manager = await _world.StartAsync(_world.AddMachine("a"));
@@ -53,7 +53,7 @@ public sealed class RediscoveryTests : IDisposable
         return machine;
     }
 
-    // Simulates a client of another system, which fails with its own exceptions.
+    // Simulates a third-party client that throws its own exception types.
     private sealed class UnreliableDiscovery : IManagerDiscovery
     {
         private int _calls;

@@ -6,7 +6,7 @@ using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Introductions;
 
-/// <summary>Forwards real connections between several loopback addresses. macOS has only one.</summary>
+/// <summary>Forwards real connections between several loopback addresses. macOS has only one such address.</summary>
 [Needs(TestMachine.Linux)]
 public sealed class ForwardedConnectionsTests : IAsyncDisposable
 {
@@ -34,7 +34,7 @@ public sealed class ForwardedConnectionsTests : IAsyncDisposable
         _accepting = _connections.AcceptAsync(_listener);
     }
 
-    // Ends a call that hangs.
+    // Cancels a call that hangs.
     private static CancellationToken Cancel => new CancellationTokenSource(TestLimits.Hang).Token;
 
     public async ValueTask DisposeAsync()
@@ -81,7 +81,7 @@ public sealed class ForwardedConnectionsTests : IAsyncDisposable
     {
         _candidates = isKnown ? [Second] : null;
 
-        // The reset can arrive before the caller knows that it is connected. Then the connect call fails.
+        // The reset can arrive before the connect call returns, in which case that call fails.
         SocketException e = await Assert.ThrowsAsync<SocketException>(async () =>
         {
             using Socket caller = await ConnectAsync();

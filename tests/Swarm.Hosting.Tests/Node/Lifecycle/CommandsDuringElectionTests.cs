@@ -10,7 +10,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests that a change of the leader ends no operation of a client, and that each change is applied once.</summary>
+/// <summary>Tests that client operations survive a leader change, and that each change is applied exactly once.</summary>
 public sealed class CommandsDuringElectionTests
 {
     private const int Writes = 12;
@@ -46,7 +46,7 @@ public sealed class CommandsDuringElectionTests
             int before = CountWrites(leader.Committed);
             Task commands = world.Begin(() => WriteAsync(client));
 
-            // The write is in flight, or it is committed and its response is not sent yet.
+            // The write is either in flight, or committed with its response not yet sent.
             world.Until(() => CountWrites(leader.Committed) == before + step - 1);
             bool isCommitted = fault != Fault.StepDown && (step % 2 == 0) == callsLeader;
             world.Until(() => isCommitted ? CountWrites(leader.Committed) == before + step : !leader.Counters.IsIdle);
@@ -74,7 +74,8 @@ public sealed class CommandsDuringElectionTests
             SwarmClient client = Connect(world, callsLeader);
             var selector = new LogSelector { ServiceIds = { world.State.GetByName<Service>("count")!.Id } };
 
-            // With open connections, the old leader confirms the request within 20 ms. Otherwise the tail starts after the election.
+            // With connections already open, the old leader confirms the request within 20 ms. Otherwise the tail would start after the
+            // election.
             world.Await(world.Begin(() => client.Nodes.ListAsync(cancellationToken: Cancellation)));
             DateTimeOffset start = world.Loop.Now;
             var lines = new List<LogMessage>();
@@ -255,7 +256,7 @@ public sealed class CommandsDuringElectionTests
                 world.Kill(leader);
                 break;
             case Fault.Isolate:
-                // Clients and workers still reach it.
+                // Clients and workers can still reach it.
                 foreach (SimulatedMachine other in world.Machines.Where(n => n != leader && n.Node.Manager is not null))
                 {
                     world.Network.Cut(leader.Name, other.Name);

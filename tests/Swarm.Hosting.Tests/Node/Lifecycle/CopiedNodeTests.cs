@@ -6,7 +6,7 @@ using Swarm.Hosting.Tests.Claims;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Two machines start from the same disk image. They have no peers, so a person must correct it.</summary>
+/// <summary>Two machines start from the same disk image. No peers are configured, so an operator has to fix it.</summary>
 public sealed class CopiedNodeTests : IDisposable
 {
     private readonly NodeWorld _world = new();

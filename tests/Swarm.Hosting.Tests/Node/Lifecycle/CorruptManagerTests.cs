@@ -10,7 +10,9 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests managers with corrupt files or state. As with <c>swarmd</c>, nobody selects managers. Time is simulated.</summary>
+/// <summary>
+/// Tests managers with corrupt files or state, in simulated time. As with <c>swarmd</c>, managers are not selected automatically.
+/// </summary>
 public sealed class CorruptManagerTests : IDisposable
 {
     private const string Log = "/state/raft";
@@ -220,7 +222,7 @@ public sealed class CorruptManagerTests : IDisposable
     private void UntilHealthy() =>
         _world.Until(() => _world.Machines.TrueForAll(static host => host.Health.Status == HealthStatus.Healthy));
 
-    // Stores 20 requests while the third manager is off.
+    // Stores 20 jobs while the third manager is offline.
     private (SimulatedMachine, SimulatedMachine, SimulatedMachine) StoreOnTwo(out SimulatedDisk earlierOfSecond)
     {
         _world.Start().Call(0, static c => c.Mails.PauseAsync());

@@ -4,7 +4,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests how soon complete nodes replace the work of a killed node, and that other faults replace nothing. All times are simulated.</summary>
+/// <summary>Tests, in simulated time, how quickly a killed node's work fails over, and that other faults cause no failover.</summary>
 public sealed class FailoverTests
 {
     private static readonly TimeSpan Later = TimeSpan.FromSeconds(20);
@@ -31,7 +31,7 @@ public sealed class FailoverTests
         double untilLease = untilCopies + world.Until(() => world.Terms == 2);
         world.Loop.RunFor(Later);
 
-        // An election usually takes 0.1 s. If the votes are split, it takes up to 2 s longer.
+        // An election usually takes 0.1 s. A split vote adds up to 2 s.
         Assert.InRange(election, 0, 2.5);
         Assert.InRange(untilCopies, 1, 1.5);
         Assert.InRange(untilLease, LeaseTimes.Default.EndAfter.TotalSeconds, 6.2);
@@ -44,7 +44,7 @@ public sealed class FailoverTests
     {
         using var world = new FailoverWorld(seed, workers: 3);
 
-        // All nodes have joined through the leader. Now they select other managers.
+        // All nodes joined through the leader. This makes them pick other managers.
         ResetAllConnections(world);
         world.Loop.RunFor(TimeSpan.FromSeconds(2));
         string? used = world.Machines.Skip(3).Select(static n => n.Node.Status.SessionManager).First(a => a != world.Leader.Endpoint);
@@ -56,7 +56,7 @@ public sealed class FailoverTests
         Assert.Equal((12, 14), (world.Workload.Running.Count, world.Workload.Started));
     }
 
-    // A paused leader also causes a change of leader. A node stops its leader-only work if the managers do not respond for 4 s.
+    // Pausing the leader also causes a leader change. A node stops its leader-only work if the managers do not respond for 4 s.
     [Theory]
     [InlineData(0, 3, 1UL)]
     [InlineData(0, 3, 2UL)]

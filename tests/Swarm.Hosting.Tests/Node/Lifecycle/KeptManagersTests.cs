@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Runs complete nodes with the option <see cref="NodeClusterOptions.Managers"/> in simulated time. No operator changes a role.</summary>
+/// <summary>Runs full nodes with <see cref="NodeClusterOptions.Managers"/> in simulated time. No operator changes any roles.</summary>
 public sealed class KeptManagersTests
 {
     [Fact]
@@ -42,7 +42,7 @@ public sealed class KeptManagersTests
         TimeSpan time = cluster.RunUntil(() => spare.Node.Manager is not null);
         Assert.InRange(time, TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(6));
 
-        // The old manager returns with its log and the certificate of a manager.
+        // The old manager returns with its log and its manager certificate.
         lost.Role = NodeRole.Worker;
         spare.Role = NodeRole.Manager;
         cluster.Settle(TimeSpan.FromSeconds(10));
@@ -84,7 +84,7 @@ public sealed class KeptManagersTests
         Assert.Equal(1, Count(cluster, "enough nodes for 1 of 3 managers"));
     }
 
-    // Afterwards, Settle expects the roles that the leader has selected.
+    // From here on, Settle expects the roles that the leader chose.
     private static SimulatedManagers Start(int nodes)
     {
         var cluster = new SimulatedManagers(seed: 1, nodes, keepsLogs: true);

@@ -7,7 +7,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the decisions about the manager part of a node, without a node.</summary>
+/// <summary>Tests manager lifecycle decisions, without a node.</summary>
 public sealed class ManagerLifecycleMachineTests
 {
     private const int NoSpace = 28;

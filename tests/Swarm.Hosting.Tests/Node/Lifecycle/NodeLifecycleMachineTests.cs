@@ -15,7 +15,7 @@ public sealed class NodeLifecycleMachineTests
     private readonly NodeLifecycleMachine _machine = new(StartTimeout);
     private DateTimeOffset _now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    // A manager part starts from its own log, so its start does not show that the other managers accept the node.
+    // A manager starts from its own log, so a successful start does not prove that the other managers accept the node.
     [Fact]
     public void RemovedNode_RejectedWhileItsManagerStarts_IsReportedOnce()
     {

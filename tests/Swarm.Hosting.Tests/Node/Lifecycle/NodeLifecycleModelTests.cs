@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests the node lifecycle with random orders of calls, failures, restarts, and decisions of the managers.</summary>
+/// <summary>Tests the node lifecycle with random sequences of calls, failures, restarts and manager decisions.</summary>
 public sealed class NodeLifecycleModelTests
 {
     private const int Orders = 20_000;

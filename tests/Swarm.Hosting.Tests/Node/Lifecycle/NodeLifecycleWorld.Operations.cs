@@ -4,7 +4,7 @@ using Swarm.Hosting.Lifecycle;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <content>The operations that the state machine requests, and how they end.</content>
+/// <content>The operations that the state machine requests, and their outcomes.</content>
 internal sealed partial class NodeLifecycleWorld
 {
     private void Execute(NodeLifecycleOutput output)
@@ -96,7 +96,7 @@ internal sealed partial class NodeLifecycleWorld
         }
     }
 
-    // The operations end in a random order.
+    // Operations complete in random order.
     private void EndOperation()
     {
         if (_results.Count > 0)
@@ -111,7 +111,7 @@ internal sealed partial class NodeLifecycleWorld
         }
     }
 
-    // Changes the world as the operation did, and returns its result. Null if the operation continues.
+    // Applies the operation's effects to the world. Returns its result, or null if it is still running.
     private NodeLifecycleInput? End(NodeLifecycleInput result, bool fails)
     {
         switch (result)
@@ -161,7 +161,7 @@ internal sealed partial class NodeLifecycleWorld
         {
             if (_isNewCluster)
             {
-                // A new cluster that fails leaves nothing. A canceled start can leave a complete cluster.
+                // Failed cluster creation leaves nothing behind, but a canceled start can leave a complete cluster.
                 bool isSaved = _isStartCancelled && _random.Next(2) == 0;
                 _certificate = isSaved ? _certificate : null;
                 _hasData = isSaved;
@@ -177,7 +177,7 @@ internal sealed partial class NodeLifecycleWorld
 
         if (_hasData && !_isMember)
         {
-            // The manager part waits for a leader that never responds. Only a cancellation ends this.
+            // The manager is waiting for a leader that never responds. Only cancellation unblocks it.
             _waitsForLeader = true;
             return null;
         }
@@ -190,7 +190,7 @@ internal sealed partial class NodeLifecycleWorld
 
         if (!_hasData && !_isNewCluster)
         {
-            // The other managers accept this manager. It then receives the cluster state.
+            // The other managers accept this manager, which then receives the cluster state.
             _hasData = true;
             _isMember = true;
             _results.Add(new NodeLifecycleInput.ManagerStarted());

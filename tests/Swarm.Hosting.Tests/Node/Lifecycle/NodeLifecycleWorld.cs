@@ -8,8 +8,8 @@ using Swarm.Raft.Storage;
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// A small model of the world around one node: its disk, its parts, its managers and its user. It executes the outputs of the state
-/// machine, and everything takes a random time. It fails if the state machine requests something impossible.
+/// A small model of one node's environment: its disk, components, managers and user. It executes the state machine's outputs with random
+/// delays, and fails if the state machine requests something impossible.
 /// </summary>
 internal sealed partial class NodeLifecycleWorld(ulong seed)
 {
@@ -22,15 +22,15 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
     private NodeLifecycleMachine _machine = Create();
     private DateTimeOffset _now = DateTimeOffset.UnixEpoch;
 
-    // The disk of the node. It survives a restart.
+    // The node's disk, which survives restarts.
     private NodeRole? _certificate;
     private bool _hasData;
 
-    // The decisions of the managers.
+    // What the managers have decided.
     private NodeRole _role;
     private bool _isMember;
 
-    // The parts of the node.
+    // The node's components.
     private PartState _agent;
     private PartState _manager;
     private bool _isNewCluster;
@@ -43,7 +43,9 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
 
     private bool HasLostMembership => _manager is PartState.Starting or PartState.On && _hasData && !_isMember;
 
-    /// <summary>Does one random thing: an operation ends, time passes, the user calls, or the managers decide something.</summary>
+    /// <summary>
+    /// Takes one random step: an operation completes, time passes, the user makes a call, or the managers make a decision.
+    /// </summary>
     public void StepRandomly()
     {
         switch (_random.Next(17))
@@ -96,7 +98,7 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
         }
     }
 
-    /// <summary>Ends all faults, starts a stopped node again, and runs until the node is idle.</summary>
+    /// <summary>Clears all faults, restarts the node if it is stopped, and runs until it is idle.</summary>
     public void Settle()
     {
         _hasFaults = false;
@@ -109,7 +111,7 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
             }
             else if (_agent == PartState.On && _certificate != _role)
             {
-                // The agent receives the role of the node, and the node renews its certificate.
+                // The agent receives the node's role, and the node renews its certificate.
                 _results.Add(new NodeLifecycleInput.CertificateRenewed(_role));
             }
             else if (HasLostMembership)
@@ -135,7 +137,7 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
         throw new InvalidOperationException(Describe("the node never becomes idle"));
     }
 
-    /// <summary>Checks that the node is as its user and its managers requested last.</summary>
+    /// <summary>Checks that the node is in the state that its user and managers last requested.</summary>
     public void Check()
     {
         bool isIn = _certificate is not null;
@@ -148,13 +150,13 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
 
     private static NodeLifecycleMachine Create() => new(TimeSpan.FromSeconds(60));
 
-    // The process ends without a stop, and starts again with the same disk.
+    // The process crashes and restarts with the same disk.
     private void Restart()
     {
         Log("restart");
         if (_isNewCluster)
         {
-            // The manager part saves the identity of a new cluster.
+            // For a new cluster, it is the manager that saves the identity.
             _certificate = null;
         }
 
@@ -202,7 +204,7 @@ internal sealed partial class NodeLifecycleWorld(ulong seed)
 
     private string Describe(string problem) => $"seed {seed}: {problem}\n{string.Join('\n', _trace)}";
 
-    // Formats the entries only if a test fails.
+    // Entries are formatted only if a test fails.
     private void Log(object entry)
     {
         _trace.Enqueue(entry);

@@ -90,7 +90,7 @@ public sealed class ServedNodesTests
         cluster.Start();
         cluster.Promote(cluster.Machines.Take(3));
 
-        // Until now, all nodes use the first manager.
+        // So far, all nodes have used the first manager.
         foreach (SimulatedNode worker in cluster.Machines.Skip(3))
         {
             cluster.Restart(worker, isNoticed: true);

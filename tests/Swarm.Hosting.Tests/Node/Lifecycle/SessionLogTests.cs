@@ -29,7 +29,7 @@ public sealed class SessionLogTests
         });
     }
 
-    // A removed manager of SwarmKit returns the rejection that was meant for itself.
+    // A removed SwarmKit manager passes on the rejection that it received itself.
     [Fact]
     public void Manager_SaysThatAnotherNodeWasRemoved_TheWorkerTriesAgain()
     {

@@ -8,7 +8,9 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests a node that leaves its cluster and enters another one in the same process, and a node that waits for calls.</summary>
+/// <summary>
+/// Tests a node that leaves one cluster and joins another in the same process, and a node that waits to be told what to do.
+/// </summary>
 public sealed class SeveralClustersTests : IDisposable
 {
     private readonly NodeWorld _world = new();
@@ -75,7 +77,7 @@ public sealed class SeveralClustersTests : IDisposable
             Assert.Empty(machine.Directory.ManagerFiles);
         });
 
-    // The next cluster does not know the containers of the previous one.
+    // The next cluster knows nothing about the previous cluster's containers.
     [Fact]
     public void Leave_RemovesTheWorkOfAllTasks_EvenIfAnExecutorFails() =>
         _world.Run(async () =>

@@ -10,7 +10,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests the volume warning, backup and recovery of a single host. All times are simulated.</summary>
+/// <summary>Tests a single host's volume warning, backup and recovery, in simulated time.</summary>
 public sealed class SingleHostStateTests : IDisposable
 {
     private const string Log = "/state/raft";
@@ -233,7 +233,7 @@ public sealed class SingleHostStateTests : IDisposable
 
     private void Recover(string? point) => Start(options => options.Recovery.ForceNewClusterFrom = point);
 
-    // Returns the recovery point that the error offers.
+    // Returns the recovery point that the error suggests.
     private string FailToStart(string? point = null)
     {
         string message = Assert.ThrowsAny<SwarmException>(() => Recover(point)).Message;

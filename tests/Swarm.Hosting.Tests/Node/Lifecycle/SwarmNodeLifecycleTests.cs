@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the start, failed starts, the stop and restarts of a node.</summary>
+/// <summary>Tests node startup, startup failures, shutdown and restarts.</summary>
 public sealed class SwarmNodeLifecycleTests : IDisposable
 {
     private readonly NodeWorld _world = new();

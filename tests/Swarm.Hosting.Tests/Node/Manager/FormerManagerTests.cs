@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>The services of the consensus must reject a former manager, but accept a new one that a member does not know yet.</summary>
+/// <summary>The Raft services must reject a former manager, but accept a new one that the receiving member does not know yet.</summary>
 public sealed class FormerManagerTests : IDisposable
 {
     private const ulong UnknownMember = 77;
@@ -77,7 +77,7 @@ public sealed class FormerManagerTests : IDisposable
         Marshaller<byte[]> bytes = Marshallers.Create(static (byte[] value) => value, static value => value);
         var method = new Method<byte[], byte[]>(MethodType.Unary, "docker.swarmkit.v1.Raft", "ProcessRaftMessage", bytes, bytes);
 
-        // The field message, with the type MsgHeartbeat and the sender.
+        // Encodes the "message" field, with type MsgHeartbeat and the sender.
         await connection.Invoker.AsyncUnaryCall(method, null, default, [0x0a, 4, 0x08, 8, 0x18, (byte)UnknownMember]);
     }
 }

@@ -9,7 +9,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the calls of a program to the manager in its own process.</summary>
+/// <summary>Tests in-process calls from an application to its manager.</summary>
 public sealed class LocalCallTests : IDisposable
 {
     private readonly NodeWorld _world = new();
@@ -66,7 +66,7 @@ public sealed class LocalCallTests : IDisposable
             Assert.Equal(sent, Stored(node).Spec);
         });
 
-    // The other managers parse the bytes of the log. The leader must have the same object.
+    // The other managers parse the object from the log, and the leader must end up with an identical one.
     [Fact]
     public void RequestOfTheHost_WithBrokenTextAndSharedBuffer_IsStoredAsParsed() =>
         _world.Run(async () =>

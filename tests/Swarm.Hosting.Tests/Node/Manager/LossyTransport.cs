@@ -6,8 +6,8 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>A transport that loses the responses to some requests. The managers still execute the requests.</summary>
-/// <param name="isLost">Gets whether the response to a request is lost.</param>
+/// <summary>A transport that drops the responses to some requests. The managers still execute those requests.</summary>
+/// <param name="isLost">Decides whether to drop the response to a request.</param>
 internal sealed class LossyTransport(INodeTransport inner, Func<object, bool> isLost) : INodeTransport
 {
     public IRpcConnector CreateConnector(RpcTrust trust) => new LossyConnector(inner.CreateConnector(trust), isLost);

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests managers that join, but do not receive the response of the leader at first.</summary>
+/// <summary>Tests joining managers that initially miss the leader's response.</summary>
 public sealed class LostJoinResponseTests : IDisposable
 {
     private readonly NodeWorld _world = new();

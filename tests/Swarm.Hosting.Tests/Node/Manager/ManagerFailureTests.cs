@@ -4,7 +4,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests managers whose log fails: the disk is full, or the disk lost entries.</summary>
+/// <summary>Tests managers whose log fails because the disk is full or has lost entries.</summary>
 public sealed class ManagerFailureTests : IDisposable
 {
     private const int NoSpace = 28;

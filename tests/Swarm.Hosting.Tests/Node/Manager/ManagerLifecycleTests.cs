@@ -11,7 +11,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests managers that are added, removed, added again, interrupted while they join, or have disk errors.</summary>
+/// <summary>Tests managers that are added, removed, re-added, interrupted while joining, or hit by disk errors.</summary>
 public sealed class ManagerLifecycleTests : IDisposable
 {
     private const int NoSpace = 28;
@@ -81,7 +81,7 @@ public sealed class ManagerLifecycleTests : IDisposable
 
             await _world.JoinAsync(machineB, a, machineA, NodeRole.Manager);
 
-            // If the new manager crashed now without the response, the first manager could never get a majority again.
+            // If the new manager crashed now, without the response, the first manager could never regain quorum.
             Assert.True(Assert.Single(stops));
         });
 
@@ -95,7 +95,7 @@ public sealed class ManagerLifecycleTests : IDisposable
             SwarmNode[] nodes = await _world.StartAsync(machineA, machineB);
             string token = nodes[0].Manager!.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Manager;
 
-            // Machines behind NAT often have the same address. Here, C uses the address of B.
+            // Machines behind NAT often share an address. Here, C uses B's address.
             SwarmNode c = _world.Node(machineC, o =>
             {
                 o.Cluster.JoinAddress = machineA.Endpoint;
@@ -122,14 +122,14 @@ public sealed class ManagerLifecycleTests : IDisposable
             e = await Assert.ThrowsAsync<SwarmException>(() => d.StartAsync(TestContext.Current.CancellationToken));
             Assert.Contains("--advertise-remote-api", e.Message, StringComparison.Ordinal);
 
-            // C and D exist in the cluster as nodes, but they never ran.
+            // C and D are registered as nodes, but never ran.
             foreach (string id in new[] { c.NodeId, d.NodeId })
             {
                 await nodes[0].Client.Nodes.RemoveAsync(id, cancellationToken: TestContext.Current.CancellationToken);
             }
         });
 
-    // The managers wait longer for a node that restarts. Its own manager cannot do this.
+    // Managers give a restarting node extra time, but the node's own manager cannot do that.
     [Fact]
     public void LeaderStops_LeavesItsTasks_TheNextLeaderKnowsThatItRestarts() =>
         _world.Run(async () =>
@@ -147,7 +147,7 @@ public sealed class ManagerLifecycleTests : IDisposable
             await _world.WaitUntilAsync("a has a session with itself", () => a.Status.SessionManager == machineA.Endpoint);
             string id = a.NodeId;
 
-            // The application can decide this when it stops.
+            // The application can make this choice at shutdown.
             a.StopsTasksOnShutdown = false;
             await a.StopAsync();
 
@@ -179,7 +179,7 @@ public sealed class ManagerLifecycleTests : IDisposable
                 alone.Manager!.Writer.IsLeading && alone.Manager.ManagerStatuses.Members.Count == 1
             );
 
-            // Each other manager must connect to this manager once: the leader sends entries to it, and an election requests its vote.
+            // Each of the other managers must connect to this one once, either to send entries as leader or to request its vote.
             foreach (SwarmNode node in nodes[1..])
             {
                 SwarmNode leader = nodes[1..].Single(n => n.Manager!.Writer.IsLeading);
@@ -209,7 +209,7 @@ public sealed class ManagerLifecycleTests : IDisposable
             machine.Directory.Manager.Remove();
             machine.Endpoint = newAddress.Length > 0 ? newAddress : machine.Endpoint;
 
-            // With its old Raft id, this member could vote twice in the same term and lose entries that it acknowledged.
+            // With its old Raft ID, this member could vote twice in the same term and lose entries that it acknowledged.
             SwarmNode back = await _world.StartAsync(machine);
 
             await _world.WaitUntilAsync("it is another member", () => NodeWorld.MemberOf(back, other) is { } now && now.RaftId != before);
@@ -254,7 +254,7 @@ public sealed class ManagerLifecycleTests : IDisposable
             SwarmNode b = await _world.JoinAsync(machineB, a, machineA, NodeRole.Worker);
             await b.DisposeAsync();
 
-            // The node was promoted and joined the managers. They removed it again before it received anything from them.
+            // The node was promoted and joined the managers, but they removed it before it received anything from them.
             RootCA root = a.Manager!.Writer.Committed.All<Cluster>().Single().RootCa;
             var ca = new ClusterCa(TestIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
             machineB.Directory.Identity.Save(
@@ -560,7 +560,7 @@ public sealed class ManagerLifecycleTests : IDisposable
         return NodeWorld.MemberOf(node, leader)!.RaftId;
     }
 
-    /// <summary>Calls an action each time that a server starts to stop.</summary>
+    /// <summary>Invokes a callback whenever a server begins to stop.</summary>
     private sealed class ObservedTransport(INodeTransport inner, Action stopping) : INodeTransport
     {
         public IRpcConnector CreateConnector(RpcTrust trust) => inner.CreateConnector(trust);

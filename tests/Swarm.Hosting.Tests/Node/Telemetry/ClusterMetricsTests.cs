@@ -7,14 +7,14 @@ using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the metrics of nodes and of their cluster.</summary>
+/// <summary>Tests node and cluster metrics.</summary>
 public sealed class ClusterMetricsTests : IDisposable
 {
     private readonly NodeWorld _world = new();
 
     public void Dispose() => _world.Dispose();
 
-    /// <summary>The first node of each test has the same id, and the tests of other classes run at the same time.</summary>
+    /// <summary>The first node has the same ID in every test, and other test classes run in parallel.</summary>
     [Fact]
     public void Read_NodeOfAnotherTestHasTheSameId_IgnoresIt() =>
         _world.Run(async () =>

@@ -15,7 +15,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Counts the spans of a cluster without work. A listener receives the activities of the whole process.</summary>
+/// <summary>Counts the spans of an idle cluster. A listener receives activities from the whole process.</summary>
 [Collection(nameof(WholeProcess))]
 public sealed class IdleSpanTests : IDisposable
 {
@@ -40,11 +40,11 @@ public sealed class IdleSpanTests : IDisposable
         Assert.Contains($"{SwarmTelemetry.Hosting}: send", _spans);
     }
 
-    // A simulation has no web server and no HTTP client.
+    // Simulations have no web server or HTTP client.
     [Fact]
     public async Task Workers_JoinAndIdleOverTls_AddNoSpanOfAspNetHttpClientOrGrpc()
     {
-        // The start of a node is a trace of this source.
+        // This source traces node startup.
         using ActivityListener listener = Listen(static source => source != SwarmTelemetry.Hosting);
         using IHost manager = await StartAsync("manager", join: null);
         using IHost first = await StartAsync("first", manager.Services.GetRequiredService<SwarmNode>());
@@ -66,10 +66,10 @@ public sealed class IdleSpanTests : IDisposable
     {
         var listener = new ActivityListener
         {
-            // OpenTelemetry does not collect the experimental sources of .NET, such as that of sockets.
+            // OpenTelemetry does not collect .NET's experimental sources, such as the one for sockets.
             ShouldListenTo = source => isWanted(source.Name) && !source.Name.StartsWith("Experimental.", StringComparison.Ordinal),
 
-            // As the default sampler of OpenTelemetry.
+            // Mimics OpenTelemetry's default sampler.
             Sample = static (ref options) =>
                 options.Parent == default || options.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
                     ? ActivitySamplingResult.AllDataAndRecorded
@@ -105,7 +105,7 @@ public sealed class IdleSpanTests : IDisposable
         return host;
     }
 
-    /// <summary>The real transport. It reports the request of each unary call.</summary>
+    /// <summary>Wraps the real transport, and reports the request of each unary call.</summary>
     private sealed class ObservedTransport(Action<object> onCall) : Interceptor, INodeTransport
     {
         private readonly KestrelNodeTransport _inner = new();

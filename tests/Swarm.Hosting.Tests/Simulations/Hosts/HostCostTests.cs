@@ -8,15 +8,15 @@ using Swarm.Jobs;
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>
-/// Counts the costs that do not depend on the machine, for complete hosts in a simulation. So nobody makes them slower without notice.
-/// The limits for bytes are about 1.5 times the measured costs. If a change is worth its costs, raise its limit.
+/// Guards against performance regressions by counting the machine-independent costs of simulated hosts. The byte limits are about 1.5 times
+/// the measured values. If a change is worth its cost, raise the limit.
 /// </summary>
 [Slow]
 public sealed class HostCostTests
 {
     private const int Repeats = 100;
 
-    // Without optimizations, each call of an async method allocates.
+    // In unoptimized builds, every async method call allocates.
 #if DEBUG
     private const int BytesFactor = 2;
 #else
@@ -111,7 +111,7 @@ public sealed class HostCostTests
 
     private static void AssertCosts(Costs max, int hosts, Action<ClaimWorld> work, Action<ClaimWorld>? prepare = null)
     {
-        // The first run of a process also creates all static objects.
+        // The first run in a process also initializes static state.
         Measure(hosts, work, prepare);
         Costs costs = Measure(hosts, work, prepare);
 
@@ -127,7 +127,7 @@ public sealed class HostCostTests
     {
         using var world = new ClaimWorld();
 
-        // So the network needs no timers.
+        // Without delays, the network needs no timers.
         world.Network.Options.MinDelay = TimeSpan.Zero;
         world.Network.Options.MaxDelay = TimeSpan.Zero;
         world.Application = static node =>

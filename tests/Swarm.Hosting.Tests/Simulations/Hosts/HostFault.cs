@@ -5,7 +5,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 
 internal enum HostFaultKind
 {
-    /// <summary>The program stops in an orderly way, and starts again.</summary>
+    /// <summary>The application shuts down gracefully and restarts.</summary>
     Restart,
     Crash,
 
@@ -18,7 +18,7 @@ internal enum HostFaultKind
     /// <summary>The clock is wrong until the next <see cref="Heal"/>.</summary>
     SetClock,
 
-    /// <summary>The program starts with a wrong clock.</summary>
+    /// <summary>The application starts with a wrong clock.</summary>
     StartWithWrongClock,
 
     /// <summary>The machine stays off until the cluster has replaced its manager.</summary>
@@ -30,57 +30,60 @@ internal enum HostFaultKind
     /// <summary>The machine returns with a directory whose node the cluster has replaced.</summary>
     RestoreReplacedDirectory,
 
-    /// <summary>All faults end.</summary>
+    /// <summary>All faults are cleared.</summary>
     Heal,
 
-    /// <summary>The application blocks all threads of its pool for some time. The dedicated threads keep running.</summary>
+    /// <summary>The application blocks all thread pool threads for a while. The dedicated threads keep running.</summary>
     BlockPool,
 
-    /// <summary>Each piece of work waits for the thread pool, until the next <see cref="Heal"/>.</summary>
+    /// <summary>Every work item is delayed in the thread pool until the next <see cref="Heal"/>.</summary>
     SlowPool,
 
-    /// <summary>Each write of the process is slow or stalls, until the next <see cref="Heal"/>.</summary>
+    /// <summary>The process's disk writes are slow or stalled until the next <see cref="Heal"/>.</summary>
     SlowDisk,
 
-    // The following faults happen to a cluster without other faults, and have rules of their own.
+    // The following faults are injected into an otherwise healthy cluster, and have their own invariants.
 
-    /// <summary>The pools of all hosts are blocked for a minute. Nothing happens to the cluster.</summary>
+    /// <summary>Every host's thread pool is blocked for a minute. The cluster is unaffected.</summary>
     BlockAllPools,
 
-    /// <summary>The leader is killed while the pools of all hosts are blocked. The others elect a leader, and keep their leases.</summary>
+    /// <summary>The leader is killed while every host's thread pool is blocked. The others elect a leader and keep their leases.</summary>
     KillLeaderOfBlockedPools,
 
-    /// <summary>The disk of the leader is slow or stalls. Another manager leads, and jobs continue.</summary>
+    /// <summary>The leader's disk is slow or stalled. Another manager takes over, and jobs keep running.</summary>
     SlowLeaderDisk,
 
-    /// <summary>All disks are slow. Nobody is elected, and nobody loses a lease.</summary>
+    /// <summary>All disks are slow. There is no election, and no lease is lost.</summary>
     SlowAllDisks,
 
-    /// <summary>All hosts lose their leases, and have little CPU for the start of many keys. Nobody loses a second lease.</summary>
+    /// <summary>All hosts lose their leases, then start many keys with little CPU. No host loses its lease a second time.</summary>
     OutageWithLittleCpu,
 
-    /// <summary>A job ends each process that runs it. It fails, and the quorum returns. With volumes, the next faults happen meanwhile.</summary>
+    /// <summary>
+    /// A job crashes every process that runs it. The job fails, and quorum is restored. With volumes, the next faults may overlap with this
+    /// one.
+    /// </summary>
     PoisonJob,
 
-    /// <summary>A key crashes each process that runs it. It alone is quarantined, and the cluster keeps its state.</summary>
+    /// <summary>A key crashes every process that runs it. Only that key is quarantined, and the cluster keeps its state.</summary>
     PoisonKey,
 
-    /// <summary>The same for leader-only work.</summary>
+    /// <summary>Like the previous fault, but for leader-only work.</summary>
     PoisonLeader,
 
-    /// <summary>The network fails or all hosts pause, while a long job runs. It does not start again.</summary>
+    /// <summary>The network fails or all hosts pause during a long-running job. The job is not restarted.</summary>
     OutageBesideLongJob,
 
-    /// <summary>One job fills its queue. The callers get an error, the hosts warn, and the other work continues.</summary>
+    /// <summary>One job kind fills its queue. Callers get an error, the hosts warn, and other work keeps running.</summary>
     FillQueue,
 
     /// <summary>
-    /// One file of a manager is corrupt. Often, a second manager is behind, and the third one is off for a while.
-    /// Nothing that was acknowledged is lost.
+    /// One of a manager's files is corrupt. Often a second manager is lagging, and the third is offline for a while. No acknowledged write
+    /// is lost.
     /// </summary>
     CorruptFile,
 
-    /// <summary>The network has a <see cref="GrayFault"/>. Healthy hosts keep their leases, their jobs finish, and they hear each other.</summary>
+    /// <summary>The network has a <see cref="GrayFault"/>. Healthy hosts keep their leases, finish jobs and hear each other.</summary>
     GrayNetwork,
 }
 
@@ -93,12 +96,12 @@ internal enum HostFaultGroup
     Network,
 }
 
-/// <summary>A fault of <see cref="SimulatedHosts"/>.</summary>
-/// <param name="Kind">The kind of the fault.</param>
+/// <summary>A fault to inject into <see cref="SimulatedHosts"/>.</summary>
+/// <param name="Kind">The kind of fault.</param>
 /// <param name="Host">The index of the machine.</param>
 /// <param name="Other">The index of another machine.</param>
-/// <param name="Length">The length of a pause or of a delay.</param>
-/// <param name="ClockOffset">The error of a clock.</param>
+/// <param name="Length">The duration of a pause or delay.</param>
+/// <param name="ClockOffset">The clock skew.</param>
 /// <param name="Wait">The simulated time until the next fault.</param>
 internal sealed record HostFault(
     HostFaultKind Kind,
@@ -148,7 +151,7 @@ internal sealed record HostFault(
         TimeSpan.FromDays(3_000),
     ];
 
-    // Draws all numbers for each fault. So a change of one kind does not change the other faults.
+    // Draws every random number for every fault, so that changing one kind does not affect the other faults.
     public static HostFault Create(SeededRandom random, int hosts, HostFaultGroup group)
     {
         HostFaultKind[] kinds = group switch
@@ -165,7 +168,7 @@ internal sealed record HostFault(
         TimeSpan length = random.NextTimeSpan(TimeSpan.FromMilliseconds(1), TimeSpan.FromSeconds(random.Next(2) == 0 ? 4 : 60));
         TimeSpan offset = ClockOffsets[random.Next(ClockOffsets.Length)];
 
-        // Many faults need two events at almost the same time.
+        // Many bugs appear only when two events nearly coincide.
         TimeSpan longest = random.Next(3) == 0 ? TimeSpan.FromMilliseconds(500) : TimeSpan.FromSeconds(50);
         return new HostFault(
             kind,

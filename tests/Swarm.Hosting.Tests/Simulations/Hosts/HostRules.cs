@@ -11,14 +11,14 @@ using Swarm.Store;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>What <see cref="SimulatedHosts"/> promise: at all times, and after the faults have ended.</summary>
+/// <summary>The invariants of <see cref="SimulatedHosts"/>: those that always hold, and those that hold once the faults are over.</summary>
 /// <param name="managers">The number of managers that the cluster must have.</param>
 internal sealed class HostRules(SimulatedHosts hosts, int managers)
 {
-    // An election, the check of the new leader, and a heartbeat of a worker with its timeout.
+    // Covers an election, the new leader's check, and a worker heartbeat with its timeout.
     private static readonly TimeSpan DetectionTime = TimeSpan.FromSeconds(40);
 
-    // Let's Encrypt issues five certificates for the same name in a week.
+    // Let's Encrypt issues at most five certificates per week for the same name.
     private const int MaxCertificates = 5;
 
     private readonly ScheduleRules _service = new(run => hosts.Application.CompletedRuns.Contains(run.Run));
@@ -32,8 +32,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
     private DateTimeOffset Now => hosts.Loop.Now;
 
-    /// <summary>Checks the rules that hold at all times.</summary>
-    /// <exception cref="InvariantViolationException">A rule does not hold.</exception>
+    /// <summary>Checks the invariants that must always hold.</summary>
+    /// <exception cref="InvariantViolationException">An invariant is violated.</exception>
     public void Observe()
     {
         ObserveManagers();
@@ -52,8 +52,8 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         }
     }
 
-    /// <summary>Finds a rule that does not hold yet, although the faults have ended.</summary>
-    /// <param name="faultsEnded">If set, an occurrence after it must have run.</param>
+    /// <summary>Finds an invariant that does not hold yet, even though the faults are over.</summary>
+    /// <param name="faultsEnded">If set, an occurrence after this time must have run.</param>
     public string? FindProblem(DateTimeOffset? faultsEnded)
     {
         if (
@@ -105,7 +105,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"the claims do not fit into the memory of {small.Name}"
             : null;
 
-    // The leader removes a node without a volume after a short silence, and then detaches its cluster volumes.
+    // The leader removes an ephemeral node after a short silence, and then detaches its cluster volumes.
     private string? FindStorageViolation() => hosts is { HasVolumes: true, Storage.Violations: [var first, ..] } ? first : null;
 
     private string? FindRepeatedToken() =>
@@ -113,10 +113,12 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ? $"two copies of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
             : null;
 
-    /// <summary>Notes which managers vote, and which work. Between two checks, a process can start, replace a voter, and end.</summary>
+    /// <summary>
+    /// Records which managers vote and which are working. Between two checks, a process can start, replace a voter and exit.
+    /// </summary>
     public void ObserveManagers()
     {
-        // A paused manager can still believe that it is the leader.
+        // A paused manager may still believe that it is the leader.
         if (hosts.FindLeader() is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
@@ -168,7 +170,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
         foreach (HostMachine machine in hosts.Machines)
         {
-            // Without a label, the others use the source of its session.
+            // Without the label, other nodes use the source address of its session.
             string? advertised = machine == hosts.NonVoter ? null : machine.Address.ToString();
             Node? stored = leader.Writer.Committed.Get<Node>(machine.Node.NodeId);
             if (

@@ -3,7 +3,9 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>Runs faults in <see cref="SimulatedHosts"/>. When they have ended, all <see cref="HostRules"/> must hold without a command.</summary>
+/// <summary>
+/// Injects faults into <see cref="SimulatedHosts"/>. Afterward, all <see cref="HostRules"/> must hold without operator intervention.
+/// </summary>
 internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
 {
     private const int Faults = 8;
@@ -13,7 +15,7 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
     private const int NetworkFaults = 1;
     private const ulong FaultStream = 1;
 
-    // The faults of the load, of jobs, of disks and of the network have the last numbers, and happen between the others.
+    // Load, job, disk and network faults have the highest indexes, and are interleaved with the others.
     public HostScenario(ulong seed)
         : this(seed, [14, 0, 8, 1, 11, 2, 3, 9, 4, 13, 5, 10, 12, 6, 7]) { }
 
@@ -34,7 +36,7 @@ internal sealed record HostScenario(ulong Seed, IReadOnlyList<int> Kept) : Scena
             }
         });
 
-    /// <summary>Starts the hosts, runs faults, and waits until all rules hold.</summary>
+    /// <summary>Starts the hosts, injects faults, and waits until all invariants hold.</summary>
     public static SimulatedResult Run(ulong seed, bool keepsLogs, Action<SimulatedHosts> faults)
     {
         using var hosts = new SimulatedHosts(seed, keepsLogs);

@@ -4,11 +4,11 @@ using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>Checks a schedule for each minute: no occurrence runs twice, and each one has run or was reported.</summary>
-/// <param name="hasCompleted">Gets whether the code of a run has really completed.</param>
+/// <summary>Checks a schedule that is due every minute: no occurrence runs twice, and each one either ran or was reported.</summary>
+/// <param name="hasCompleted">Returns whether a run's code actually completed.</param>
 internal sealed class ScheduleRules(Func<ScheduleOccurrence, bool> hasCompleted)
 {
-    // The occurrences that have started a run, and all reports about occurrences.
+    // The occurrences that started a run, and everything reported about occurrences.
     private readonly Dictionary<DateTimeOffset, ScheduleOccurrence> _runs = [];
     private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
     private DateTimeOffset? _firstPlanned;

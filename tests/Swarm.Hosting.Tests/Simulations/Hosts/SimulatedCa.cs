@@ -7,13 +7,13 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>An ACME server with the right time, together with the client that calls it. Some requests fail.</summary>
+/// <summary>An ACME server with an accurate clock, and the client that calls it. Some requests fail.</summary>
 internal sealed class SimulatedCa(SimulationLoop loop)
 {
-    // Keys and signatures have random lengths. The same seed must give log entries of the same size.
+    // Key and signature lengths vary, but the same seed must produce log entries of the same size.
     private const int PemLength = 1_000;
 
-    // This fault must end like all others. After more failures, the leader waits longer than a simulation lasts.
+    // Like any other fault, this one must be temporary. After more failures, the leader's backoff would outlast the simulation.
     private const int MaxFailures = 3;
 
     private readonly SeededRandom _random = loop.ForkRandom();

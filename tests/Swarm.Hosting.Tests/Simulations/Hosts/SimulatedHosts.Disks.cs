@@ -8,7 +8,7 @@ internal sealed partial class SimulatedHosts
 {
     private void CorruptFile(HostFault fault)
     {
-        // Only a minority may be corrupted, so no earlier fault may still replace a manager.
+        // Only a minority may be corrupted, so manager replacements caused by earlier faults must finish first.
         SettleCompletely();
         string cluster = FindLeader()!.Node.ClusterId;
         HostMachine[] managers =
@@ -20,7 +20,7 @@ internal sealed partial class SimulatedHosts
         HostMachine[] intact = managers[1..^behind.Length];
         SimulatedDisk earlier = damaged.Directory.Disk.Copy(seed: 1);
 
-        // The leader must not replace the managers that are behind.
+        // The leader must not replace the lagging managers.
         Array.ForEach(behind, machine => TurnOff(machine));
         Shop.Open();
         RunFor(TimeSpan.FromSeconds(behind.Length == 0 ? 3 : 15));

@@ -10,7 +10,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-// Jobs that end their process, run for a long time or fill the memory, and hosts without volumes.
+// Jobs that crash their process, run for a long time or fill up memory, and hosts without volumes.
 internal sealed partial class SimulatedHosts
 {
     // This leaves about 1 MiB for claims.
@@ -23,7 +23,7 @@ internal sealed partial class SimulatedHosts
     private int _crashes;
     private int _crashesDuringTrials;
 
-    /// <summary>Gets or sets whether a host that a job has ended always returns late, and without its directory.</summary>
+    /// <summary>Gets or sets whether a host crashed by a job always returns late and without its directory.</summary>
     public bool AreRestartsHard { get; set; }
 
     private void BurdenWithJobs(HostMachine machine, HostFault fault)
@@ -63,7 +63,7 @@ internal sealed partial class SimulatedHosts
             .Create("operator")
             .RunAsync(() => SimulatedShop.EnqueueReportAsync(machine.Program.Services, id, workTime, crashes: true));
 
-        // The job can end the process of its caller before the answer arrives.
+        // The job can crash its caller's process before the response arrives.
         Require(
             Loop.RunUntil(() => enqueue.IsCompletedSuccessfully || caller.Crashed, Limit),
             $"the job was not added: {enqueue.Exception}"
@@ -153,7 +153,7 @@ internal sealed partial class SimulatedHosts
         int starts = Shop.Reports;
         Call(machine, services => SimulatedShop.EnqueueReportAsync(services, $"long-{++_jobs}", Minute, crashes: false));
         RunFor(LeaseTimes.LongRunTime * 1.5);
-        // In the model of the network, a connection that has lost a packet is silent for 20 s more. And a slow election needs 10 s.
+        // In the network model, a connection that loses a packet stays silent for another 20 s, and a slow election takes 10 s.
         bool isPartition = _longLease > Minute;
         TimeSpan length = isPartition || CanElectWithinALease ? Outage : Outage / 2;
         foreach (HostMachine each in Machines)
@@ -212,7 +212,7 @@ internal sealed partial class SimulatedHosts
         }
     }
 
-    // The handler runs in a mailbox of the host, which cannot end during its own turn.
+    // The handler runs in one of the host's mailboxes, and a host cannot be killed during its own turn.
     private void CrashAndRestart(SimulatedHost process)
     {
         After(TimeSpan.Zero, () =>
@@ -225,7 +225,7 @@ internal sealed partial class SimulatedHosts
                 _rules.ObserveManagers();
                 TurnOff(machine, silently: false);
 
-                // A container that restarts keeps an emptyDir.
+                // An emptyDir survives a container restart.
                 machine.Directory = HasVolumes || (!AreRestartsHard && Pick(true, false)) ? machine.Directory : MachineDirectory.Create();
                 After(TimeSpan.FromSeconds(AreRestartsHard ? 40 : Pick(0, 1, 8, 20, 40)), () =>
                 {
@@ -273,7 +273,7 @@ internal sealed partial class SimulatedHosts
         Settle(withSchedule: false);
     }
 
-    // An earlier fault can still end a lease, or let the leader replace a manager.
+    // An earlier fault can still cause a lease to expire, or make the leader replace a manager.
     private void SettleCompletely()
     {
         Settle(withSchedule: false);

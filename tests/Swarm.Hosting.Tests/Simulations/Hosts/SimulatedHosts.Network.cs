@@ -5,7 +5,7 @@ using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-// Networks that half work.
+// Partial network failures.
 internal sealed partial class SimulatedHosts
 {
     private const int LargeJobBytes = 5_000;
@@ -28,7 +28,7 @@ internal sealed partial class SimulatedHosts
         _mayHaveDeadConnections |= fault is GrayFault.ForgetAll or GrayFault.ForgetIncoming or GrayFault.ForgetOutgoing;
         Machines.ForEach(m => _ = m.Host.Create("caller").RunAsync(() => Shop.OrderWithoutIdsAsync(m.Program.Services)));
 
-        // A dead host costs its lease, and a dead leader also costs an election.
+        // Recovering from a dead host takes one lease duration, plus an election if it was the leader.
         bool hitsLeader = victim == leader || other == leader || fault == GrayFault.ForgetAll;
         TimeSpan limit = 2 * (victim.Lease + (hitsLeader ? 20 * _tick : TimeSpan.Zero));
         var jobs = new Queue<(string Id, DateTimeOffset Enqueued, Task Call)>();

@@ -3,7 +3,7 @@ using Swarm.Api.Ext;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
-// Hosts that run, but whose thread pool, CPU or disk is overloaded.
+// Hosts with an overloaded thread pool, CPU or disk.
 internal sealed partial class SimulatedHosts
 {
     // On five hosts, these keys use 75 % of their quota under SmallMemory. Health warns at 80 %, which is why their work has a short name.
@@ -85,7 +85,7 @@ internal sealed partial class SimulatedHosts
         RunFor(Minute / 2);
         Require(FindLeader() is not null, "no leader was elected while the pools were blocked");
 
-        // Each split vote costs up to 2 s. The page of guarantees names this limit.
+        // Each split vote costs up to 2 s. The guarantees document this limit.
         ulong splitVotes = FindLeader()!.Node.Lifecycle.Consensus!.Node.Term - term - 1;
         if (CanElectWithinALease && splitVotes < 2)
         {
@@ -98,7 +98,7 @@ internal sealed partial class SimulatedHosts
         HostMachine leader = FindLeader()!;
         int[] lost = CountLostLeases();
 
-        // A leader keeps its leadership while its writes take less than an election timeout.
+        // A leader stays leader as long as its writes take less than an election timeout.
         leader.Host.Load.DiskDelay = delay + (20 * _tick);
         RunFor(Minute / 2);
         Require(FindLeader() is not null && FindLeader() != leader, "the leader with the slow disk still leads");

@@ -16,12 +16,12 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>
-/// The faults of machines, for applications with <see cref="SwarmNodeOptions.Peers"/>. The seed selects their number, their options and their
-/// limits. No operator helps them.
+/// Injects machine faults into applications that use <see cref="SwarmNodeOptions.Peers"/>. The seed determines the number of hosts, their
+/// options and their limits. They must recover without an operator.
 /// </summary>
 internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 {
-    // The time in which the cluster notices a lost machine, and has a leader again.
+    // The time that the cluster needs to notice a lost machine and have a leader again.
     private static readonly TimeSpan FailoverTime = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
@@ -59,10 +59,10 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         }
     }
 
-    /// <summary>Gets whether the directories outlive their processes. If not, only one machine fails at a time.</summary>
+    /// <summary>Gets whether state directories outlive their processes. If not, only one machine fails at a time.</summary>
     public bool HasVolumes { get; }
 
-    /// <summary>Gets the machine that declines to vote, and is not among the peers. Null if there is none.</summary>
+    /// <summary>Gets the machine that declines to vote and is not in the peer list, or null if there is none.</summary>
     public HostMachine? NonVoter { get; }
 
     public SimulatedApplication Application { get; } = new();
@@ -84,7 +84,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Require(Loop.RunUntil(() => FindLeader() is not null, Limit), "the cluster starts");
     }
 
-    /// <summary>Starts all machines, and waits until all rules hold.</summary>
+    /// <summary>Starts all machines, and waits until all invariants hold.</summary>
     public void Start()
     {
         StartMachines();
@@ -104,7 +104,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Settle(withSchedule: false);
     }
 
-    /// <summary>Causes one fault, and lets some time pass.</summary>
+    /// <summary>Injects one fault, and advances time.</summary>
     public void Execute(HostFault fault)
     {
         HostMachine machine = Machines[fault.Host];
@@ -179,9 +179,9 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         RunFor(fault.Wait);
     }
 
-    /// <summary>Ends all faults, and waits until all rules hold.</summary>
-    /// <param name="withSchedule">True to also wait until an occurrence that comes after the faults has run.</param>
-    /// <exception cref="InvariantViolationException">A rule does not hold in time.</exception>
+    /// <summary>Clears all faults, and waits until all invariants hold.</summary>
+    /// <param name="withSchedule">True to also wait until an occurrence that is due after the faults has run.</param>
+    /// <exception cref="InvariantViolationException">An invariant is not restored in time.</exception>
     public void Settle(bool withSchedule)
     {
         Note("- all faults end");
@@ -201,7 +201,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Require(problem is null, problem!);
     }
 
-    /// <summary>Lets time pass, and checks the rules that must hold at all times.</summary>
+    /// <summary>Advances time, and checks the invariants that must always hold.</summary>
     public override void RunFor(TimeSpan time)
     {
         for (TimeSpan left = time; left > TimeSpan.Zero; left -= CheckInterval)
@@ -259,7 +259,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         Broadcast.AddTo(node);
     }
 
-    // Small limits let rare branches run, such as the split of a write or of a message.
+    // Small limits exercise rare code paths, such as splitting a write or a message.
     protected override SwarmManagerOptions CreateManagerOptions() =>
         new()
         {
@@ -286,7 +286,8 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         PowerOnAll();
     }
 
-    // Raft needs a majority with intact disks. So these faults happen to a cluster without other faults, and it must recover from each.
+    // Raft needs a majority of intact disks, so these faults are injected only into an otherwise healthy cluster, which must recover from
+    // each.
     private void ReplaceDirectory(HostMachine machine, HostFault fault)
     {
         Settle(withSchedule: false);
@@ -297,13 +298,13 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         }
         else if (fault.Kind == HostFaultKind.RestoreOlderDirectory)
         {
-            // A manager that forgets an entry must not have been a part of its only majority.
+            // An entry that this manager forgets must still be stored on a majority.
             RunFor(fault.Length);
             Settle(withSchedule: false);
         }
         else if (fault.Kind == HostFaultKind.CopyOtherDirectory)
         {
-            // If the original loses its session at the same time, nobody can know which of the two is the copy.
+            // If the original lost its session at the same time, there would be no way to tell which of the two is the copy.
             TurnOff(machine);
             RunFor(FailoverTime);
         }
@@ -319,7 +320,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         );
     }
 
-    // A host that cannot vote has no address by which the leader could recognize its machine. So an operator removes its former nodes.
+    // A non-voting host has no address by which the leader could recognize its machine, so an operator removes its former nodes.
     private void RemoveFormerNonVoters()
     {
         if (!HasVolumes || NonVoter is not { IsOff: false, Node.Status.IsReady: true } || FindLeader() is not { } leader)
@@ -340,7 +341,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         }
     }
 
-    // Three kills in a row look exactly like a crash loop, so the quarantine is correct, and an operator ends it.
+    // Three kills in a row look exactly like a crash loop, so the quarantine is correct, and an operator lifts it.
     private void ReleaseUnluckyWork()
     {
         if (FindLeader() is not { } leader)
@@ -393,14 +394,14 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
 
     private void Stop(HostMachine machine)
     {
-        // A program whose start still waits is killed.
+        // A process that is still starting is killed instead.
         if (machine.Started.IsCompleted)
         {
             Task stopped = BeginStop(machine);
-            // A stop has many steps. Each of them can wait for the thread pool, or for the disks of a quorum.
+            // Shutdown has many steps, and each may have to wait for the thread pool or a quorum's disks.
             bool isSlow = machine.Host.Load.PoolDelay > TimeSpan.Zero || Machines.Any(static m => m.Host.Load.DiskDelay > TimeSpan.Zero);
             TimeSpan limit = TimeSpan.FromMinutes(isSlow ? 60 : 2);
-            // A job can end the process meanwhile.
+            // A job can crash the process in the meantime.
             Require(Loop.RunUntil(() => stopped.IsCompleted || machine.IsOff, limit), $"{machine.Name} does not stop");
             Require(!stopped.IsFaulted, $"the stop of {machine.Name} has thrown: {stopped.Exception}");
         }
@@ -416,7 +417,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         }
     }
 
-    // The supervisor can have started it again, after a job had ended it.
+    // The supervisor may already have restarted it after a job crashed it.
     private void StartAgain(HostMachine machine)
     {
         TurnOff(machine);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Tests.Hosts;
 
-/// <summary>Runs complete applications through faults. <c>eng/checks/simulate.sh hosts</c> runs any number of seeds, and can repeat one.</summary>
+/// <summary>Runs full applications under faults. <c>eng/checks/simulate.sh hosts</c> runs more seeds, or replays one.</summary>
 [Slow]
 public sealed class SimulatedHostsTests
 {

@@ -2,10 +2,10 @@
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// Runs a random sequence of commands and faults in <see cref="SimulatedManagers"/>. At the end, each node must do what was commanded last.
+/// Runs a random sequence of commands and faults in <see cref="SimulatedManagers"/>. At the end, each node must reflect its last command.
 /// </summary>
-/// <param name="Seed">The seed of the actions and of all other random choices.</param>
-/// <param name="Kept">The indexes of the actions to execute, from 0. The others are left out.</param>
+/// <param name="Seed">The seed for the actions and all other random choices.</param>
+/// <param name="Kept">The zero-based indexes of the actions to execute. The others are skipped.</param>
 internal sealed record ManagerScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
 {
     public override string Name => "managers";
@@ -13,7 +13,7 @@ internal sealed record ManagerScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
     private const int Nodes = 4;
     private const int Actions = 15;
 
-    // Some operations repeat after 5 s. The cluster must not change any more after that.
+    // Some operations are retried after 5 s. The cluster must remain stable beyond that.
     private static readonly TimeSpan Stable = TimeSpan.FromSeconds(10);
 
     /// <summary>Creates a scenario with all actions.</summary>
@@ -21,8 +21,8 @@ internal sealed record ManagerScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
         : this(seed, [.. Enumerable.Range(0, Actions)]) { }
 
     /// <summary>Runs the scenario.</summary>
-    /// <param name="keepsLogs">True if the history contains the logs of the nodes.</param>
-    /// <returns>The error, if a node did not do what was commanded last, and everything that happened.</returns>
+    /// <param name="keepsLogs">True to include the node logs in the history.</param>
+    /// <returns>The history, and an error if a node does not reflect its last command.</returns>
     public override SimulatedResult Run(bool keepsLogs = false)
     {
         IReadOnlyList<SimulatedAction> actions = SimulatedAction.CreateActions(Seed, Nodes, Actions);

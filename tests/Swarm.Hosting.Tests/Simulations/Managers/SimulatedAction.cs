@@ -4,12 +4,12 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>A command of the operator or a fault, for <see cref="SimulatedManagers"/>.</summary>
-/// <param name="Kind">The kind of the action.</param>
+/// <summary>An operator command or a fault for <see cref="SimulatedManagers"/>.</summary>
+/// <param name="Kind">The kind of action.</param>
 /// <param name="Node">The index of the node.</param>
-/// <param name="Other">The index of another node, for a link between two nodes.</param>
-/// <param name="Role">The role in which a node joins again.</param>
-/// <param name="IsNoticed">True if the other nodes notice a crash immediately. False if they notice it only after a timeout.</param>
+/// <param name="Other">The index of a second node, for actions that affect the link between two nodes.</param>
+/// <param name="Role">The role in which a node rejoins.</param>
+/// <param name="IsNoticed">True if the other nodes notice a crash immediately; false if they notice it only after a timeout.</param>
 /// <param name="Address">The new address of a node that moves.</param>
 /// <param name="Pause">The simulated time until the next action.</param>
 internal sealed record SimulatedAction(
@@ -47,8 +47,8 @@ internal sealed record SimulatedAction(
         SimulatedActionKind.Remove,
     ];
 
-    /// <summary>Creates random actions. The same seed gives the same actions.</summary>
-    /// <param name="seed">The seed of all random choices.</param>
+    /// <summary>Creates random actions. The same seed produces the same actions.</summary>
+    /// <param name="seed">The seed for all random choices.</param>
     /// <param name="nodes">The number of nodes, at least 2.</param>
     /// <param name="count">The number of actions.</param>
     public static IReadOnlyList<SimulatedAction> CreateActions(ulong seed, int nodes, int count)
@@ -78,7 +78,7 @@ internal sealed record SimulatedAction(
             _ => $"{Kind} node-{Node + 1}",
         };
 
-    // Draws all numbers for each action. So a change of one kind of action does not change the other actions.
+    // Draws every random number for every action, so that changing one kind does not affect the other actions.
     private static SimulatedAction Create(SeededRandom random, int nodes, int number)
     {
         SimulatedActionKind kind = Kinds[random.Next(Kinds.Length)];
@@ -87,7 +87,7 @@ internal sealed record SimulatedAction(
         NodeRole role = random.Next(2) == 0 ? NodeRole.Worker : NodeRole.Manager;
         bool isNoticed = random.Next(2) == 0;
 
-        // Many faults need two actions at almost the same time.
+        // Many bugs appear only when two actions nearly coincide.
         TimeSpan longest = random.Next(3) == 0 ? TimeSpan.FromMilliseconds(200) : TimeSpan.FromSeconds(10);
         return new SimulatedAction(
             kind,

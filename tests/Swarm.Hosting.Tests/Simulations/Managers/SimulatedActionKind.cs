@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>The kind of a <see cref="SimulatedAction"/>.</summary>
 internal enum SimulatedActionKind
 {
     /// <summary>The operator promotes the node. If the node is outside the cluster, it joins as a manager.</summary>
@@ -10,30 +9,30 @@ internal enum SimulatedActionKind
     /// <summary>The operator demotes the node. If the node is outside the cluster, it joins as a worker.</summary>
     Demote,
 
-    /// <summary>The machine loses its power and starts again.</summary>
+    /// <summary>The machine loses power and restarts.</summary>
     Restart,
 
-    /// <summary>The machine loses its power and starts again with another address.</summary>
+    /// <summary>The machine loses power and restarts with a different address.</summary>
     ChangeAddress,
 
-    /// <summary>The machine loses its power. It stays off until <see cref="Heal"/>, or until the next restart of this node.</summary>
+    /// <summary>The machine loses power, and stays off until <see cref="Heal"/> or the node's next restart.</summary>
     TurnOff,
 
-    /// <summary>The node loses the connections to all other nodes.</summary>
+    /// <summary>The node is cut off from all other nodes.</summary>
     Isolate,
 
-    /// <summary>The node loses the connection to one other node.</summary>
+    /// <summary>The node is cut off from one other node.</summary>
     Cut,
 
-    /// <summary>All connections work again, and all machines run again.</summary>
+    /// <summary>All connections are restored, and all machines are running again.</summary>
     Heal,
 
-    /// <summary>The node leaves the cluster and joins it again, as a new node.</summary>
+    /// <summary>The node leaves the cluster and rejoins as a new node.</summary>
     JoinAgain,
 
     /// <summary>
-    /// The machine loses its power and its state directory. It starts again, and joins the managers as a new node. Only a minority of the
-    /// managers can lose their directories at the same time.
+    /// The machine loses power and its state directory, then restarts and joins the managers as a new node. Only a minority of managers can
+    /// lose their directories at the same time.
     /// </summary>
     LoseDirectory,
 

@@ -3,14 +3,14 @@ using Swarm.Api;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Sequences of faults that random scenarios seldom contain.</summary>
+/// <summary>Fault sequences that random scenarios rarely produce.</summary>
 internal sealed partial class SimulatedManagers
 {
     private const string NewAddress = "10.1.0.1:4242";
 
     /// <summary>
-    /// Promotes a worker. As soon as it has the empty log of a manager, it restarts at another address. The managers cannot decide anything
-    /// until they find each other.
+    /// Promotes a worker, and restarts it at a different address as soon as it has created its empty Raft log. The managers cannot commit
+    /// anything until they find each other.
     /// </summary>
     /// <returns>The time from the restart until the new manager has received the cluster state.</returns>
     public TimeSpan PromoteAndMove(SimulatedNode node)
@@ -24,8 +24,8 @@ internal sealed partial class SimulatedManagers
         return Loop.Now - start;
     }
 
-    /// <summary>Promotes a worker, and observes what the leader says about it until it can vote.</summary>
-    /// <returns>The different values, in order.</returns>
+    /// <summary>Promotes a worker, and records the status that the leader reports for it until it can vote.</summary>
+    /// <returns>The distinct values, in order.</returns>
     public IReadOnlyList<(RaftMemberStatus.Types.Reachability Reachability, bool IsVoter)> PromoteAndObserve(SimulatedNode node)
     {
         var seen = new List<(RaftMemberStatus.Types.Reachability Reachability, bool IsVoter)>();
@@ -54,8 +54,8 @@ internal sealed partial class SimulatedManagers
         return seen;
     }
 
-    /// <summary>Runs until a condition is true. It is checked ten times in each simulated second.</summary>
-    /// <returns>The simulated time that has passed.</returns>
+    /// <summary>Runs until a condition is true, checking it ten times per simulated second.</summary>
+    /// <returns>The elapsed simulated time.</returns>
     public TimeSpan RunUntil(Func<bool> condition)
     {
         DateTimeOffset start = Loop.Now;
@@ -69,7 +69,7 @@ internal sealed partial class SimulatedManagers
         return Loop.Now - start;
     }
 
-    /// <summary>Deletes the state directory of a node. The machine starts again, and joins as a worker. The operator does nothing else.</summary>
+    /// <summary>Deletes a node's state directory. The machine restarts and joins as a worker, with no further operator action.</summary>
     public void JoinAsWorkerAfterLoss(SimulatedNode node)
     {
         Kill(node);
@@ -79,16 +79,14 @@ internal sealed partial class SimulatedManagers
         _operator.SetRole(node, NodeRole.Worker);
     }
 
-    /// <summary>Makes all nodes managers.</summary>
     public void PromoteAll() => Promote(Machines);
 
-    /// <summary>Interrupts the network between two nodes.</summary>
+    /// <summary>Cuts the network between two nodes.</summary>
     public void Cut(SimulatedNode one, SimulatedNode other) => Network.Cut(one.Name, other.Name);
 
-    /// <summary>Drops new connections to the address of a node that is off. Otherwise, the network refuses them at once.</summary>
+    /// <summary>Silently drops new connections to an offline node, which the network would otherwise refuse immediately.</summary>
     public void Silence(SimulatedNode node) => Network.Isolate(node.Address.ToString());
 
-    /// <summary>Makes some nodes managers.</summary>
     public void Promote(IEnumerable<SimulatedNode> nodes)
     {
         foreach (SimulatedNode node in nodes)
@@ -100,12 +98,12 @@ internal sealed partial class SimulatedManagers
     }
 
     /// <summary>
-    /// Promotes all nodes of a cluster with three nodes. While one manager is off, another manager gets a new address and becomes the
-    /// leader. Then the first manager starts again. It knows only the old address of the leader.
+    /// Promotes all nodes of a three-node cluster. While one manager is offline, another gets a new address and becomes the leader. The
+    /// first manager then restarts, knowing only the leader's old address.
     /// </summary>
-    /// <param name="off">The manager that is off for some time.</param>
+    /// <param name="off">The manager that is temporarily offline.</param>
     /// <param name="moved">The manager that gets a new address.</param>
-    /// <returns>The time from the start of the first manager until its log contains the new address of the leader.</returns>
+    /// <returns>The time from the first manager's restart until its log contains the leader's new address.</returns>
     /// <exception cref="TimeoutException">The manager with the new address did not become the leader.</exception>
     public TimeSpan MoveLeaderWhileOff(SimulatedNode off, SimulatedNode moved)
     {
@@ -122,7 +120,7 @@ internal sealed partial class SimulatedManagers
                 throw new TimeoutException($"{moved.Name} does not become the leader\n{History}");
             }
 
-            // The restart causes an election. Each of the two running managers can win it.
+            // The restart triggers an election, which either of the two running managers can win.
             Restart(other, isNoticed: true);
             Loop.RunUntil(() => FindLeader() is not null && HasAddressOf(other, moved), Limit);
         } while (FindLeader() != moved);

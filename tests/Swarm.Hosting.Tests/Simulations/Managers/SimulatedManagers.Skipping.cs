@@ -3,26 +3,26 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>The parts for simulations of many days.</summary>
+/// <summary>Support for simulations that span many days.</summary>
 internal sealed partial class SimulatedManagers
 {
-    // Raft has the clock of this mailbox. A leader steps down if it sees a long time without responses.
+    // Raft uses this mailbox's clock. A leader steps down if it sees a long period without responses.
     private const string RaftClockMailbox = "raft-clock";
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// Gets whether the start of a machine ends its former connections. Otherwise, the connections that it opened before an unnoticed crash
-    /// stay open, and keep the former node in memory.
+    /// Gets whether starting a machine closes its previous connections. Otherwise, connections that it opened before an unnoticed crash
+    /// stay open and keep the old node in memory.
     /// </summary>
     public bool EndsOldConnections { get; init; }
 
     public SimulatedOperator Operator => _operator;
 
-    /// <summary>Skips quiet time, until a given time or until the next long timer. Each short timer fires once.</summary>
+    /// <summary>Skips idle time, up to the given time or the next long timer. Each short timer fires once.</summary>
     public void Skip(DateTimeOffset end)
     {
-        // Without delays, each late heartbeat arrives before the late timer that would miss it.
+        // Without network delays, each overdue heartbeat arrives before the overdue timer that would report it missing.
         SimulatedNetworkOptions options = Network.Options;
         TimeSpan min = options.MinDelay;
         TimeSpan max = options.MaxDelay;

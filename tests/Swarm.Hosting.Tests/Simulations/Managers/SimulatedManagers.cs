@@ -10,8 +10,8 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// The commands of an operator, together with faults. Each node can become a manager, crash, stay off, move to another address, lose its
-/// network, be removed, and leave and join again.
+/// Combines operator commands with faults. Any node can become a manager, crash, stay offline, change its address, lose its network, be
+/// removed, or leave and rejoin.
 /// </summary>
 internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>, IManagerDiscovery
 {
@@ -22,10 +22,10 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     private readonly HashSet<ulong> _lost = [];
 
     /// <summary>Creates a cluster. Call <see cref="Start()"/> to start its nodes.</summary>
-    /// <param name="seed">The seed of all random choices.</param>
+    /// <param name="seed">The seed for all random choices.</param>
     /// <param name="nodes">The number of nodes.</param>
-    /// <param name="hasNameService">True if each node always finds the current addresses of all nodes.</param>
-    /// <param name="keepsLogs">True if the history contains the logs of the nodes.</param>
+    /// <param name="hasNameService">True if every node can always look up the current addresses of all nodes.</param>
+    /// <param name="keepsLogs">True to include the node logs in the history.</param>
     public SimulatedManagers(ulong seed, int nodes, bool hasNameService = true, bool keepsLogs = false)
         : base(seed, keepsLogs)
     {
@@ -37,16 +37,16 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         );
     }
 
-    /// <summary>Gets the workload that all nodes can run. Null: none.</summary>
+    /// <summary>Gets the workload that all nodes can run, or null for none.</summary>
     public TestWorkload? Workload { get; init; }
 
     /// <summary>Gets the metrics that all nodes supply.</summary>
     public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; init; } = [];
 
-    /// <summary>Gets the function that creates the Raft options. Null: the seed selects them.</summary>
+    /// <summary>Gets the factory for Raft options. If null, the options are derived from the seed.</summary>
     public Func<RaftNodeOptions>? RaftOptions { get; init; }
 
-    /// <summary>Returns the current addresses of all nodes, as a name service does.</summary>
+    /// <summary>Returns the current addresses of all nodes, as a name service would.</summary>
     public ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
         new([.. Machines.Select(static node => node.Endpoint)]);
 
@@ -79,7 +79,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         }
     }
 
-    /// <summary>Executes one command or fault, and lets some time pass.</summary>
+    /// <summary>Executes one command or fault, and advances time.</summary>
     public void Execute(SimulatedAction action)
     {
         Note($"- {action}");
@@ -125,7 +125,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
                 throw new ArgumentException($"the action {action} is not supported", nameof(action));
         }
 
-        // The operator counts each command after a manager has accepted it.
+        // The operator counts each command once a manager has accepted it.
         if (
             action.Kind
             is not (
@@ -143,9 +143,9 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         Loop.RunFor(action.Pause);
     }
 
-    /// <summary>Ends all faults, and waits until each node does what was commanded last.</summary>
-    /// <param name="stable">The time for which this state must last.</param>
-    /// <exception cref="TimeoutException">A node does not do what was commanded, or does not continue to do it.</exception>
+    /// <summary>Clears all faults, and waits until each node reflects its last command.</summary>
+    /// <param name="stable">How long this state must last.</param>
+    /// <exception cref="TimeoutException">A node does not reach the commanded state, or does not stay in it.</exception>
     public void Settle(TimeSpan stable)
     {
         Note("- all faults end");
@@ -166,8 +166,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         }
     }
 
-    /// <summary>Lets the operator write an object. No manager may ever lose it after a manager has acknowledged it.</summary>
-    /// <param name="name">The name of the object.</param>
+    /// <summary>Has the operator write an object. Once the write is acknowledged, no manager may ever lose it.</summary>
     public void Write(string name)
     {
         Note($"- write {name}");
@@ -175,10 +174,10 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     }
 
     /// <summary>
-    /// Crashes the machine of a node, and deletes its state directory. The machine starts again, and joins the managers as a new node.
+    /// Crashes a node's machine and deletes its state directory. The machine restarts and joins the managers as a new node.
     /// </summary>
     /// <param name="isNoticed">True if the other nodes notice the crash immediately.</param>
-    /// <returns>False if too many managers would lose their directories. Then nothing happens.</returns>
+    /// <returns>False if nothing was done because too many managers would lose their directories.</returns>
     public bool TryLoseDirectory(SimulatedNode node, bool isNoticed)
     {
         if (!CanLoseDirectory(node))
@@ -202,8 +201,8 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         return true;
     }
 
-    /// <summary>Crashes the machine of a node, and starts it again. Everything that was not durable is lost.</summary>
-    /// <param name="isNoticed">True if the other nodes notice the crash immediately. False if they notice it after a timeout.</param>
+    /// <summary>Crashes and restarts a node's machine. Anything that was not durable is lost.</summary>
+    /// <param name="isNoticed">True if the other nodes notice the crash immediately; false if they notice it only after a timeout.</param>
     public void Restart(SimulatedNode node, bool isNoticed)
     {
         Kill(node, silently: !isNoticed);
@@ -257,7 +256,8 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
                 ?? (Loop.Seed % 2 == 0 ? new RaftNodeOptions() : new RaftNodeOptions { SnapshotBytes = 8 * 1024, KeepBytes = 1024 }),
         };
 
-    // Most members of each group that a manager knows must keep their directories. While a command changes the group, this is uncertain.
+    // In every Raft configuration that a manager knows, a majority must keep their directories. That is uncertain during a membership
+    // change.
     private bool CanLoseDirectory(SimulatedNode node)
     {
         int managers = Machines.Count(static n => n.Role == NodeRole.Manager && !n.IsRemoved);

@@ -8,14 +8,14 @@ using Swarm.Store;
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// Compares the nodes of <see cref="SimulatedManagers"/> with the last commands. It checks the stored nodes, the members of the Raft group,
-/// the certificates, and what each node does and reports.
+/// Checks the nodes of <see cref="SimulatedManagers"/> against their last commands: the stored nodes, Raft membership, certificates, and
+/// what each node does and reports.
 /// </summary>
 internal static class SimulatedManagersCheck
 {
-    /// <summary>Finds the first difference. It does not check the nodes that are off.</summary>
-    /// <param name="nodes">All nodes of the cluster.</param>
-    /// <returns>The difference. Null if each node does what was commanded last.</returns>
+    /// <summary>Finds the first discrepancy, ignoring offline nodes.</summary>
+    /// <param name="nodes">All nodes in the cluster.</param>
+    /// <returns>The discrepancy, or null if each node reflects its last command.</returns>
     public static string? FindProblem(IReadOnlyList<SimulatedNode> nodes)
     {
         SimulatedNode[] running = [.. nodes.Where(static n => !n.IsOff)];
@@ -27,7 +27,7 @@ internal static class SimulatedManagersCheck
                 return $"{what} {node.Name} has not ended. {Describe(node)}";
             }
 
-            // A start or a command must never end with an error.
+            // Startup and commands must never fail.
             node.Started.GetAwaiter().GetResult();
             node.Command.GetAwaiter().GetResult();
         }
@@ -51,9 +51,9 @@ internal static class SimulatedManagersCheck
             : $"{managers} managers were commanded, but there are {members}, with the Raft group {group}";
     }
 
-    /// <summary>Finds an acknowledged write that a manager does not have, and a difference between two managers.</summary>
-    /// <param name="nodes">All nodes of the cluster. They must be without problems.</param>
-    /// <returns>The difference. Null if all managers have the same state.</returns>
+    /// <summary>Finds an acknowledged write that a manager is missing, or a difference between two managers.</summary>
+    /// <param name="nodes">All nodes in the cluster, which must be healthy.</param>
+    /// <returns>The difference, or null if all managers have the same state.</returns>
     public static string? FindLostWrite(IReadOnlyList<SimulatedNode> nodes, SimulatedOperator writer)
     {
         if (!writer.Writing.IsCompleted)
@@ -63,7 +63,7 @@ internal static class SimulatedManagersCheck
 
         writer.Writing.GetAwaiter().GetResult();
 
-        // A removed manager can still run, but serves no requests.
+        // A removed manager may still be running, but serves no requests.
         StoreView[] states =
         [
             .. nodes
@@ -109,7 +109,7 @@ internal static class SimulatedManagersCheck
         && stored.Status?.State == NodeStatus.Types.State.Ready
         && stored.Certificate?.Status?.State == IssuanceStatus.Types.State.Issued;
 
-    // The manager part can still run without a leader: the information of one manager does not prove that the others removed it.
+    // The manager may still be running without a leader, because one manager's word does not prove that the others removed it.
     private static bool IsRemoved(SimulatedNode node) => node.Node.Status is { State: SwarmNodeState.Removed, HasLeader: false };
 
     private static bool IsRunning(SimulatedNode node)

@@ -3,7 +3,7 @@ using Swarm.Api;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests that the simulation of managers finds nodes that do not do what was commanded last.</summary>
+/// <summary>Tests that the manager simulation detects nodes that do not reflect their last command.</summary>
 public sealed class SimulatedManagersCheckTests
 {
     [Fact]

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// Runs complete nodes through random commands and faults. <c>eng/checks/simulate.sh managers</c> runs any number of seeds, and can repeat one.
+/// Runs full nodes under random commands and faults. <c>eng/checks/simulate.sh managers</c> runs more seeds, or replays one.
 /// </summary>
 public sealed class SimulatedManagersTests
 {
@@ -87,7 +87,7 @@ public sealed class SimulatedManagersTests
         cluster.Settle(TimeSpan.Zero);
     }
 
-    /// <summary>While there is no leader, the backoff of each agent grows, and most addresses that it knows reject it.</summary>
+    /// <summary>While there is no leader, each agent's backoff grows, and most of the addresses it knows reject it.</summary>
     [Theory]
     [Slow(KeepFirstRow = true)]
     [InlineData(1UL, false)]
@@ -121,8 +121,8 @@ public sealed class SimulatedManagersTests
     }
 
     /// <summary>
-    /// A new leader waits 30 s for each node. Each silent address costs a worker 5 s of this time. The manager that returns has moved, so most
-    /// addresses that the workers know stay dead.
+    /// A new leader waits 30 s for each node, and each unresponsive address costs a worker 5 s of that. The returning manager has moved, so
+    /// most of the addresses that the workers know stay dead.
     /// </summary>
     [Theory]
     [Slow(KeepFirstRow = true)]

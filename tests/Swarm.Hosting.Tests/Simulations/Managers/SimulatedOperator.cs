@@ -11,11 +11,11 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// The operator of <see cref="SimulatedManagers"/>. It repeats each command until a manager accepts or rejects it, also if the node
-/// restarts in the meantime. The commands for one node run one after the other.
+/// The operator of <see cref="SimulatedManagers"/>. It retries each command until a manager accepts or rejects it, even if the node
+/// restarts in the meantime. Commands for the same node run sequentially.
 /// </summary>
 /// <param name="mailbox">Runs the commands.</param>
-/// <param name="network">The host of the operator on the network.</param>
+/// <param name="network">The operator's host on the network.</param>
 internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailbox, InMemoryHost network)
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
@@ -26,10 +26,10 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
     public void SetRole(SimulatedNode node, NodeRole role) =>
         Run(node, () => node.IsRemoved || node.Id.Length == 0 ? JoinAsync(node, role) : SetRoleAsync(node, role));
 
-    /// <summary>Lets a node leave the cluster and join it again.</summary>
+    /// <summary>Makes a node leave the cluster and rejoin.</summary>
     public void JoinAgain(SimulatedNode node, NodeRole role) => Run(node, () => JoinAsync(node, role));
 
-    /// <summary>Lets a node join again that has lost its state directory. It has the same options as before.</summary>
+    /// <summary>Rejoins a node that has lost its state directory, with the same options as before.</summary>
     public void JoinAfterLoss(SimulatedNode node) => Run(node, () => JoinAfterLossAsync(node));
 
     /// <summary>Gets the names of all objects that a manager has acknowledged.</summary>
@@ -38,7 +38,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
     /// <summary>Gets the last write.</summary>
     public Task Writing { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Gets the last error after which the operator repeated a call.</summary>
+    /// <summary>Gets the last error that made the operator retry a call.</summary>
     public string LastError { get; private set; } = "";
 
     /// <summary>Creates an object.</summary>
@@ -56,8 +56,8 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
             () => Written.Add(name)
         );
 
-    /// <summary>Repeats a write until a manager accepts it. Each write waits for the one before it.</summary>
-    /// <param name="repeated">The error that shows that an earlier attempt has succeeded.</param>
+    /// <summary>Retries a write until a manager accepts it. Each write waits for the previous one.</summary>
+    /// <param name="repeated">The error code that indicates that an earlier attempt succeeded.</param>
     /// <param name="accepted">Called after the write.</param>
     public void Write(Func<SwarmClient, Task> write, SwarmErrorCode repeated, Action? accepted = null)
     {
@@ -104,7 +104,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         cluster.Note($"{node.Name} cannot become a {role}: {rejection.Message}");
         if (role != node.Role)
         {
-            // An earlier attempt had an unknown result, and can still change the role.
+            // An earlier attempt had an unknown outcome, and may still change the role.
             await SetRoleAsync(node, node.Role);
         }
     }
@@ -132,7 +132,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         bool wasMember = node.Id.Length > 0;
         if (wasMember && !await LeaveAsync(node))
         {
-            // The cluster needs this manager, or no manager responded. In the second case, the demotion can still follow.
+            // Either the cluster needs this manager, or no manager responded. In the latter case, the demotion may still take effect.
             await SetRoleAsync(node, node.Role);
             return;
         }
@@ -170,7 +170,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
             await Task.Delay(RetryDelay, mailbox.Time);
         }
 
-        // If the node also has a new address, the managers do not know that it replaces its former member.
+        // If the node also has a new address, the managers cannot tell that it replaces its former member.
         if (node.Role == NodeRole.Manager && cluster.FindLeader()!.Node.Lifecycle.Consensus!.Members.FindByNode(former) is not null)
         {
             cluster.Note($"{former} must be a {NodeRole.Worker}");
@@ -207,7 +207,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         SwarmNodeState state = node.Node.Status.State;
         if (state == SwarmNodeState.Failed)
         {
-            // The other managers accepted this manager, but it could not start. It continues after a restart.
+            // The other managers accepted this manager, but it could not start. It resumes after a restart.
             cluster.Restart(node, isNoticed: true);
             return false;
         }
@@ -234,12 +234,12 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
         return false;
     }
 
-    // Calls one manager after the other, until one of them accepts the call, or rejects it with the given code.
+    // Tries each manager in turn until one accepts the call or rejects it with the given code.
     private async Task<SwarmException?> CallAsync(Func<SwarmClient, Task> call, SwarmErrorCode rejection)
     {
         for (int next = 0; ; next++)
         {
-            // While the only manager restarts, there is none.
+            // The list is empty while the only manager is restarting.
             SimulatedNode[] managers = [.. cluster.Machines.Where(static n => n.Node.Role == NodeRole.Manager)];
             if (managers.Length > 0)
             {
@@ -258,7 +258,7 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
                 }
                 catch (SwarmException e)
                 {
-                    // There is no leader now, or the result is unknown.
+                    // There is currently no leader, or the outcome is unknown.
                     LastError = e.Message;
                 }
             }
@@ -271,11 +271,11 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
     {
         while (!await WaitAsync(node, node.Started))
         {
-            // The node restarted during its start.
+            // The node restarted during startup.
         }
     }
 
-    // Waits for a call to a node. Returns false if the node restarted. Then the call never ends.
+    // Waits for a call to a node. Returns false if the node restarted, in which case the call never completes.
     private async Task<bool> WaitAsync(SimulatedNode node, Task call)
     {
         SimulatedHost host = node.Host;

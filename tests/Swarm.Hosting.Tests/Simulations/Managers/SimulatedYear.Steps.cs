@@ -10,7 +10,7 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>The faults and the requests of the operator. Each step returns true if it had an effect.</summary>
+/// <summary>Faults and operator requests. Each step returns true if it had an effect.</summary>
 internal sealed partial class SimulatedYear
 {
     private const string Web = "web";
@@ -22,10 +22,10 @@ internal sealed partial class SimulatedYear
     private const int MaxConfigs = 10;
     private const int NoSpace = 28;
 
-    // Most faults last longer than the time after which a node is DOWN.
+    // Most faults last long enough for a node to be marked DOWN.
     private static readonly TimeSpan MaxFaultTime = TimeSpan.FromSeconds(60);
 
-    // The tasks of a node are ORPHANED after it was DOWN for a day. The timer can be an hour late.
+    // A node's tasks become ORPHANED after it has been DOWN for a day. The timer can fire up to an hour late.
     private static readonly TimeSpan OrphanTime = TimeSpan.FromHours(26);
 
     private readonly List<(SimulatedNode Node, DateTimeOffset Until)> _away = [];
@@ -33,7 +33,6 @@ internal sealed partial class SimulatedYear
     private int _version = 1;
     private int _names;
 
-    /// <summary>Gets the names of all kinds of steps.</summary>
     public IEnumerable<string> StepNames => Steps.Select(static step => step.Name);
 
     private (string Name, int Weight, Func<bool> Run)[] Steps =>
@@ -200,7 +199,7 @@ internal sealed partial class SimulatedYear
         return true;
     }
 
-    // The operator continues to write, so each fault meets work in progress.
+    // The operator keeps writing, so that every fault hits work in progress.
     private void WorkDuringFault(Action startFault)
     {
         foreach (Config old in State.All<Config>().OrderByDescending(static c => c.Meta.Version.Index).Skip(MaxConfigs))
@@ -250,7 +249,7 @@ internal sealed partial class SimulatedYear
         return failed > 0;
     }
 
-    // The program declares a service, whose tasks need a node with the same version.
+    // The application declares a service whose tasks need a node with the same version.
     private bool Upgrade()
     {
         Require(NuGetVersion.TryParse($"{++_version}.0.0", out NuGetVersion? version), "the version is not valid");

@@ -13,8 +13,8 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Lifecycle;
 
 /// <summary>
-/// Runs a cluster with three managers for many days. It executes steps, and skips the quiet time between them. After each step and each
-/// quiet time, all work must run, and all sizes must be within their limits. The same seed gives the same run.
+/// Runs a three-manager cluster for many days, executing steps and skipping the idle time between them. After each step and each idle
+/// period, all work must be running and all sizes must be within their limits. The same seed produces the same run.
 /// </summary>
 internal sealed partial class SimulatedYear : IDisposable
 {
@@ -24,7 +24,7 @@ internal sealed partial class SimulatedYear : IDisposable
     // The services have at most 80 slots, and each slot keeps 5 tasks.
     private const int MaxTasks = 450;
 
-    // 500 of them are the records of changes.
+    // 500 of these are change records.
     private const int MaxOtherObjects = 700;
     private const int MaxStateBytes = 512 * 1024;
     private const int MaxDiskBytes = 4 * 1024 * 1024;
@@ -35,10 +35,10 @@ internal sealed partial class SimulatedYear : IDisposable
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxQuietTime = TimeSpan.FromHours(16);
 
-    // Longer than the delay with which a manager or an agent collects changes.
+    // Longer than the delay that managers and agents use to batch changes.
     private static readonly TimeSpan IdleTime = TimeSpan.FromMilliseconds(300);
 
-    // After a write, managers have short timers. If such a timer were late, a manager would check the heartbeats before they arrive.
+    // Managers set short timers after a write. If one fired late, a manager would check for heartbeats before they arrive.
     private static readonly TimeSpan TimeAfterWrite = TimeSpan.FromSeconds(5);
 
     private readonly SimulatedManagers _cluster;
@@ -57,10 +57,10 @@ internal sealed partial class SimulatedYear : IDisposable
     private string _step = "start";
 
     /// <summary>Creates the cluster.</summary>
-    /// <param name="seed">The seed of all random choices.</param>
+    /// <param name="seed">The seed for all random choices.</param>
     /// <param name="nodes">The number of nodes, including the managers.</param>
-    /// <param name="certificateLife">The validity of the certificates of the nodes.</param>
-    /// <param name="keepsLogs">True if an error contains the logs of the nodes during the failed step.</param>
+    /// <param name="certificateLife">The lifetime of node certificates.</param>
+    /// <param name="keepsLogs">True to include the node logs of the failed step in the error.</param>
     public SimulatedYear(ulong seed, int nodes, TimeSpan certificateLife, bool keepsLogs = false)
     {
         _cluster = new SimulatedManagers(seed, nodes, hasNameService: false, keepsLogs)
@@ -106,8 +106,8 @@ internal sealed partial class SimulatedYear : IDisposable
         End();
     }
 
-    /// <summary>Executes random steps. It also limits the heap, so nothing else may run in this process.</summary>
-    /// <param name="days">The simulated time.</param>
+    /// <summary>Executes random steps. This also enforces a heap limit, so nothing else may run in the process.</summary>
+    /// <param name="days">The number of days to simulate.</param>
     /// <param name="report">Receives a line for each month, and a summary.</param>
     public void Run(int days, Action<string> report)
     {
@@ -167,7 +167,7 @@ internal sealed partial class SimulatedYear : IDisposable
         CreateServices();
         Converge();
 
-        // Now all nodes get certificates with the new validity.
+        // This gives all nodes certificates with the new lifetime.
         RotateRoot();
         return false;
     }
@@ -181,7 +181,7 @@ internal sealed partial class SimulatedYear : IDisposable
         }
     }
 
-    // The step returns true if it had an effect that is counted under its name.
+    // The step returns true if it had an effect, which is counted under its name.
     private void Execute(string name, Func<bool> step)
     {
         _cluster.Log.Clear();
@@ -215,7 +215,7 @@ internal sealed partial class SimulatedYear : IDisposable
         return all[_random.Next(all.Length)];
     }
 
-    // Checks each entry that a leader commits, and completes the tasks of the job.
+    // Checks each entry that a leader commits, and completes the job's tasks.
     private void RunFor(TimeSpan time)
     {
         DateTimeOffset end = Now + time;
@@ -296,7 +296,7 @@ internal sealed partial class SimulatedYear : IDisposable
 
     private bool SkipUntil(DateTimeOffset end)
     {
-        // The managers spread the tasks of a declared service by themselves.
+        // The managers spread a declared service's tasks automatically.
         string? declared = State.GetByName<Service>(Declared)?.Id;
         RunningTask[] tasks = [.. _workload.Running.Where(t => t.ServiceId != declared)];
         SimulatedNode? leader = _cluster.FindLeader();
@@ -310,7 +310,7 @@ internal sealed partial class SimulatedYear : IDisposable
                 CheckIdleCluster();
             }
 
-            // Schedules are due at full hours. The timer of a schedule can be hidden behind a shorter timer of the same component.
+            // Schedules are due on the hour. A schedule's timer can be hidden behind a shorter timer in the same component.
             DateTimeOffset hour = Now.AddTicks(TimeSpan.TicksPerHour - (Now.Ticks % TimeSpan.TicksPerHour));
             _cluster.Skip(hour);
             RunFor(IdleTime);

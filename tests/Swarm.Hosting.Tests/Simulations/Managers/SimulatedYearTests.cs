@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Runs each event of a simulated year once. <c>eng/checks/soak.sh year</c> runs a complete year instead.</summary>
+/// <summary>Runs each event of a simulated year once. <c>eng/checks/soak.sh year</c> runs a full year instead.</summary>
 [Slow]
 public sealed class SimulatedYearTests
 {

@@ -16,9 +16,9 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>
-/// Runs <see cref="SimulatedShop"/> on a <see cref="SimulatedPlatform"/>, and checks the promise: the cluster survives all that the platform
-/// does, if a majority lives until each handover has ended. Otherwise the health says what to do, and that works. Without faults, nobody
-/// waits for an election or a lease.
+/// Runs <see cref="SimulatedShop"/> on a <see cref="SimulatedPlatform"/>, and checks that the cluster survives anything the platform does,
+/// as long as a majority stays alive until each handover completes. Otherwise, the health check must give advice that works. Without
+/// faults, nothing waits for an election or a lease.
 /// </summary>
 internal sealed class RolloutRules
 {
@@ -31,7 +31,7 @@ internal sealed class RolloutRules
     // Less than an election or a lease.
     private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2.5);
 
-    // An operator acts if the cluster has had no leader for this time, although nothing is wrong with the platform.
+    // An operator steps in if the cluster has had no leader for this long while the platform is healthy.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
 
     private readonly List<(SimulatedHost Host, int Version)> _workers = [];
@@ -42,7 +42,7 @@ internal sealed class RolloutRules
     private DateTimeOffset _lastFault;
     private bool _wasAtRisk;
 
-    // True as long as there was no fault, and there was always a ready pod that could take the work.
+    // True as long as there has been no fault, and a ready pod has always been available to take the work.
     private bool _isPlanned = true;
     private bool _hadReadyPod;
 
@@ -61,28 +61,28 @@ internal sealed class RolloutRules
 
     public SimulatedBroadcast Broadcast { get; }
 
-    /// <summary>Gets whether the nodes of killed pods must have disappeared in the end. This takes more than a minute.</summary>
+    /// <summary>Gets whether the nodes of killed pods must eventually be removed, which takes more than a minute.</summary>
     public bool WaitsForRemovals { get; init; } = true;
 
-    /// <summary>Gets whether the cluster has lost its majority, so that an operator had to act.</summary>
+    /// <summary>Gets whether the cluster lost quorum and had to be recovered.</summary>
     public bool WasRecovered { get; private set; }
 
     public SimulatedPod? Leader => Platform.FindLeader();
 
-    /// <summary>Gets the pods that can vote, as the last leader knew them.</summary>
+    /// <summary>Gets the voting pods, according to the last leader.</summary>
     public SimulatedPod[] Voters =>
         [.. Platform.Pods.Where(pod => pod.Runs && _voters.Contains(pod.Node.Lifecycle.Consensus?.RaftId ?? 0))];
 
     public StoreView State => Leader!.Node.Manager!.Writer.Committed;
 
-    /// <summary>Reports something that the platform has not planned.</summary>
+    /// <summary>Records an unplanned event.</summary>
     public void OnFault()
     {
         _lastFault = Loop.Now;
         _isPlanned = false;
     }
 
-    /// <summary>Lets time pass, and checks the rules that hold at all times.</summary>
+    /// <summary>Advances time, and checks the invariants that must always hold.</summary>
     public void RunFor(TimeSpan time)
     {
         for (TimeSpan left = time; left > TimeSpan.Zero; left -= Turn)
@@ -93,7 +93,7 @@ internal sealed class RolloutRules
         }
     }
 
-    /// <summary>Runs until a condition is true, and returns the simulated time.</summary>
+    /// <summary>Runs until a condition is true, and returns the elapsed simulated time.</summary>
     public TimeSpan Until(Func<bool> condition, string what)
     {
         DateTimeOffset start = Loop.Now;
@@ -106,8 +106,8 @@ internal sealed class RolloutRules
         return Loop.Now - start;
     }
 
-    /// <summary>Ends all faults, and waits until all rules hold.</summary>
-    /// <exception cref="InvariantViolationException">A rule does not hold in time.</exception>
+    /// <summary>Clears all faults, and waits until all invariants hold.</summary>
+    /// <exception cref="InvariantViolationException">An invariant is not restored in time.</exception>
     public void Settle()
     {
         Platform.Note("- all faults end");
@@ -120,7 +120,7 @@ internal sealed class RolloutRules
             Require(Loop.Now - start < Limit, problem);
             RunFor(Turn);
 
-            // A pause can outlast the other faults. The host then needs some time to find out what has happened.
+            // A pause can outlast the other faults, and the host then needs time to find out what happened.
             bool isPaused = Platform.Pods.Exists(static pod => pod is { Runs: true, Works: false });
             led = Leader is null && !isPaused ? led : Loop.Now;
             if (Loop.Now - led > Patience)
@@ -157,7 +157,7 @@ internal sealed class RolloutRules
 
     private void Observe()
     {
-        // A paused manager can still believe that it is the leader.
+        // A paused manager may still believe that it is the leader.
         if (Leader is { } leader && leader.Node.Manager!.Writer.LeadingTerm >= _term)
         {
             _term = leader.Node.Manager.Writer.LeadingTerm;
@@ -199,7 +199,7 @@ internal sealed class RolloutRules
         Require(Broadcast.Violation is null, Broadcast.Violation!);
     }
 
-    // A new cluster is right only if nothing is left of the former one that the new hosts could find.
+    // A new cluster is acceptable only if the new hosts could not have found any remnant of the old one.
     private void OnOtherCluster(SimulatedPod pod, string clusterId)
     {
         bool hasSurvivor = Platform.Pods.Exists(other => other.Runs && other.Node.Status.ClusterId == _clusterId);
@@ -211,7 +211,7 @@ internal sealed class RolloutRules
         _voters = [];
     }
 
-    // Does what the health checks say.
+    // Follows the health checks' advice.
     private void Recover()
     {
         Require(_wasAtRisk, "the cluster has lost its leader, although a majority has lived until each handover had ended");
@@ -228,7 +228,7 @@ internal sealed class RolloutRules
             return;
         }
 
-        // New hosts that have lost their creator agree again by themselves.
+        // New hosts that lose the host that was creating the cluster reach agreement again on their own.
         if (pods.Any(static pod => Regex.IsMatch(pod.Health.Description ?? "", "(is creating|will create) the cluster")))
         {
             return;
@@ -275,7 +275,7 @@ internal sealed class RolloutRules
             return $"{missing.Name} is not a ready node";
         }
 
-        // A host with a volume can return, so its node stays for a day. A node that has never had a session stays for some minutes.
+        // A host with a volume may return, so its node is kept for a day. A node that never had a session is kept for a few minutes.
         if (WaitsForRemovals && !Platform.HasVolumes && nodes.Count(static node => node.Description is not null) > pods.Count)
         {
             return $"former pods stay as nodes: {string.Join("; ", nodes.Select(static n => $"{n.Description?.Hostname} {n.Role} {n.Status}"))}";
@@ -296,7 +296,7 @@ internal sealed class RolloutRules
         _workers.RemoveAll(static worker => worker.Host.Crashed);
         if (_workers.Count != Replicas || _workers.Exists(worker => worker.Version != Platform.Template.Version))
         {
-            // With volumes, a host of a newer version can return. So only an operator can bring its work back to the older version.
+            // With volumes, a host with the newer version may return, so only an operator can roll its work back to the older version.
             bool isRolledBack =
                 Platform.HasVolumes
                 && state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label][0] > '0' + Platform.Template.Version;
@@ -311,7 +311,7 @@ internal sealed class RolloutRules
             return "the leader-only work does not run once";
         }
 
-        // A recovery can lose the last changes.
+        // A recovery can lose the most recent changes.
         return WasRecovered ? null : Shop.FindProblem(state);
     }
 

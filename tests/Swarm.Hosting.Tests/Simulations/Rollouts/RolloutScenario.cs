@@ -14,7 +14,7 @@ internal enum RolloutAction
     DeletePod,
     DeleteTwoPods,
 
-    // The platform has not planned the actions from here on.
+    // The remaining actions are unplanned.
     KillPod,
     KillPodThatStops,
     KillAllPods,
@@ -26,7 +26,7 @@ internal enum RolloutAction
     Heal,
 }
 
-/// <summary>Replaces, adds and removes hosts at random in a <see cref="RolloutRules"/>, together with faults.</summary>
+/// <summary>Randomly replaces, adds and removes hosts in a <see cref="RolloutRules"/> while injecting faults.</summary>
 internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Scenario(Seed, Kept)
 {
     private const int Actions = 4;
@@ -49,7 +49,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
         platform.TickInterval = TimeSpan.FromMilliseconds(Pick(random, 100, 300, 300));
         platform.Network.Options.MaxDelay = TimeSpan.FromMilliseconds(Pick(random, 1, 5, 30));
 
-        // Each action has its own numbers. So it stays the same if others are left out.
+        // Each action has its own generator, so leaving one out does not change the others.
         SeededRandom[] choices = [.. Enumerable.Range(0, Actions).Select(_ => random.Fork())];
         List<PodTemplate> templates = [platform.Template];
         string? error = null;
@@ -64,7 +64,7 @@ internal sealed record RolloutScenario(ulong Seed, IReadOnlyList<int> Kept) : Sc
                 world.Shop.Open();
                 Execute(world, action, choice, templates);
 
-                // Many faults need two events at almost the same time.
+                // Many bugs appear only when two events nearly coincide.
                 world.RunFor(choice.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromSeconds(Pick(choice, 0.5, 5, 20))));
             }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Hosting.Tests.Rollouts;
 
-/// <summary><c>eng/checks/simulate.sh rollouts</c> runs any number of seeds, and can repeat one.</summary>
+/// <summary><c>eng/checks/simulate.sh rollouts</c> runs more seeds, or replays one.</summary>
 public sealed class RolloutSimulationTests
 {
     [Fact]

@@ -4,7 +4,10 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 
-/// <summary>What a platform does to the hosts of an application, in simulated time. All options have their defaults, and <see cref="RolloutRules"/> has the rules.</summary>
+/// <summary>
+/// Tests what a platform does to an application's hosts, in simulated time and with default options. <see cref="RolloutRules"/> defines the
+/// invariants.
+/// </summary>
 [Slow]
 public sealed class RolloutTests : IDisposable
 {
@@ -135,7 +138,7 @@ public sealed class RolloutTests : IDisposable
         Change(() => Platform.Template = first);
     }
 
-    // A former leader can follow a rollback just before the platform rolls forward again.
+    // A former leader can apply a rollback just before the platform rolls forward again.
     [Fact]
     public void Service_HasAnOlderVersionThanAllPods_GetsTheirVersionAgain()
     {

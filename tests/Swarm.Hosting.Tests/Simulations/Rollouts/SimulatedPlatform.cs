@@ -9,12 +9,12 @@ using Swarm.Runtime;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>
-/// A model of a Deployment or a StatefulSet of Kubernetes, with a headless service. It creates and deletes machines, which are its pods. It
-/// knows only their readiness, and gives them only a DNS name.
+/// A model of a Kubernetes Deployment or StatefulSet with a headless service. It creates and deletes pods, knows only their readiness, and
+/// gives them only a DNS name.
 /// </summary>
 internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedWorld<SimulatedPod>(seed, keepsLogs, passesObjects: true)
 {
-    // A small pool lets a new pod get the address of a former one.
+    // With a small pool, new pods can reuse the addresses of old ones.
     private const int Addresses = 24;
 
     private readonly Dictionary<string, MachineDirectory> _volumes = [];
@@ -24,13 +24,13 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
 
     public List<SimulatedPod> Pods => Machines;
 
-    /// <summary>Gets or sets whether the pods are those of a StatefulSet.</summary>
+    /// <summary>Gets or sets whether the pods belong to a StatefulSet.</summary>
     public bool HasVolumes { get; set; }
 
-    /// <summary>Gets or sets whether a pod of a StatefulSet starts only when those before it are ready.</summary>
+    /// <summary>Gets or sets whether a StatefulSet pod starts only after its predecessors are ready.</summary>
     public bool IsOrdered { get; set; }
 
-    /// <summary>Gets the pods of a StatefulSet that find no machine. DNS does not list them.</summary>
+    /// <summary>Gets the StatefulSet pods that cannot be scheduled. DNS does not list them.</summary>
     public HashSet<string> Pending { get; } = [];
 
     public string[] BootstrapHosts { get; set; } = [];
@@ -39,7 +39,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
 
     public PodTemplate Template { get; set; } = new(Revision: 1, Version: 1);
 
-    /// <summary>Gets or sets the number of additional pods during the rollout of a Deployment, as a share of the replicas.</summary>
+    /// <summary>Gets or sets the number of extra pods during a Deployment rollout, as a fraction of the replicas.</summary>
     public double MaxSurge { get; set; } = 0.25;
 
     public int MinPeers { get; set; } = NodeClusterOptions.DefaultMinPeers;
@@ -50,12 +50,12 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
 
     public Action<ISwarmBuilder, SimulatedPod> Application { get; set; } = static (_, _) => { };
 
-    /// <summary>Gets or sets the time from the signal until the platform kills a program.</summary>
+    /// <summary>Gets or sets the grace period between the signal and the kill.</summary>
     public TimeSpan Grace { get; set; } = TimeSpan.FromSeconds(30);
 
     public TimeSpan ShutdownTimeout { get; set; } = new HostOptions().ShutdownTimeout;
 
-    /// <summary>Gets the number of programs that needed more than <see cref="Grace"/> for their stop.</summary>
+    /// <summary>Gets the number of processes that took longer than <see cref="Grace"/> to stop.</summary>
     public int Overdue { get; private set; }
 
     /// <summary>Gets the pods that the platform has not deleted.</summary>
@@ -74,7 +74,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
         return _dns.Addresses;
     }
 
-    /// <summary>Does what the kubelet and the controller do in one turn.</summary>
+    /// <summary>Runs one iteration of the kubelet and the controller.</summary>
     public void Reconcile()
     {
         foreach (SimulatedPod pod in Pods.ToArray())
@@ -109,7 +109,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
         }
     }
 
-    /// <summary>Ends a pod without a signal. Its address no longer responds.</summary>
+    /// <summary>Destroys a pod without a signal. Its address stops responding.</summary>
     public void Destroy(SimulatedPod pod, bool silently)
     {
         Note($"{pod.Name} is gone");
@@ -117,11 +117,11 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
         Pods.Remove(pod);
         _formerAddresses.Add($"{pod.Address}");
 
-        // A new pod of a StatefulSet gets the same name.
+        // A replacement StatefulSet pod gets the same name.
         Network.Reconnect(pod.Name);
     }
 
-    /// <summary>Kills the program. It starts again in the same pod, with an empty directory unless the pod has a volume.</summary>
+    /// <summary>Kills the process. It restarts in the same pod. Without a volume, it can lose its directory.</summary>
     public void Crash(SimulatedPod pod, bool keepsDirectory)
     {
         Note($"the program of {pod.Name} crashes");
@@ -215,7 +215,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
             Create($"pod-{++_created}", MachineDirectory.Create());
         }
 
-        // Kubernetes deletes pods that are not ready first, and then the newest.
+        // Kubernetes deletes unready pods first, and then the newest.
         int needed = Replicas - (Replicas / 4);
         foreach (SimulatedPod pod in Active.Reverse().OrderBy(static pod => pod.IsReady).ToArray())
         {
@@ -242,7 +242,7 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
             }
         }
 
-        // An operator must delete a pod whose version cannot start: Kubernetes waits for it forever.
+        // An operator must delete a pod whose version cannot start, because Kubernetes waits for it forever.
         foreach (
             SimulatedPod pod in Pods.Where(pod => !names.Contains(pod.Name) || (pod.Template.CrashesAtStart && pod.Template != Template))
         )
@@ -267,7 +267,8 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
         ];
         string address = free[Random.Next(free.Length)];
 
-        // If new pods got all addresses of a cached response, it would list no member of the cluster. The page names this limit.
+        // If new pods reused every address in a cached response, it would list no cluster member. The Kubernetes guide documents this
+        // limitation.
         if (Loop.Now < _dns.Until && address == $"{_dns.Addresses.FirstOrDefault()}")
         {
             address = free.First(other => other != address);

@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Swarm.Hosting.Tests.Rollouts;
 
-/// <summary>What a platform starts: a version of the application. Each rollout has a new revision.</summary>
+/// <summary>The application version that the platform starts. Each rollout has a new revision.</summary>
 internal sealed record PodTemplate(int Revision, int Version, bool CrashesAtStart = false)
 {
     public string Secret { get; init; } = PeersTests.Secret;
@@ -14,15 +14,15 @@ internal sealed record PodTemplate(int Revision, int Version, bool CrashesAtStar
     public override string ToString() => $"revision {Revision}, version {Version}{(CrashesAtStart ? ", which crashes" : "")}";
 }
 
-/// <summary>A host of <see cref="SimulatedPlatform"/>, from its creation to its deletion.</summary>
+/// <summary>A host on <see cref="SimulatedPlatform"/>, from creation to deletion.</summary>
 internal sealed class SimulatedPod(string name, IPAddress address, PodTemplate template) : SimulatedMachine(name, address)
 {
     public PodTemplate Template => template;
 
-    /// <summary>Gets or sets when the platform starts the program. Null if it has started, or never does.</summary>
+    /// <summary>Gets or sets when the platform starts the process. Null if it has already started, or never will.</summary>
     public DateTimeOffset? StartsAt { get; set; }
 
-    /// <summary>Gets or sets when the platform kills the program. Null unless the pod was deleted.</summary>
+    /// <summary>Gets or sets when the platform kills the process. Null unless the pod was deleted.</summary>
     public DateTimeOffset? KilledAt { get; set; }
 
     public Task? Stopped { get; set; }

@@ -10,8 +10,8 @@ using Swarm.Testing;
 namespace Swarm.Hosting.Tests.Rollouts;
 
 /// <summary>
-/// Two clusters of a StatefulSet behind one name, in simulated time. The rule: within a minute after both have a leader, only the older or the
-/// preferred one works and is ready, all hosts say so, and both keep their state.
+/// Tests two StatefulSet clusters behind one name, in simulated time. Within a minute of both having a leader, only the older or preferred
+/// one may be working and ready, all hosts must report this, and both must keep their state.
 /// </summary>
 public sealed class TwoClustersTests
 {
@@ -39,7 +39,7 @@ public sealed class TwoClustersTests
             Assert.Contains("swarmctl cluster prefer", pod.Health.Description, StringComparison.Ordinal)
         );
 
-        // The leases of the hosts do not end at the same moment.
+        // The hosts' leases do not all expire at the same moment.
         world.RunFor(2);
         SwarmException rejected = Assert.Throws<SwarmException>(() => world.Enqueue(Younger, "rejected"));
         Assert.StartsWith("this cluster has stopped its work", rejected.Message, StringComparison.Ordinal);

@@ -14,10 +14,12 @@ using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>A workload for three managers and some workers. Each node runs two copies of a service, and can run leader-only work.</summary>
+/// <summary>
+/// A workload for three managers and some workers. Each node runs two replicas of a service, and can run leader-only work.
+/// </summary>
 internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
 {
-    /// <summary>The number of lines that the work "count" writes.</summary>
+    /// <summary>The number of lines that the "count" work writes.</summary>
     public const int CountedLines = 120;
 
     private const int Managers = 3;
@@ -50,10 +52,10 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
             .Select(static n => n.Node.Manager!.Writer.Committed)
             .MaxBy(static s => s.Index)!;
 
-    /// <summary>Gets how often the leader-only work has started.</summary>
+    /// <summary>Gets how many times the leader-only work has started.</summary>
     public int Terms { get; private set; }
 
-    /// <summary>Creates a service, and waits until its tasks run.</summary>
+    /// <summary>Creates a service, and waits until its tasks are running.</summary>
     public void Create(ServiceSpec spec)
     {
         Loop.Run(_operator, () => Machines[0].Node.Client.Services.CreateAsync(spec), Limit);
@@ -68,7 +70,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
         return new SwarmClient(new ClusterConnection(connector, () => managers).Invoker, _operator.Time);
     }
 
-    /// <summary>Starts a command of the operator. It continues while the simulation runs.</summary>
+    /// <summary>Starts an operator command, which makes progress as the simulation runs.</summary>
     public Task Begin(Func<Task> command) => _operator.RunAsync(command);
 
     /// <summary>Adds leader-only work to all nodes. The given node gets the lease.</summary>
@@ -101,10 +103,10 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
 
     protected override void OnKilled(SimulatedMachine machine) => Workload.Crash(machine.Name);
 
-    // So each seed has its fault at another moment between two heartbeats.
+    // Varies by seed where the fault strikes between two heartbeats.
     private void RunForSomeSeconds() => Loop.RunFor(Random.NextTimeSpan(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5)));
 
-    // Three lines have the same time.
+    // Every three lines share a timestamp.
     private static async Task CountAsync(InProcessTaskContext task, CancellationToken stop)
     {
         for (int i = 0; i < CountedLines; i++)

@@ -13,14 +13,14 @@ using Swarm.Store;
 namespace Swarm.Hosting.Tests.Hosts;
 
 /// <summary>
-/// Adds keys and changes a shared config during each fault, and checks the copies of the hosts. The keys are plain texts, because Data
+/// Adds keys and changes a shared config during each fault, and checks each host's copy. The keys are plain strings, because Data
 /// Protection itself uses threads and the real clock.
 /// </summary>
 internal sealed class SimulatedSharing(SimulatedHosts hosts)
 {
     private const string Name = "flags";
 
-    // All keys that the cluster has confirmed, or has sent to any host.
+    // All keys that the cluster has acknowledged or sent to any host.
     private readonly HashSet<ByteString> _stored = [];
     private int _number;
 
@@ -41,7 +41,7 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
         });
     }
 
-    /// <summary>Starts a change on the next machine. It does not wait, so the following fault can hit it.</summary>
+    /// <summary>Starts a change on the next machine without waiting for it, so that the next fault can hit it.</summary>
     public void Change()
     {
         string number = (++_number).ToString(CultureInfo.InvariantCulture);
@@ -107,7 +107,7 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
         }
         catch (Exception e) when (ManagerCalls.IsCallError(e))
         {
-            // The change may be stored or not.
+            // The change may or may not have been committed.
         }
     }
 

@@ -8,7 +8,7 @@ using Swarm.Rpc;
 namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>
-/// Callers without a certificate send large, slow and unfinished requests. They must not use up the memory or the connections of a manager.
+/// Tests that large, slow and unfinished requests from callers without a certificate cannot exhaust a manager's memory or connections.
 /// </summary>
 public sealed class AnonymousCallerTests
 {
@@ -70,7 +70,7 @@ public sealed class AnonymousCallerTests
         {
             for (int i = 0; i < 20 * Environment.ProcessorCount; i++)
             {
-                // The first bytes of a TLS record that never ends.
+                // The first bytes of a TLS record that is never completed.
                 var client = new TcpClient();
                 stopped.Add(client);
                 await client.ConnectAsync(server.RemoteEndPoint!, TestContext.Current.CancellationToken);
@@ -123,11 +123,11 @@ public sealed class AnonymousCallerTests
         await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.RootOnly(_cluster.Ca.CertificatePem));
         await TlsCluster.CallAsync(connection, RootMethod);
 
-        // Two of the calls stay open, because their requests never end. So the rejected call is the first that ends.
+        // Two of the calls stay open because their requests are never completed, so the rejected call finishes first.
         Task<StatusCode>[] calls = [.. Enumerable.Range(0, 3).Select(_ => SendWithoutEndAsync(connection))];
         Task<StatusCode> ended = await Task.WhenAny(calls).WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
 
-        // The client still sends its request. So it can notice the end of the stream before it reads the status.
+        // The client is still sending its request, so it may see the stream close before it reads the status.
         Assert.True(await ended is StatusCode.ResourceExhausted or StatusCode.Cancelled, $"{await ended}");
         Assert.Equal(2, calls.Count(static c => !c.IsCompleted));
     }
@@ -231,7 +231,7 @@ public sealed class AnonymousCallerTests
         }
     }
 
-    /// <summary>Sends the request of a unary method, but never ends the stream.</summary>
+    /// <summary>Sends a unary request, but never completes the stream.</summary>
     private static async Task<StatusCode> SendWithoutEndAsync(IRpcConnection connection)
     {
         using AsyncDuplexStreamingCall<byte[], byte[]> call = connection.Invoker.AsyncDuplexStreamingCall(
@@ -255,7 +255,7 @@ public sealed class AnonymousCallerTests
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            // The server has reset the connection, or the test has ended.
+            // The server reset the connection, or the test is over.
         }
     }
 

@@ -12,8 +12,7 @@ using Swarm.Unix;
 namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>
-/// An HTTP/2 client with one connection, without a certificate by default. It can send requests that never end, which a gRPC client cannot
-/// do.
+/// A single-connection HTTP/2 client that has no certificate by default. Unlike a gRPC client, it can leave requests unfinished.
 /// </summary>
 internal sealed class AnonymousClient : IDisposable
 {
@@ -29,10 +28,10 @@ internal sealed class AnonymousClient : IDisposable
         _invoker = new HttpMessageInvoker(new SocketsHttpHandler { ConnectCallback = ConnectAsync, MaxConnectionsPerServer = 1 });
     }
 
-    /// <summary>Gets a task that completes when the connection has ended.</summary>
+    /// <summary>Gets a task that completes when the connection closes.</summary>
     public Task Ended => _ended.Task;
 
-    /// <summary>Sends the start of a call: the announced size of its message and some bytes of it. The rest never follows.</summary>
+    /// <summary>Sends the beginning of a call: the declared message size and the first few bytes. The rest never follows.</summary>
     /// <returns>The gRPC status.</returns>
     public async Task<string> StartCallAsync(string method, int announced = 4 * 1024 * 1024, int sent = 1)
     {

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests what the server measures about calls and connections.</summary>
+/// <summary>Tests the server's call and connection metrics.</summary>
 public sealed class CallMetricsTests
 {
     private const string Succeeds = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
@@ -46,7 +46,7 @@ public sealed class CallMetricsTests
             ShouldListenTo = static source =>
                 source.Name is "Microsoft.AspNetCore" or "System.Net.Http" or "Grpc.Net.Client" or "Swarm.Rpc.Server",
 
-            // As the default sampler of OpenTelemetry.
+            // Mimics OpenTelemetry's default sampler.
             Sample = static (ref options) =>
                 options.Parent == default || options.Parent.TraceFlags.HasFlag(ActivityTraceFlags.Recorded)
                     ? ActivitySamplingResult.AllDataAndRecorded
@@ -97,7 +97,7 @@ public sealed class CallMetricsTests
         AssertMeasured(rejected, ("reason", "certificate"));
     }
 
-    // The client can receive the response before the server measures the call.
+    // The client can receive the response before the server records the call.
     private static void AssertMeasured(MetricRecorder metric, params (string Name, string Value)[] labels) =>
         Assert.True(SpinWait.SpinUntil(() => metric.Read(labels).Count > 0, TestLimits.Hang), string.Join(", ", labels));
 }

@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests requests to a real server with the API of CFSSL.</summary>
+/// <summary>Tests requests to a real server that implements the CFSSL API.</summary>
 public sealed class CfsslCaClientTests
 {
     private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;

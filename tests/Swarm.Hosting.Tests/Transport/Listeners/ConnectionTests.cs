@@ -102,7 +102,7 @@ public sealed class ConnectionTests
     [Fact]
     public async Task RootRotation_CrossSignedChain_IsSentAndAcceptedByBothSides()
     {
-        // The new root has the same name as the old root, and the old root signed it. The peers know only the old root.
+        // The new root has the same name as the old root, which signed it. The peers know only the old root.
         ClusterCa renewed = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow);
         ByteString cross = CrossSign(_cluster.Ca, renewed);
         NodeCredentials Rotated(string id, NodeRole role)
@@ -166,7 +166,7 @@ public sealed class ConnectionTests
         await DeniedAsync(worker, ManagerMethod, Origin(CallerRole.Manager, "manager2"));
     }
 
-    // macOS and Windows 10 lack this version.
+    // macOS and Windows 10 do not support TLS 1.3.
     [Fact]
     [Needs(TestMachine.Linux)]
     public Task Handshake_Tls13_IsAccepted() => Handshake_Version_AtLeastTls12(SslProtocols.Tls13, taken: true);
@@ -204,7 +204,7 @@ public sealed class ConnectionTests
     [Fact]
     public async Task Connect_ServerThatNamesNoProtocol_IsSpokenToAllTheSame()
     {
-        // SwarmKit's managers do this after their certificate was renewed.
+        // SwarmKit managers do this after a certificate renewal.
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         NodeCredentials own = _cluster.Issue("manager1", NodeRole.Manager);

@@ -39,7 +39,7 @@ public sealed class ControlSocketTests : IDisposable
         Assert.False(File.Exists(SocketPath));
     }
 
-    // Go's gRPC library sends the path of the socket as :authority: raw (1.53) or percent-encoded (1.79).
+    // Go's gRPC library sends the socket path as :authority, either raw (1.53) or percent-encoded (1.79).
     [Theory]
     [Level(TestLevel.Long)]
     [Needs("curl")]
@@ -57,7 +57,7 @@ public sealed class ControlSocketTests : IDisposable
         Assert.Contains("Manager|manager1|True", output, StringComparison.Ordinal);
     }
 
-    // Several requests on one connection use the client's dynamic table. The server's copy of the table must stay the same.
+    // Requests on the same connection share the client's dynamic table, so the server's copy must stay in sync.
     [Fact]
     [Level(TestLevel.Long)]
     [Needs("curl")]
@@ -121,7 +121,7 @@ public sealed class ControlSocketTests : IDisposable
         Assert.Equal("precious", File.ReadAllText(SocketPath));
     }
 
-    // Opening a named pipe waits for its other end. The start must not wait.
+    // Opening a named pipe blocks until its other end is opened. Startup must not block.
     [Fact]
     [Level(TestLevel.Long)]
     public async Task Start_NamedPipeInThePlace_IsRejectedAtOnceAndKept()
@@ -160,8 +160,7 @@ public sealed class ControlSocketTests : IDisposable
         Assert.Contains("a directory already exists at this path", e.Message, StringComparison.Ordinal);
     }
 
-    // Each start finds the same socket of a stopped manager. One manager replaces the socket and serves. The others report that it is in
-    // use.
+    // All managers find the same stale socket. One replaces it and serves, and the others report that it is in use.
     [Fact]
     public async Task Start_ManyAtOnceOnAStaleSocket_OneServesTheOthersAreRejected()
     {
@@ -264,12 +263,12 @@ public sealed class ControlSocketTests : IDisposable
         {
             while (await tls.ReadAsync(buffer, TestContext.Current.CancellationToken) > 0)
             {
-                // SETTINGS and GOAWAY frames may come before the end of the connection.
+                // SETTINGS and GOAWAY frames may arrive before the connection closes.
             }
         }
         catch (IOException)
         {
-            // A reset also ends the connection.
+            // A reset also counts as closing the connection.
         }
 
         await using IRpcConnection connection = new GrpcTransport().ConnectUnix(SocketPath);
@@ -282,8 +281,7 @@ public sealed class ControlSocketTests : IDisposable
         {
             dead.Bind(new UnixDomainSocketEndPoint(SocketPath + "2"));
 
-            // The socket file of a killed process remains. A socket that is closed normally deletes its own file, but not under another
-            // name.
+            // A killed process leaves its socket file behind. Closing a socket normally deletes the file, unless it has been renamed.
             File.Move(SocketPath + "2", SocketPath);
         }
     }
@@ -329,8 +327,8 @@ public sealed class ControlSocketTests : IDisposable
         string output = await process.StandardOutput.ReadToEndAsync(TestContext.Current.CancellationToken);
         await process.WaitForExitAsync(TestContext.Current.CancellationToken);
 
-        // 92: curl 7.88 sends several requests on one connection. Sometimes a complete response closes the stream before curl has recorded
-        // that the request was sent. All responses were received. The callers count them.
+        // Exit code 92: when curl 7.88 sends several requests on one connection, a complete response sometimes closes the stream before
+        // curl records the request as sent. All responses still arrive, and the callers count them.
         Assert.True(process.ExitCode is 0 or 92, $"curl {process.ExitCode}: {await errors}\n{output}");
         return output;
     }

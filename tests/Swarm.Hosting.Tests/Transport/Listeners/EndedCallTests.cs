@@ -6,12 +6,12 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests services that end a call while one of their tasks still uses it.</summary>
+/// <summary>Tests services that complete a call while one of their tasks is still using it.</summary>
 public sealed class EndedCallTests
 {
     private const string Method = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
 
-    // A client receives only a part of such a message before it reads.
+    // A client receives only part of a message this large until it starts reading.
     private const int LargeMessage = 1024 * 1024;
 
     /// <summary>A program in a task can ignore its input. Its node must still notice that the client has disconnected.</summary>

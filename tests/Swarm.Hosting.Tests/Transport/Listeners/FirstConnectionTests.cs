@@ -9,7 +9,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests the first connection of a node that joins, and the first connection to a server that starts on demand. TLS is real.</summary>
+/// <summary>Tests, with real TLS, a joining node's first connection and the first connection to a server that starts on demand.</summary>
 public sealed class FirstConnectionTests
 {
     private const string Heartbeat = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
@@ -28,7 +28,7 @@ public sealed class FirstConnectionTests
         Assert.Single(callers.Distinct());
     }
 
-    // The root is public, so anybody can send it.
+    // The root certificate is public, so anyone can send it.
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -11,8 +11,8 @@ using Swarm.Unix;
 namespace Swarm.Hosting.Tests.Transport;
 
 /// <summary>
-/// Connects in the same way as SwarmKit's managers. It keeps a connection until the server ends it. Only a new connection uses the newest
-/// certificate. The TLS handshake negotiates no protocol.
+/// Connects the way SwarmKit managers do: it keeps a connection until the server closes it, uses the newest certificate only for new
+/// connections, and negotiates no protocol in the TLS handshake.
 /// </summary>
 internal sealed class KeptConnection : IRpcConnection
 {
@@ -39,7 +39,7 @@ internal sealed class KeptConnection : IRpcConnection
 
     public CallInvoker Invoker { get; }
 
-    /// <summary>Gets a task that completes when the last opened connection has ended.</summary>
+    /// <summary>Gets a task that completes when the most recently opened connection closes.</summary>
     public Task Ended => _ended.Task;
 
     public ValueTask DisposeAsync()

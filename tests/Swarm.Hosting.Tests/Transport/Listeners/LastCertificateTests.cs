@@ -10,7 +10,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests nodes that were off until their certificate expired, or until the cluster changed its root.</summary>
+/// <summary>Tests nodes that were offline until their certificate expired or the cluster rotated its root.</summary>
 public sealed class LastCertificateTests
 {
     private const string RenewalMethod = "/docker.swarmkit.v1.NodeCA/IssueNodeCertificate";

@@ -10,14 +10,14 @@ using Swarm.Rpc.Links;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Attacks the links of a real server as an unknown peer, a worker and a former manager.</summary>
+/// <summary>Attacks a real server's links as an unknown peer, a worker and a former manager.</summary>
 public sealed class LinkAttackTests : IAsyncLifetime
 {
     private const string Heartbeat = "/docker.swarmkit.v1.Dispatcher/Heartbeat";
     private const string Session = "/docker.swarmkit.v1.Dispatcher/Session";
     private const string Raft = "/swarm.ext.v1.RaftLink/Messages";
 
-    // The service then never reads, and ignores its cancellation.
+    // With this header, the service never reads and ignores cancellation.
     private static readonly Metadata Hanging = new() { { "hang", "" } };
 
     private readonly TlsCluster _cluster = new();

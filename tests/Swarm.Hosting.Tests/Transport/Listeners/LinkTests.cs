@@ -189,7 +189,7 @@ public sealed class LinkTests
         return Encoding.UTF8.GetString(call.ResponseStream.Current);
     }
 
-    // Responds to an empty message with the caller and its way, and returns all other messages.
+    // Responds to an empty message with the caller's ID and transport, and echoes all other messages.
     private static async Task EchoAsync(
         IAsyncStreamReader<byte[]> requests,
         IServerStreamWriter<byte[]> responses,

@@ -181,7 +181,7 @@ public class MethodRoleTests : IAsyncLifetime
     }
 }
 
-/// <summary>Makes the same calls with links.</summary>
+/// <summary>Makes the same calls over links.</summary>
 public sealed class MethodRoleLinkTests : MethodRoleTests
 {
     private protected override IRpcConnection Connect(RpcServer server, RpcTrust trust) => TlsCluster.ConnectWithLinks(server, trust);

@@ -13,10 +13,10 @@ using Swarm.Rpc.Links;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>The client of an attacker. It sends any frames, and ignores what the server permits.</summary>
+/// <summary>An attacker's client, which sends arbitrary frames and ignores the server's limits.</summary>
 internal sealed class RawLink(SslStream tls) : IDisposable
 {
-    /// <summary>Gets the number of calls in the greeting. Null if the server has closed the connection without one.</summary>
+    /// <summary>Gets the call limit from the server's greeting, or null if the server closed the connection without a greeting.</summary>
     public uint? MaxCalls { get; private set; }
 
     public static async Task<RawLink> ConnectAsync(RpcServer server, NodeCredentials? credentials)
@@ -39,7 +39,7 @@ internal sealed class RawLink(SslStream tls) : IDisposable
         return link;
     }
 
-    /// <summary>Sends a frame. Returns false if the connection has ended.</summary>
+    /// <summary>Sends a frame. Returns false if the connection is closed.</summary>
     public Task<bool> SendAsync(FrameType type, uint call, byte[] payload)
     {
         var frame = new ArrayBufferWriter<byte>();
@@ -53,7 +53,7 @@ internal sealed class RawLink(SslStream tls) : IDisposable
     public Task<bool> StartAsync(uint call, string method, Metadata? headers = null) =>
         SendAsync(FrameType.Start, call, new LinkCallStart { Method = method, Headers = { LinkFrames.ToHeaders(headers) } }.ToByteArray());
 
-    /// <summary>Reads the next frame. Null if the connection has ended.</summary>
+    /// <summary>Reads the next frame. Returns null if the connection is closed.</summary>
     public async Task<(FrameType Type, byte[] Payload)?> ReadAsync()
     {
         try
@@ -70,7 +70,7 @@ internal sealed class RawLink(SslStream tls) : IDisposable
         }
     }
 
-    /// <summary>Reads until a call ends. Null if the connection ends before.</summary>
+    /// <summary>Reads until a call completes. Returns null if the connection closes first.</summary>
     public async Task<LinkCallStatus?> ReadEndAsync()
     {
         while (await ReadAsync() is { } frame)

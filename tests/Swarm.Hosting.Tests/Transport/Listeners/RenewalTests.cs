@@ -137,7 +137,7 @@ public sealed class RenewalTests
         Assert.StartsWith("Worker|w1|", await TlsCluster.CallAsync(connection, WorkerMethod), StringComparison.Ordinal);
         clock.Advance(TimeSpan.FromDays(2));
 
-        // The certificate is rejected on the old connection and on a new one. One call can fail because the old connection ends.
+        // The certificate is rejected on both the old connection and a new one. One call may fail because the old connection closes.
         var rejected = await Assert.ThrowsAsync<RpcException>(() => TlsCluster.CallAsync(connection, WorkerMethod));
         if (RpcErrors.ToSwarmException(rejected).Code == SwarmErrorCode.Unavailable)
         {

@@ -9,7 +9,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests what a server writes to the log of its application.</summary>
+/// <summary>Tests what a server writes to the application's log.</summary>
 public sealed class ServerLogTests
 {
     private readonly TlsCluster _cluster = new();
@@ -27,7 +27,7 @@ public sealed class ServerLogTests
         Assert.Contains("Grpc.AspNetCore.Server.ServerCallHandler", categories);
     }
 
-    // Together with the scope, ASP.NET Core would keep an activity for each open stream.
+    // Along with the scope, ASP.NET Core would keep an activity for each open stream.
     [Theory]
     [InlineData(LogLevel.Information, 0)]
     [InlineData(LogLevel.Debug, 2)]
@@ -51,7 +51,7 @@ public sealed class ServerLogTests
         Assert.Empty(log.Categories);
     }
 
-    // Kestrel can fail the read of a canceled call before it cancels the token of the call.
+    // Kestrel can fail a canceled call's read before it cancels the call's token.
     [Theory]
     [InlineData("The client reset the request stream.", 0)]
     [InlineData("No space left on device", 1)]
@@ -75,7 +75,7 @@ public sealed class ServerLogTests
         Assert.Equal(errors, log.Categories.Count);
     }
 
-    // Makes a successful and a rejected call. Returns the categories of all log lines, or another list of the log.
+    // Makes one successful and one rejected call. Returns the categories of all log lines, or another list that the caller selects.
     private async Task<IReadOnlyCollection<string>> CategoriesAsync(LogLevel min, Func<CategoryLog, ConcurrentQueue<string>>? select = null)
     {
         using var log = new CategoryLog();

@@ -14,9 +14,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>
-/// The certificate authority of a cluster, its credentials, and servers. Each method of the servers returns the identity of its caller.
-/// </summary>
+/// <summary>A cluster's CA, credentials and servers. Each server method returns the caller's identity.</summary>
 internal sealed class TlsCluster
 {
     public const string Id = "cluster1";
@@ -38,16 +36,14 @@ internal sealed class TlsCluster
     public ClientCredentials IssueClient(string id, bool isReadOnly = false, string organization = Id, DateTimeOffset? now = null) =>
         Ca.IssueClientCredentials(id, isReadOnly, organization, TimeSpan.FromDays(1), now ?? DateTimeOffset.UtcNow);
 
-    /// <summary>
-    /// Creates the credentials of an attacker: another CA issued the certificate, but the credentials trust this cluster.
-    /// </summary>
+    /// <summary>Creates an attacker's credentials, which trust this cluster but have a certificate from another CA.</summary>
     public NodeCredentials Foreign(ClusterCa other, string id, NodeRole role)
     {
         NodeCredentials theirs = other.IssueCredentials(id, role, Id, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
         return theirs.WithRoot(OperatingSystemCertificateIssuer.Instance, Ca.CertificatePem);
     }
 
-    /// <summary>Creates a CA whose root has the same subject and dates, but another key.</summary>
+    /// <summary>Creates a CA whose root has the same subject and dates, but a different key.</summary>
     public ClusterCa Rogue()
     {
         using X509Certificate2 real = PemCertificates.Read(Ca.CertificatePem)[0];
@@ -69,9 +65,7 @@ internal sealed class TlsCluster
 
     internal static FeatureRoles Roles { get; } = new([.. SwarmManager.DefaultFeatures, new JobsFeature()]);
 
-    /// <summary>
-    /// Creates a service for each service definition of the API. Each method returns the role, the id and the address of its caller.
-    /// </summary>
+    /// <summary>Creates a service for each service definition in the API. Each method returns the caller's role, ID and address.</summary>
     public static IReadOnlyList<ServerServiceDefinition> Services(Func<string, bool>? desired = null)
     {
         ServerServiceDefinition.Builder builder = ServerServiceDefinition.CreateBuilder();
@@ -91,7 +85,7 @@ internal sealed class TlsCluster
         return [builder.Build()];
     }
 
-    /// <summary>Calls a method with an empty message. Returns the identity of the caller as the server sees it.</summary>
+    /// <summary>Calls a method with an empty message. Returns the caller's identity as the server sees it.</summary>
     public static async Task<string> CallAsync(IRpcConnection connection, string method, Metadata? headers = null)
     {
         var options = new CallOptions(headers, DateTime.UtcNow + TestLimits.Hang, TestContext.Current.CancellationToken);
@@ -146,7 +140,7 @@ internal sealed class TlsCluster
             CriticalFeatureMethods = VitalFeatureMethods,
         }.Connect(server.RemoteEndPoint!.ToString(), SwarmRoleNames.Manager);
 
-    /// <summary>Gets a method whose messages are not converted.</summary>
+    /// <summary>Gets a method that passes its messages as raw bytes.</summary>
     public static Method<byte[], byte[]> MethodOf(string fullName)
     {
         string[] parts = fullName.Split('/');

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests the clock of a holder after changes of the system time.</summary>
+/// <summary>Tests a lease holder's clock when the system time changes.</summary>
 public sealed class LeaseClockTests
 {
     private readonly TwoClocks _time = new();

@@ -5,7 +5,7 @@ using Swarm.Store;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests the responses of managers to hosts that create and renew leases.</summary>
+/// <summary>Tests how managers respond when hosts create and renew leases.</summary>
 public sealed class LeaseRenewalTests
 {
     private readonly ReplicatedStores _group = new(1, 3);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests both sides of leases together, with real Raft members, simulated time and faults.</summary>
+/// <summary>Tests both sides of the lease protocol together, with real Raft members, simulated time and faults.</summary>
 public sealed class LeaseSimulationTests
 {
     private static readonly TimeSpan AllowedStopTime = LeaseTimes.Default.EndAfter - LeaseTimes.Default.StopAfter;
@@ -33,7 +33,7 @@ public sealed class LeaseSimulationTests
     [Level(TestLevel.Long)]
     public void Faults_WithWorkThatIgnoresItsStopRequest_AreDetected()
     {
-        // This shows that the simulation finds work that runs twice.
+        // Verifies that the simulation can detect work that runs twice.
         var violations = new List<string>();
         for (ulong seed = 1; seed <= 10; seed++)
         {

@@ -9,8 +9,8 @@ namespace Swarm.Jobs.Tests;
 
 /// <summary>
 /// Three managers with a replicated log, and four nodes that all have the same leader-only work. Managers and nodes crash and lose their
-/// network. The clocks of the nodes run up to 10 % too fast or too slow. One node has longer leases than the others. The world
-/// records each time that work runs on two nodes.
+/// network. Node clocks drift by up to 10%, and one node has longer leases than the others. The world records every time that work runs on
+/// two nodes at once.
 /// </summary>
 internal sealed class LeaseWorld
 {
@@ -27,8 +27,8 @@ internal sealed class LeaseWorld
     private readonly SortedDictionary<string, long> _terms = new(StringComparer.Ordinal);
     private int _programs;
 
-    /// <param name="seed">The seed of all faults.</param>
-    /// <param name="maxStopTime">The maximum time that work needs to end after a stop request, by the clock of its node.</param>
+    /// <param name="seed">The seed for all faults.</param>
+    /// <param name="maxStopTime">The longest that work takes to stop after a stop request, measured by its node's clock.</param>
     public LeaseWorld(ulong seed, TimeSpan maxStopTime)
     {
         _maxStopTime = maxStopTime;
@@ -43,15 +43,15 @@ internal sealed class LeaseWorld
 
     public List<string> Violations { get; } = [];
 
-    /// <summary>Gets how often work has started.</summary>
+    /// <summary>Gets how many times work has started.</summary>
     public int Starts { get; private set; }
 
-    /// <summary>Gets whether all work runs now.</summary>
+    /// <summary>Gets whether all work is running.</summary>
     public bool IsAllRunning => Array.TrueForAll(Work, IsRunning);
 
     public bool RunUntilAllRuns(TimeSpan limit) => _managers.Loop.RunUntil(() => IsAllRunning, limit);
 
-    /// <summary>Runs with faults, one after the other. All faults have ended when the method returns.</summary>
+    /// <summary>Injects faults one at a time. All of them are cleared before the method returns.</summary>
     public void RunWithFaults(int faults)
     {
         for (int i = 0; i < faults; i++)
@@ -87,7 +87,7 @@ internal sealed class LeaseWorld
         }
     }
 
-    // The leader can still receive requests of nodes, but it can no longer confirm its leadership.
+    // The leader can still receive requests from nodes, but can no longer confirm its leadership.
     private void DisconnectLeaderFromManagers()
     {
         if (_managers.LeaderOrNone?.Host.Name is { } leader)

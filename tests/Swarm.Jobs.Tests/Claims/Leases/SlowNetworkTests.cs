@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Tests leases on hosts that are far apart. All times are simulated.</summary>
+/// <summary>Tests leases on a high-latency network, in simulated time.</summary>
 public sealed class SlowNetworkTests
 {
     [Theory]

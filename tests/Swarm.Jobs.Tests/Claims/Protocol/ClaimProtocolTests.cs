@@ -4,7 +4,9 @@ using Swarm.Testing;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>Runs <see cref="SimulatedShop"/> in a <see cref="ProtocolWorld"/>. The faults of a seed overlap, and are about as long as a lease.</summary>
+/// <summary>
+/// Runs <see cref="SimulatedShop"/> in a <see cref="ProtocolWorld"/>. Faults overlap, and each lasts about as long as a lease.
+/// </summary>
 public sealed class ClaimProtocolTests
 {
     private enum Fault

@@ -9,7 +9,9 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>The calls of one host to one leader, without gRPC. Calls can overtake each other, and can arrive after their caller has given up.</summary>
+/// <summary>
+/// Carries one host's calls to one leader, without gRPC. Calls can be reordered, and can arrive after the caller has given up.
+/// </summary>
 internal sealed class ModelConnection(ProtocolWorld world, string host, TimeProvider time, ModelLeader leader)
     : CallInvoker,
         IRpcConnection,

@@ -7,8 +7,10 @@ using Swarm.Testing;
 
 namespace Swarm.Jobs.Tests;
 
-/// <summary>The real store and the real services of claims for one leadership term, on a model of Raft.</summary>
-/// <remarks>The model promises only what Raft does: committed entries survive, and only a leader with a quorum commits and confirms reads.</remarks>
+/// <summary>The real store and claim services for one leadership term, on top of a model of Raft.</summary>
+/// <remarks>
+/// The model guarantees only what Raft does: committed entries survive, and only a leader with a quorum commits and confirms reads.
+/// </remarks>
 internal sealed class ModelLeader : IProposer
 {
     private readonly ProtocolWorld _world;
@@ -26,7 +28,7 @@ internal sealed class ModelLeader : IProposer
         StoreView start = previous?.Writer.Committed ?? StoreView.Empty;
         if (previous is not null)
         {
-            // An entry in flight can survive, although its caller gets an error.
+            // An in-flight entry can survive even though its caller gets an error.
             int survivors = previous._committed + world.Random.Next(previous._log.Count - previous._committed + 1);
             _log.AddRange(previous._log.Take(survivors).Where(entry => entry.Index > start.Index));
         }
@@ -66,7 +68,7 @@ internal sealed class ModelLeader : IProposer
 
     public bool HasQuorum { get; private set; } = true;
 
-    /// <summary>Ends the term. The leader notices it later, and serves its callers until then.</summary>
+    /// <summary>Ends the term. The leader keeps serving its callers until it notices.</summary>
     public void LoseQuorum(TimeSpan untilNoticed)
     {
         HasQuorum = false;

@@ -13,8 +13,8 @@ using Swarm.Testing;
 namespace Swarm.Jobs.Tests;
 
 /// <summary>
-/// Three hosts and a leader with all the code of claims, but with models of Raft and gRPC, and without nodes. A seed costs a small part of one in
-/// <see cref="ClaimWorld"/>. The clocks of the hosts run up to 10 % too fast or too slow.
+/// Three hosts and a leader that run the real claim code on models of Raft and gRPC, without nodes. A seed costs a fraction of what it does
+/// in <see cref="ClaimWorld"/>. Host clocks drift by up to 10%.
 /// </summary>
 internal sealed class ProtocolWorld
 {

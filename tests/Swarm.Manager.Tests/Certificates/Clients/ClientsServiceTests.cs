@@ -260,7 +260,7 @@ public sealed class ClientsServiceTests
         ClientCredentials alice = _world.Create("alice", validity: TimeSpan.FromMinutes(2));
         ClientCredentials bob = _world.Create("bob");
 
-        // Somebody with the key of a former root can issue other certificates for the same client.
+        // Anyone who holds the key of a previous root can forge certificates for the same client.
         ClientCredentials forged = _world.Manager.Bootstrap.Ca.IssueClientCredentials(
             bob.ClientId,
             isReadOnly: false,

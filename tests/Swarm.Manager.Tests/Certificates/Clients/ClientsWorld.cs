@@ -9,14 +9,14 @@ using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Clients;
 
-/// <summary>A manager with simulated time, and clients on other hosts.</summary>
+/// <summary>A manager running in simulated time, with clients on other hosts.</summary>
 internal sealed class ClientsWorld
 {
     private int _hosts;
 
     public ManagerWorld Manager { get; } = new();
 
-    /// <summary>Gets the service as a caller on the manager's machine sees it.</summary>
+    /// <summary>Gets the service as seen by a caller on the manager's machine.</summary>
     public Api.Ext.Clients.ClientsClient Local => new(Manager.Local.Invoker);
 
     public IReadOnlyList<string> Names =>
@@ -35,9 +35,7 @@ internal sealed class ClientsWorld
     public ClientInfo Revoke(string client) =>
         Manager.Ask(async () => await Local.RevokeAsync(new RevokeClientRequest { Client = client })).Client;
 
-    /// <summary>
-    /// Opens another address of the remote API. It accepts all clients, like a manager that does not know the newest state yet.
-    /// </summary>
+    /// <summary>Opens a second remote API endpoint that accepts every client, like a manager whose state is stale.</summary>
     public string AddOutdatedListener()
     {
         const string Address = "10.0.0.2:4242";

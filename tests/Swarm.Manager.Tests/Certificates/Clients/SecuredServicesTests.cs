@@ -71,7 +71,7 @@ public sealed class SecuredServicesTests
         return caller.Errors;
     }
 
-    // Calls all methods but Capabilities without a request. The rules must reject the call before the service reads it.
+    // Calls every method except Capabilities without a request. The call must be rejected before the service reads the request.
     private sealed class UnknownClient(ManagerWorld world, Func<AllowedCallers, bool> select) : ServiceBinderBase
     {
         public Dictionary<string, string> Errors { get; } = [];

@@ -12,7 +12,7 @@ using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests the recovery after a permanent loss of the majority: one of three managers continues as the only manager.</summary>
+/// <summary>Tests recovery from permanent quorum loss: one of three managers continues on its own.</summary>
 public sealed class ForceNewClusterTests
 {
     private const string NewAddress = "10.9.9.9:4242";
@@ -25,7 +25,7 @@ public sealed class ForceNewClusterTests
         var manager = new ManagerOnDisk(OneOfThree(snapshot));
         for (int start = 0; start < 3; start++)
         {
-            // The second and the third start are normal starts.
+            // The second and third starts are ordinary restarts.
             var loop = new SimulationLoop((ulong)start + 1);
             Running running = manager.Start(loop, start == 0 ? keys => manager.Directory.ForceNewCluster(keys, NewAddress) : null);
             Assert.True(loop.RunUntil(() => running.Writer.IsLeading, TimeSpan.FromMilliseconds(500)), $"start {start}");
@@ -169,7 +169,7 @@ public sealed class ForceNewClusterTests
     }
 
     /// <summary>
-    /// Creates the disk of member 1 in a group of the members 1, 2 and 3. Member 4 was removed. Entry 10 is not known to be committed.
+    /// Creates the disk of member 1 in a group of members 1, 2 and 3. Member 4 has been removed, and entry 10 is not known to be committed.
     /// </summary>
     private static SimulatedDisk OneOfThree(bool snapshot, Func<ulong, LogEntry>? more = null)
     {

@@ -6,7 +6,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests the file with the members of the Raft group.</summary>
+/// <summary>Tests the file that stores the Raft group's membership.</summary>
 public sealed class MembersFileTests
 {
     private const string Path = "/state/raft-members";
@@ -87,7 +87,7 @@ public sealed class MembersFileTests
         Assert.Empty(members.RemovedIds);
     }
 
-    // One changed digit would turn the id of a removed member into the id of another member.
+    // A single corrupt digit could turn a removed member's ID into that of another member.
     [Fact]
     public void LoadInto_ChangedByte_LeavesTheMembersToTheLog()
     {

@@ -47,7 +47,7 @@ public sealed class EntryReaderTests
         AssertSharedParts(state.Get<ClusterTask>("a")!, state.Get<ClusterTask>("b")!);
     }
 
-    // Together the specs are larger than the caches, and there are more specs than places for them.
+    // The specs overflow the caches, both in total size and in number.
     [Fact]
     public void WriteAndRead_ManyDifferentTasks_HaveTheResultOfTheLibrary()
     {
@@ -81,11 +81,11 @@ public sealed class EntryReaderTests
 
         byte[] entry = new EntryWriter().Write(request);
 
-        // The protobuf library allocates memory each time that it reads a map. The writer needs only two copies of each task.
+        // The protobuf library allocates every time it reads a map. The writer needs only two copies of each task.
         Assert.InRange((GC.GetAllocatedBytesForCurrentThread() - before - entry.Length) / Tasks, 0, 400);
     }
 
-    // Corrupt entries must have the same effect on all managers, also on managers that use only the protobuf parser.
+    // A corrupt entry must have the same effect on every manager, including those that use only the protobuf parser.
     [Fact]
     public void Read_AnyBytes_HasTheResultOfTheParser()
     {
@@ -117,7 +117,7 @@ public sealed class EntryReaderTests
         byte[] first = new ClusterTask { Spec = new TaskSpec { ForceUpdate = 1 } }.ToByteArray();
         byte[] second = new ClusterTask { Spec = new TaskSpec { LogDriver = new Driver { Name = "json-file" } } }.ToByteArray();
 
-        // Each field with a message has a tag, then the length.
+        // Each embedded message is prefixed with its tag and length.
         byte[] action = [0x08, 1, 0x22, (byte)(first.Length + second.Length), .. first, .. second];
         byte[] entry = [0x12, (byte)action.Length, .. action];
 

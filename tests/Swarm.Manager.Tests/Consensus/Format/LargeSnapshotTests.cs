@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Snapshots whose length needs 64 bits. The streams only pretend to contain so much data.</summary>
+/// <summary>Tests snapshots whose length requires 64 bits. The streams only pretend to hold that much data.</summary>
 public sealed class LargeSnapshotTests
 {
     private const int ConfigBytes = 16 * 1024 * 1024;
@@ -97,7 +97,7 @@ public sealed class LargeSnapshotTests
         }
     }
 
-    /// <summary>Contains some bytes, a long part whose content does not matter, and some more bytes.</summary>
+    /// <summary>A stream with a real prefix and suffix around a long stretch of irrelevant content.</summary>
     private sealed class LongStream(byte[] first, long skipped, byte[] last) : Stream
     {
         private long _position;

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Snapshots have the format of a protobuf message, but are written and read one object at a time.</summary>
+/// <summary>Snapshots are encoded as a single protobuf message, but are written and read one object at a time.</summary>
 public sealed class SnapshotFormatTests
 {
     private static readonly ClusterSnapshot Membership = new()
@@ -64,7 +64,7 @@ public sealed class SnapshotFormatTests
         int membership = new Snapshot { Membership = Membership }.CalculateSize();
         for (int length = 1; length < written.Length; length++)
         {
-            // The message is also valid without its last field.
+            // The message is still valid without its last field.
             if (length != membership)
             {
                 InvalidDataException e = Assert.Throws<InvalidDataException>(() => Read(written, length));
@@ -76,7 +76,7 @@ public sealed class SnapshotFormatTests
     [Fact]
     public void Read_ObjectLongerThanItsMessage_IsRejected()
     {
-        // The snapshot has 11 bytes, but its first object has 2^62 bytes.
+        // The snapshot is 11 bytes long, but its first object claims to be 2^62 bytes.
         byte[] bytes = [0x1a, 0x0b, 0x0a, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x80, 0x40, 0x00];
         Assert.Throws<InvalidDataException>(() => Read(bytes, bytes.Length));
     }
@@ -119,14 +119,14 @@ public sealed class SnapshotFormatTests
         return content.ToArray();
     }
 
-    /// <summary>Returns only some bytes for each read.</summary>
+    /// <summary>Returns only a few bytes per read.</summary>
     private sealed class SmallReads(byte[] content, SeededRandom random) : MemoryStream(content)
     {
         public override int Read(byte[] buffer, int offset, int count) =>
             base.Read(buffer, offset, Math.Min(count, 1 + (int)(random.NextUInt64() % 300)));
     }
 
-    /// <summary>Calls the test at each write.</summary>
+    /// <summary>Invokes a callback on every write.</summary>
     private sealed class Callback(Action onWrite) : MemoryStream
     {
         public override void Write(byte[] buffer, int offset, int count)

@@ -115,7 +115,7 @@ public sealed class ForwardedUnaryTests
         Assert.Equal(("0:y", lost), Read("y"));
         Assert.Equal(0, (world.Loop.Now - second).TotalSeconds, 0.2);
 
-        // Changes, and reads that need the current state, still need a leader.
+        // Writes and up-to-date reads still require a leader.
         var options = new CallOptions(StaleReads.Accept(null));
         Assert.Equal(StatusCode.Unavailable, world.Rejected(client, "x", options).StatusCode);
         Assert.Equal(

@@ -10,7 +10,9 @@ using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Forwarding;
 
-/// <summary>Three managers with the same service behind their forwarding, by default <see cref="TalkService"/>. The test sets the leader.</summary>
+/// <summary>
+/// Three managers that forward calls to the same service, <see cref="TalkService"/> by default. The test chooses the leader.
+/// </summary>
 internal sealed class ForwardingWorld
 {
     private const AllowedCallers Everyone = AllowedCallers.Anyone | AllowedCallers.Client | AllowedCallers.ReadOnlyClient;

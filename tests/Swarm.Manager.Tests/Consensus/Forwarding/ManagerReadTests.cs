@@ -7,7 +7,7 @@ using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 
 namespace Swarm.Manager.Tests.Forwarding;
 
-/// <summary>Tests reads through all managers of a group.</summary>
+/// <summary>Tests reads served by each manager in a group.</summary>
 public sealed class ManagerReadTests
 {
     [Fact]

@@ -8,9 +8,9 @@ using Swarm.Store;
 namespace Swarm.Manager.Tests.Forwarding;
 
 /// <summary>
-/// Clients that write and read through random managers, while managers crash, restart and lose their network. Each object is written once.
-/// A read is stale if an object is missing that was acknowledged or read before the read started. An "already exists" error means that an
-/// object was written twice.
+/// Clients that read and write through random managers while managers crash, restart and are partitioned. Each object is written once. A
+/// read is stale if it misses an object that was acknowledged or read before it started. An "already exists" error means that a write was
+/// applied twice.
 /// </summary>
 internal sealed class ReadHistory
 {
@@ -58,7 +58,7 @@ internal sealed class ReadHistory
             }
             else
             {
-                // Disconnect the manager only from other managers. Its clients can still reach it.
+                // Partition the manager from its peers only. Clients can still reach it.
                 foreach (ulong other in _group.Members.Keys.Where(other => other != id))
                 {
                     _group.Network.Cut($"host{id}", $"host{other}");

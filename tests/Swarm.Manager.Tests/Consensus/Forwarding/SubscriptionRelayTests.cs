@@ -35,7 +35,7 @@ public sealed class SubscriptionRelayTests
             world.Loop.RunFor(TimeSpan.FromSeconds(3));
         }
 
-        // The manager of the node becomes the leader, and then a follower again.
+        // The node's manager becomes the leader, then a follower again.
         world.Lead(0, term: 2);
         Assert.Equal("close a1, close c1, open a0, open b0, open c0, close b0", Read(6));
         world.Lead(2, term: 3);

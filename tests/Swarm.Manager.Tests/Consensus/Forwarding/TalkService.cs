@@ -6,7 +6,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager.Tests.Forwarding;
 
 /// <summary>
-/// A test service with one method of each gRPC kind. The request text selects what the method does. The service records its calls.
+/// A test service that has one method of each gRPC call type and records its calls. The request string selects the behavior.
 /// </summary>
 internal sealed class TalkService(int number, TimeProvider time)
 {
@@ -34,7 +34,7 @@ internal sealed class TalkService(int number, TimeProvider time)
 
     public int Written { get; private set; }
 
-    /// <summary>The error of all unary calls to this manager. Null for no error.</summary>
+    /// <summary>The error that every unary call to this manager fails with, or null.</summary>
     public Exception? Rejection { get; set; }
 
     public ServerServiceDefinition Bind() =>

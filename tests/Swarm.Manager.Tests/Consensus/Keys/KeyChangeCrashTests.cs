@@ -6,9 +6,9 @@ using Swarm.Rpc;
 namespace Swarm.Manager.Tests.Keys;
 
 /// <summary>
-/// Interrupts changes of the data key and the unlock key at each disk operation: with a power failure, a killed process or a disk error.
-/// Then the old or the new unlock key must open the manager, and all log entries must exist. After a completed change that locks the
-/// manager, nothing can be read without the key.
+/// Interrupts data key and unlock key changes at every disk operation with a power failure, a killed process or a disk error. Afterward,
+/// either the old or the new unlock key must unlock the manager, and no log entry may be lost. Once a change that locks the manager has
+/// completed, nothing can be read without the key.
 /// </summary>
 public sealed class KeyChangeCrashTests
 {
@@ -115,7 +115,7 @@ public sealed class KeyChangeCrashTests
         return disk;
     }
 
-    // Executes the complete key change like a manager, until one operation fails.
+    // Runs the whole key change as a manager would, until an operation fails.
     private static Outcome Run(SimulatedDisk disk, Change change, UnlockKey? before, UnlockKey? after, long stop, End end)
     {
         var reached = Progress.Nothing;
@@ -175,7 +175,7 @@ public sealed class KeyChangeCrashTests
 
     private static void Judge(SimulatedDisk disk, UnlockKey? before, UnlockKey? after, Progress reached)
     {
-        // The old or the new key opens the manager. After the change was reported, the new key must open it.
+        // Either key may unlock the manager, but once the change has been reported, the new key must.
         ManagerKeys keys = TryOpen(disk, after)
             ?? (reached == Progress.Nothing ? TryOpen(disk, before) : null)
             ?? throw new InvalidOperationException($"no key opens the manager after {reached}");

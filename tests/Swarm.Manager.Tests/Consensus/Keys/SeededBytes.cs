@@ -4,7 +4,7 @@ using Swarm.Raft.Internal;
 
 namespace Swarm.Manager.Tests.Keys;
 
-/// <summary>Creates the same random bytes in each run.</summary>
+/// <summary>Produces the same random bytes on every run.</summary>
 internal sealed class SeededBytes(ulong seed) : IRandomBytes
 {
     private readonly SeededRandom _random = new(seed);

@@ -12,7 +12,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests.Keys;
 
-/// <summary>Tests that the unlock key of the cluster is applied to the keys of a manager.</summary>
+/// <summary>Tests that the cluster's unlock key is applied to a manager's keys.</summary>
 public sealed class UnlockKeyWatchTests : IDisposable
 {
     private readonly SimulatedDisk _disk = new(1);

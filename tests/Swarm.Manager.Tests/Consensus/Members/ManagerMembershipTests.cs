@@ -72,7 +72,7 @@ public sealed class ManagerMembershipTests
         group.Start(2, []);
         ulong id = group.Get(async () => await group.MembershipClient(2, 1).JoinAsync(new JoinRequest { Addr = "host2:4242" })).RaftId;
 
-        // The member starts with the Raft id that it received. In this test, it also has another address.
+        // The member starts with the Raft ID it was assigned. In this test, its address has changed too.
         group.Start(id, [ReplicatedStores.Adding(1)], node: 2);
         group.Get(async () => await group.MembershipClient(2, 1).JoinAsync(new JoinRequest { Addr = $"host{id}:4242" }));
 
@@ -260,7 +260,7 @@ public sealed class ManagerMembershipTests
         });
         Assert.True(leader.Table.IsRemoved(others[1]));
 
-        // The remaining members are a majority again when the crashed one is back.
+        // The remaining members regain quorum once the crashed one is back.
         group.Start(others[0], [.. Enumerable.Range(1, 3).Select(static id => ReplicatedStores.Adding((ulong)id))]);
         group.Until(() => group.Members[others[0]].Table.IsRemoved(others[1]));
         Assert.Equal(2, group.Members[others[0]].Table.All.Count);

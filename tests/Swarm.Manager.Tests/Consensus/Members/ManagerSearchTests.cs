@@ -13,10 +13,10 @@ using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests what a manager without a leader learns from the managers that it finds.</summary>
+/// <summary>Tests what a leaderless manager learns from the managers it discovers.</summary>
 public sealed class ManagerSearchTests
 {
-    // The managers 2 and 3 are members. The manager 9 has joined while this manager was off.
+    // Managers 2 and 3 are known members. Manager 9 joined while this manager was offline.
     [Theory]
     [InlineData(2UL, true)]
     [InlineData(2UL, false)]

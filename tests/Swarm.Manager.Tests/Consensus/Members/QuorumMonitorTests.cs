@@ -8,7 +8,9 @@ using static Swarm.Manager.Tests.Consensus.ManagerOnDisk;
 
 namespace Swarm.Manager.Tests.Consensus;
 
-/// <summary>Tests when a manager without a leader reports that too few managers are reachable. No other manager responds here.</summary>
+/// <summary>
+/// Tests when a leaderless manager reports that too few managers are reachable. No other manager responds in these tests.
+/// </summary>
 public sealed class QuorumMonitorTests
 {
     private readonly ListLogger _log = new();
@@ -75,7 +77,7 @@ public sealed class QuorumMonitorTests
         Assert.Empty(_log.Lines);
     }
 
-    // The first check only notes the time. The second one asks the other managers.
+    // The first check only records the time. The second queries the other managers.
     private void Check(int seconds = 60)
     {
         Mailbox mailbox = _manager.Host.Create("test");

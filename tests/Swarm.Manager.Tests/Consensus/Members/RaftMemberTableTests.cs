@@ -33,7 +33,7 @@ public sealed class RaftMemberTableTests
         int raised = 0;
         members.Removed += (_, _) => raised++;
 
-        // A repeated report, a report of an unknown member, and reports of only half of the members are not enough.
+        // A duplicate report, a report from an unknown member, and reports from only half of the members are not enough.
         members.ReportRemoved(2, withNode: true);
         members.ReportRemoved(2, withNode: true);
         members.ReportRemoved(9, withNode: true);
@@ -98,7 +98,7 @@ public sealed class RaftMemberTableTests
         Assert.Equal("two:1", members.Find(2)!.Address);
         Assert.Single(members.All);
 
-        // A node has only one Raft id at a time.
+        // A node has only one Raft ID at a time.
         members.ReportManager(3, "n2", "two:2");
         Assert.Null(members.Find(2));
         Assert.Equal("two:2", members.Find(3)!.Address);

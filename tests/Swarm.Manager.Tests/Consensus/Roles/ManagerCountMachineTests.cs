@@ -222,7 +222,7 @@ public sealed class ManagerCountMachineTests
         Assert.Equal("a b d", world.Voters);
     }
 
-    // A recovery can leave only a member whose demotion had begun.
+    // After a recovery, the only remaining member may be one that was being demoted.
     [Fact]
     public void OnlyMember_IsBeingDemoted_TheDemotionIsCanceled()
     {
@@ -402,7 +402,7 @@ public sealed class ManagerCountMachineTests
                 world.TurnOn(node.Id);
             }
 
-            // After a canceled promotion, the leader keeps a timer until it may try this node again.
+            // After a canceled promotion, the leader keeps a timer running until it may retry that node.
             world.Run(30 * Minute);
             int nodes = world.Nodes.Count();
             Assert.Equal(Math.Min(wanted, nodes - 1 + (nodes % 2)), world.Voters.Split(' ').Length);
@@ -410,7 +410,7 @@ public sealed class ManagerCountMachineTests
             kinds.UnionWith(world.Changes.Select(static c => c.Split(' ')[0]));
         });
 
-        // A blocked demotion needs two faults in the same second, so it has its own test. The simulation of rollouts has the handovers.
+        // A blocked demotion takes two faults in the same second, so it is tested separately. The rollout simulation covers handovers.
         string[] elsewhere = [nameof(ManagerChangeKind.CancelDemotion), nameof(ManagerChangeKind.HandOver)];
         Assert.Empty(Enum.GetNames<ManagerChangeKind>().Except([.. kinds, .. elsewhere]));
     }

@@ -11,14 +11,14 @@ using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 namespace Swarm.Manager.Tests.Roles;
 
 /// <summary>
-/// A model of a cluster around <see cref="ManagerCountMachine"/>. The Raft group follows the desired roles, with one step in each second.
-/// The model checks the safety rules for each change.
+/// A cluster model around <see cref="ManagerCountMachine"/>. The Raft group converges on the desired roles at one step per second, and
+/// every change is checked against the safety rules.
 /// </summary>
 internal sealed class ManagerCountWorld(int wanted)
 {
     private readonly CertificateIssuer _issuer = new SimulatedCertificateIssuer(new SeededRandom(1));
 
-    // Node → true if its member can vote.
+    // Node → whether it is a voter.
     private readonly SortedDictionary<string, bool> _group = new(StringComparer.Ordinal);
     private readonly Dictionary<string, DateTimeOffset> _offSince = [];
     private readonly Dictionary<string, string> _addresses = [];
@@ -42,7 +42,7 @@ internal sealed class ManagerCountWorld(int wanted)
     /// <summary>Runs between a decision and its write.</summary>
     public Action BeforeWrite { get; set; } = static () => { };
 
-    /// <summary>The voters in the order of their ids, separated by spaces.</summary>
+    /// <summary>The voter IDs, sorted and separated by spaces.</summary>
     public string Voters => string.Join(' ', _group.Where(static m => m.Value).Select(static m => m.Key));
 
     public IEnumerable<Node> Nodes => State.View.All<Node>();
@@ -104,7 +104,7 @@ internal sealed class ManagerCountWorld(int wanted)
         Change(id, static n => n.Status.State = NodeState.Ready);
     }
 
-    /// <summary>Starts a leadership term. Another manager has its own state machine.</summary>
+    /// <summary>Starts a leadership term. A different manager gets its own state machine.</summary>
     public void Elect(string id)
     {
         Machine.StopLeading();
@@ -117,7 +117,7 @@ internal sealed class ManagerCountWorld(int wanted)
         Machine.StartLeading(State.View, State.Now);
     }
 
-    /// <summary>Lets time pass in which the leader does not run.</summary>
+    /// <summary>Advances time while the leader is paused.</summary>
     public void Pause(int seconds) => _observedSince = State.Now += TimeSpan.FromSeconds(seconds);
 
     public void Run(int seconds)
@@ -169,7 +169,7 @@ internal sealed class ManagerCountWorld(int wanted)
 
     private static bool IsManager(Node node) => node.Spec.DesiredRole == NodeRole.Manager;
 
-    // The number of further managers that can fail.
+    // How many more manager failures the group can tolerate.
     private int GetTolerance(string without = "") =>
         _group.Count(m => m.Value && m.Key != without && IsOn(m.Key)) - (_group.Count(m => m.Value && m.Key != without) / 2) - 1;
 

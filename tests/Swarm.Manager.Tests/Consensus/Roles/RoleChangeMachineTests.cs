@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager.Tests.Roles;
 
-/// <summary>Tests how the leader lets new members vote.</summary>
+/// <summary>Tests how the leader promotes new members to voters.</summary>
 public sealed class RoleChangeMachineTests
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -36,7 +36,7 @@ public sealed class RoleChangeMachineTests
         Assert.Equal(RetryDelay, CheckWithoutSuccess());
         Assert.Equal(RetryDelay, CheckWithoutSuccess());
 
-        // A change of the members can be the reason why the learner receives the log now.
+        // A membership change may be what finally lets the learner receive the log.
         _machine.OnMembers(["new", "other"], ["new"]);
         Assert.Equal(TimeSpan.FromMilliseconds(100), CheckWithoutSuccess());
     }

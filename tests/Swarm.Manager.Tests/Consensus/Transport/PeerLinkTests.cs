@@ -7,7 +7,7 @@ using Swarm.Rpc;
 
 namespace Swarm.Manager.Tests;
 
-/// <summary>Tests the messages to one other member. A test service records them.</summary>
+/// <summary>Tests sending messages to a single peer, where a test service records them.</summary>
 public sealed class PeerLinkTests
 {
     private const int Count = 300;
@@ -187,7 +187,7 @@ public sealed class PeerLinkTests
             Context = "CampaignTransfer"u8.ToArray(),
         };
 
-        // An unhandled exception would end the simulation here, and the process in a real program.
+        // An unhandled exception here would abort the simulation, and would crash a real process.
         group.Get(async () =>
             await candidate.Invoker.AsyncUnaryCall(RaftMethods.Process, null, default, new RaftEnvelope(new RaftMessageWire(vote)))
         );
@@ -251,7 +251,9 @@ public sealed class PeerLinkTests
         }
     }
 
-    /// <summary>A manager lost its disk and created another cluster. The leader must not connect to it many times per second.</summary>
+    /// <summary>
+    /// A manager lost its disk and formed a different cluster. The leader must not keep reconnecting to it many times per second.
+    /// </summary>
     [Fact]
     public void Member_ThatRejectsForHours_IsCalledSeldom_UntilItSendsAMessage()
     {
@@ -266,7 +268,7 @@ public sealed class PeerLinkTests
         Send(TimeSpan.FromHours(1));
         Assert.InRange(calls, 1000, 1900);
 
-        // The last attempt was a moment ago, so the next one would follow in almost 2 s.
+        // The last attempt was a moment ago, so the next one would not be due for almost 2 s.
         int before = calls;
         group.Until(() => Send(TimeSpan.FromMilliseconds(10)) > before);
         before = calls;
@@ -307,7 +309,7 @@ public sealed class PeerLinkTests
         group.Removed.Add(1);
         List<string> lines = group.Members[2].Log.Lines;
 
-        // A removed manager stops soon. Each of its restarts is the same.
+        // A removed manager soon stops, and the same happens after every restart.
         for (int start = 0; start < 3; start++)
         {
             group.Network.Heal();

@@ -137,7 +137,7 @@ public sealed class RaftTransportTests
         var group = new WireGroup(14, 3);
         group.Elect();
 
-        // After each broken connection, a member checks whether the other member is healthy.
+        // After every broken connection, a member runs a health check on its peer.
         group.Network.Options.ResetProbability = 0.02;
         group.Loop.RunFor(TimeSpan.FromSeconds(20));
         group.Network.StopFaults();

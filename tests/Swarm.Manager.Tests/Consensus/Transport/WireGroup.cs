@@ -12,7 +12,7 @@ using Swarm.Testing;
 
 namespace Swarm.Manager.Tests;
 
-/// <summary>Members that use the real services of managers, on a simulated network with simulated time, in one thread.</summary>
+/// <summary>Members that run the real manager services on a single thread, with a simulated network and clock.</summary>
 internal sealed class WireGroup
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(5);
@@ -87,7 +87,7 @@ internal sealed class WireGroup
 
     public T Get<T>(Func<Task<T>> work) => Loop.Run(Loop.AddHost("test").Create("test"), work, Long);
 
-    /// <summary>Adds a host with services of the test.</summary>
+    /// <summary>Adds a host that serves the given test services.</summary>
     public IRpcConnector AddHost(ulong id, params IReadOnlyList<ServerServiceDefinition> services)
     {
         SimulatedHost host = Loop.AddHost($"host{id}");

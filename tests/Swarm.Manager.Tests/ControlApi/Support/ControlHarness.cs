@@ -11,7 +11,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>A control service with its own store. It has no controllers, so only commands change the store.</summary>
+/// <summary>A control service with a private store. No controllers run, so only commands change the store.</summary>
 internal sealed class ControlHarness : IDisposable
 {
     private readonly StoreWriter _writer;

@@ -7,16 +7,16 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>An external CA in this process. It signs the certificate of one other CA.</summary>
+/// <summary>An in-process external CA that cross-signs the certificate of one other CA.</summary>
 internal sealed class FakeCa(CertificateIssuer issuer) : IExternalCaClient
 {
     /// <summary>Gets or sets whether the CA responds.</summary>
     public bool IsReachable { get; set; } = true;
 
-    /// <summary>Gets or sets the root of the CA.</summary>
+    /// <summary>Gets or sets the CA's root.</summary>
     public CertificateKeyPair? Root { get; set; }
 
-    /// <summary>Gets or sets the certificate of the CA that <see cref="Root"/> signs.</summary>
+    /// <summary>Gets or sets the CA certificate that <see cref="Root"/> cross-signs.</summary>
     public ByteString NewRoot { get; set; } = ByteString.Empty;
 
     public Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken) =>

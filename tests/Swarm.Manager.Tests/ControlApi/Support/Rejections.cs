@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Checks that a rule rejects an input with its code and message.</summary>
+/// <summary>Asserts that an input is rejected with a rule's error code and message.</summary>
 internal static partial class Rejections
 {
     public static SwarmException Rejects(this SpecRule rule, Action action) => Check(rule, Assert.Throws<SwarmException>(action));
@@ -20,7 +20,7 @@ internal static partial class Rejections
         return error;
     }
 
-    // Regex.Escape changes {0} to this form.
+    // Matches {0} after Regex.Escape has been applied.
     [GeneratedRegex(@"\\\{\d}")]
     private static partial Regex Place();
 }

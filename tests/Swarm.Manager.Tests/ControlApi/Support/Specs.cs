@@ -7,7 +7,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-/// <summary>Creates valid specs, and changes them for tests.</summary>
+/// <summary>Creates valid specs for tests to modify.</summary>
 internal static class Specs
 {
     public static ServiceSpec Service(string name = "web") =>
@@ -44,7 +44,7 @@ internal static class Specs
             Data = ByteString.CopyFromUtf8(data),
         };
 
-    /// <summary>Validates a changed service spec.</summary>
+    /// <summary>Validates a modified service spec.</summary>
     public static void Check(Action<ServiceSpec> bend)
     {
         ServiceSpec spec = Service();
@@ -52,10 +52,10 @@ internal static class Specs
         SpecValidator.Validate(spec);
     }
 
-    /// <summary>Validates a service spec with a changed container.</summary>
+    /// <summary>Validates a service spec with a modified container.</summary>
     public static void CheckContainer(Action<ContainerSpec> bend) => Check(s => bend(s.Task.Container));
 
-    /// <summary>Validates a service spec with a changed process.</summary>
+    /// <summary>Validates a service spec with a modified process.</summary>
     public static void CheckProcess(Action<ProcessSpec> bend) => SpecValidator.Validate(Process(bend));
 
     public static Duration Seconds(long seconds) => new() { Seconds = seconds };

@@ -5,7 +5,7 @@ using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
-/// <summary>The costs of a task with a network do not depend on the number of tasks.</summary>
+/// <summary>The per-task cost of network allocation does not depend on the number of tasks.</summary>
 [Slow]
 public sealed class AllocationCostTests
 {
@@ -32,7 +32,7 @@ public sealed class AllocationCostTests
         CreateNetwork(world, "10.1.0.0/24");
         Create(world, "waiting", Many);
 
-        // One task ends, and another one gets its address.
+        // One task terminates, and another gets its address.
         string ended = world.State.TasksByService("waiting").First(static t => t.Status.State == TaskState.Assigned).Id;
         Costs costs = world.Measure(() =>
             world.Run(tx =>

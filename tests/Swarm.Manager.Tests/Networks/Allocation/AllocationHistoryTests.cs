@@ -10,11 +10,11 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
 /// <summary>
-/// After any sequence of changes, also with changes of leader, no address, port, range or VXLAN number has two owners, and none is lost.
+/// After any sequence of changes, including leader changes, no address, port, range or VXLAN ID is leaked or has two owners.
 /// </summary>
 public sealed class AllocationHistoryTests
 {
-    // A range /28 has 13 addresses for objects.
+    // A /28 range has 13 assignable addresses.
     private const int Addresses = 13;
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class AllocationHistoryTests
                 }
             )
             {
-                ReportsPerCommand = 2, // Each task contains its networks. A command must fit into one entry.
+                ReportsPerCommand = 2, // Tasks embed their networks, and a command must fit in one entry.
             };
             Play(world, seed, changesLeader: true);
         }
@@ -56,7 +56,7 @@ public sealed class AllocationHistoryTests
         foreach (ulong seed in TestSeeds.Of(fast: 8, all: 30))
         {
             await using var world = new World(faults: seed);
-            Play(world, seed, changesLeader: false); // The log does it.
+            Play(world, seed, changesLeader: false); // The faulty log causes the leader changes.
             lost += world.LeadershipLosses;
         }
 
@@ -181,7 +181,7 @@ public sealed class AllocationHistoryTests
         return all.Length == 0 ? "" : all[random.Next(all.Length)];
     }
 
-    // Uses each network completely.
+    // Allocates every address in each network.
     private static void AssertNothingIsLost(World world, string where)
     {
         int nodes = world.View.Count<Node>();

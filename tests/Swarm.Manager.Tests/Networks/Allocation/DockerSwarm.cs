@@ -9,7 +9,7 @@ using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 
 namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
-/// <summary>The state of a small swarm, with all fields as the managers of Docker Engines store them.</summary>
+/// <summary>The state of a small swarm, with every field set as Docker Engine managers store it.</summary>
 internal static class DockerSwarm
 {
     public const ulong Index = 500;
@@ -38,7 +38,6 @@ internal static class DockerSwarm
 
     private static readonly Network Host = Local("host");
 
-    /// <summary>Creates the state.</summary>
     public static StoreView Create()
     {
         Service web = Web();
@@ -109,7 +108,7 @@ internal static class DockerSwarm
             Ipam = new IPAMOptions { Driver = new Driver() },
         };
 
-    // Docker stores ports with automatic numbers last.
+    // Docker stores automatically assigned ports last.
     private static Service Web()
     {
         var automatic = new PortConfig { TargetPort = 81 };
@@ -153,7 +152,7 @@ internal static class DockerSwarm
         };
     }
 
-    // A service in the network of its nodes.
+    // A service on the host network.
     private static Service AgentService() =>
         new()
         {

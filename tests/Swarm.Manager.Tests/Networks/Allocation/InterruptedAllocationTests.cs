@@ -7,13 +7,13 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
-/// <summary>A leader fails after any log entry of an allocation. The next leader has only the state after this entry.</summary>
+/// <summary>The leader fails after each log entry of an allocation in turn. Its successor has only the state as of that entry.</summary>
 public sealed class InterruptedAllocationTests
 {
     [Fact]
     public async Task Leader_FailsAfterAnyEntry_NextLeaderFinishesTheAllocation()
     {
-        // One write for each controller in a turn, so that each step has its own entry.
+        // One write per controller per turn, so that each step gets its own entry.
         await using var world = new World(writer: new StoreWriterOptions { MaxWritesPerController = 1 });
         using FeedReader entries = world.Writer.Feed.Subscribe(int.MaxValue);
         Assert.True(entries.TryRead(out FeedItem? start) && start.IsReset); // Otherwise, the first item includes all later entries.
@@ -55,7 +55,7 @@ public sealed class InterruptedAllocationTests
             Assert.True(t.ObservedState() >= TaskState.Assigned || after.Count<Node>() == 0, $"{where}: {t}")
         );
 
-        // What was allocated stays.
+        // Existing allocations are preserved.
         Assert.All(before.All<ClusterTask>().Where(static t => t.Networks.Count > 0), t =>
             Assert.Equal(t.Networks.AsEnumerable(), after.Get<ClusterTask>(t.Id)?.Networks ?? t.Networks)
         );

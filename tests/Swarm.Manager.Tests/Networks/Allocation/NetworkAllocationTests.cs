@@ -59,7 +59,7 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
             _world.GetNetwork(two).DriverState
         );
 
-        // The range and the number of a removed network are used again only after all others.
+        // A removed network's range and VXLAN ID are reused only after all the others.
         _world.Do(tx => tx.Remove<Network>(two));
         AssertAllocated(_world.GetNetwork(_world.CreateNetwork("three")), "10.0.3.0/24", "10.0.3.1", "4099");
     }

@@ -28,7 +28,7 @@ public sealed class NumberPoolTests
         Assert.Equal(14, Take("a"));
 
         var next = new NumberPool(8, 10u, 14u);
-        next.Remember(12u, Start.AddMinutes(1)); // This task has ended.
+        next.Remember(12u, Start.AddMinutes(1)); // This task has terminated.
         next.Claim(10u, Owner("old"), Start);
         Assert.Equal(13, (int?)next.Next());
     }

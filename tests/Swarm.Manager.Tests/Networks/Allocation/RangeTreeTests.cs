@@ -8,7 +8,7 @@ public sealed class RangeTreeTests
     private const int Bits = 6;
     private const int Size = 1 << Bits;
 
-    // Each operation adds or removes a part, which is a number and a length.
+    // Each operation adds or removes a range, given as a number and a length.
     private static readonly Gen<(bool Adds, int Number, int Length)[]> Histories = Gen.Select(
         Gen.Bool,
         Gen.Int[0, Size - 1],

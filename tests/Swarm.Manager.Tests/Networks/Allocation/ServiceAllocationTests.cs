@@ -47,7 +47,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         );
         Assert.Equal([30_003u, 30_002, 30_000, 9090], Ports(web));
 
-        // Request the port that another port of the service has.
+        // Request a port that is already assigned to another of the service's ports.
         _world.UpdateService(web, static s =>
             s.WithEndpoint(s.Endpoint.WithPorts([.. s.Endpoint.Ports, new PortConfig { TargetPort = 90, PublishedPort = 30_002 }]))
         );
@@ -55,7 +55,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
 
         _world.StartNewTerm();
         string other = _world.CreateService(TestSpecs.Replicated("other", 1, static s => s.Publish(80)));
-        Assert.Equal([30_005u], Ports(other)); // 30001 is free, but was in use before.
+        Assert.Equal([30_005u], Ports(other)); // 30001 is free, but has been used before.
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
                 }
             }));
         Assert.Equal(Enumerable.Range(30_000, 2768), Ports(many).Select(static p => (int)p).Order());
-        Assert.Equal(1, _world.Writer.Counters.Errors); // The warning at 80 %.
+        Assert.Equal(1, _world.Writer.Counters.Errors); // The 80% usage warning.
         string late = _world.CreateService(TestSpecs.Replicated("late", 1, static s => s.Publish(80)));
         Assert.Contains(
             "all tcp ports from 30000 to 32767 are in use",

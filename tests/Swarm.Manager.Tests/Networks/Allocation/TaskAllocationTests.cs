@@ -8,7 +8,7 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager.Tests.Orchestration.Allocation;
 
-/// <summary>The networks and addresses of tasks and nodes, and what happens when the addresses run out.</summary>
+/// <summary>Tests network and address allocation for tasks and nodes, including address exhaustion.</summary>
 public sealed class TaskAllocationTests : IAsyncDisposable
 {
     private readonly World _world = new();
@@ -101,7 +101,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         Assert.All(_world.View.All<Node>(), n => Assert.Single(n.AddressesIn(ingress)));
     }
 
-    /// <summary>Docker Engines prepare the network for published ports reliably only before they start their gossip.</summary>
+    /// <summary>Docker Engines only set up the ingress network reliably before they start gossiping.</summary>
     [Fact]
     public void DockerEngine_HasAnIngressAddress_BeforeTheFirstPublishedPort()
     {
@@ -175,7 +175,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     [Fact]
     public void Network_WithoutFreeAddresses_IsTheReasonUntilATaskEnds()
     {
-        // 16 addresses: without the first, the last, the gateway, the service and the balancer, 11 are left.
+        // 16 addresses, less the first, the last, the gateway, the service and the load balancer, leaves 11.
         _world.AddNodes(1);
         string small = _world.CreateSmallNetwork("small", 28);
         string web = _world.CreateService(TestSpecs.Replicated("web", 13, s => s.Join(small)));
@@ -191,7 +191,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         });
         SubnetUsage usage = Assert.Single(NetworkUsage.Get(_world.View, small));
         Assert.Equal((13L, 13L), (usage.Used, usage.Total));
-        Assert.Equal(1, _world.Writer.Counters.Errors); // The warning at 80 %.
+        Assert.Equal(1, _world.Writer.Counters.Errors); // The 80% usage warning.
         int writes = _world.Writes;
         _world.Advance(300);
         Assert.Equal(writes, _world.Writes);
@@ -213,7 +213,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         string web = _world.CreateService(TestSpecs.Replicated("web", 20, s => s.Join(small)));
         _world.Advance(1);
 
-        // 13 addresses: 1 for the service, 5 for balancers.
+        // 13 addresses: 1 for the service, 5 for load balancers.
         Assert.Equal(7, _world.Running(web).Count);
         Assert.All(_world.Running(web), t => Assert.Single(_world.View.Get<Node>(t.NodeId)!.AddressesIn(small)));
     }
@@ -223,11 +223,11 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string small = _world.CreateSmallNetwork("small", 28);
-        _world.CreateService(TestSpecs.Global("keeper", s => s.Join(small))); // The node keeps its balancer.
+        _world.CreateService(TestSpecs.Global("keeper", s => s.Join(small))); // The node keeps its load balancer.
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(small)));
         var given = new List<string>();
 
-        // 13 addresses: 2 services, 1 keeper and 1 balancer need 4.
+        // 13 addresses, of which 2 services, 1 keeper and 1 load balancer take 4.
         for (int i = 0; i < 27; i++)
         {
             _world.Advance(6);
@@ -248,7 +248,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     [Fact]
     public void Address_OfATaskThatMayStillRun_StaysReserved()
     {
-        // 8 addresses: 2 tasks remain beside the service and two balancers.
+        // 8 addresses: room for 2 tasks besides the service and two load balancers.
         _world.AddNodes(2);
         _world.SetLabel("n1", "color", "red");
         _world.SetLabel("n2", "color", "red");
@@ -312,7 +312,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.Advance(30);
         Assert.Equal(2, _world.Running(web).Count);
 
-        // The service, the balancer of n2 and two tasks.
+        // The service, the load balancer on n2, and two tasks.
         Assert.Equal(4, Assert.Single(NetworkUsage.Get(_world.View, back)).Used);
     }
 
@@ -360,7 +360,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     [Fact]
     public void Attachment_InAFullNetwork_GetsTheNextFreeAddress()
     {
-        // 8 addresses: 4 containers fit beside the balancer of their node. The other node needs no address for them.
+        // 8 addresses: room for 4 containers besides their node's load balancer. The other node needs no address for them.
         _world.AddNodes(2);
         string small = _world.CreateSmallNetwork("small", 29);
         foreach (string id in (string[])["c1", "c2", "c3", "c4"])
@@ -398,7 +398,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         string import = _world.CreateService(TestSpecs.ReplicatedBatchJob("import", 1, 1, s => s.Join(back)));
         _world.Advance(1);
 
-        // The tasks of a run keep their spec.
+        // Tasks in the current run keep their spec.
         _world.UpdateService(import, static s => s.WithTask(s.Task.WithNetworks([])));
         ClusterTask task = Assert.Single(_world.Tasks(import));
         Assert.Equal(task.Id, Assert.IsType<ClusterTask>(NetworkUsers.FindUser(_world.View, back)).Id);

@@ -17,7 +17,7 @@ public sealed class WaitingListTests
 
         _waiting.Signal("network");
 
-        // Each object must wait again, which must not cause another try.
+        // Each object goes back to waiting, which must not trigger another attempt.
         Assert.Equal(["a", "c"], TryAll(static _ => true));
         Assert.Equal(3, _waiting.Count);
     }

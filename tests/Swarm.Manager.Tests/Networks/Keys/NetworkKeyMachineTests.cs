@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Manager.Tests.Keys;
 
-/// <summary>Tests when the leader creates and replaces the network keys.</summary>
+/// <summary>Tests when the leader creates and rotates the network keys.</summary>
 public sealed class NetworkKeyMachineTests
 {
     private static readonly TimeSpan Interval = TimeSpan.FromHours(12);
@@ -99,7 +99,7 @@ public sealed class NetworkKeyMachineTests
         Apply(change);
         Cluster first = Cluster;
 
-        // A leader that does not know the outcome of its write can write again.
+        // A leader that does not know the outcome of its write may retry it.
         Apply(change);
 
         Assert.Same(first, Cluster);

@@ -22,7 +22,7 @@ public sealed class NetworkKeyRingTests
         Assert.All(keys, static k => Assert.Equal((16, EncryptionKey.Types.Algorithm.Aes128Gcm), (k.Key.Length, k.Algorithm)));
         Assert.Equal(6, keys.Select(static k => k.Key).Distinct().Count());
 
-        // Docker Engines identify a key by its time, also between the subsystems.
+        // Docker Engines identify a key by its Lamport time, even across subsystems.
         Assert.Equal(6, keys.Select(static k => k.LamportTime).Distinct().Count());
         Assert.Equal(keys.Max(static k => k.LamportTime), cluster.EncryptionKeyLamportClock);
     }

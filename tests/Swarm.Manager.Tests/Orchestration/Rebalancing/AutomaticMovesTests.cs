@@ -9,7 +9,7 @@ using Swarm.Scheduler;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests that the work of applications spreads without a request.</summary>
+/// <summary>Tests that application work is rebalanced automatically.</summary>
 public sealed class AutomaticMovesTests : IAsyncDisposable
 {
     private const string Mailer = "svc-mailer";

@@ -10,7 +10,7 @@ using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Orchestration;
 
-/// <summary>Tests moves of running tasks to other nodes, on request.</summary>
+/// <summary>Tests moving running tasks to other nodes on request.</summary>
 public sealed class RebalanceTests : IAsyncDisposable
 {
     private readonly World _world = new();

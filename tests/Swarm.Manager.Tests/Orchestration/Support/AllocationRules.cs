@@ -9,7 +9,7 @@ using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>Checks that no address, port, range or VXLAN number has two owners. Reads only the stored objects.</summary>
+/// <summary>Checks, from the stored objects alone, that no address, port, range or VXLAN ID has two owners.</summary>
 internal sealed class AllocationRules
 {
     private readonly Dictionary<string, string> _owners = new(StringComparer.Ordinal);

@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>A leader with the standard controllers and 100 nodes with agents. Measures what commands and controllers cost.</summary>
+/// <summary>Measures the cost of commands and controllers on a leader with the standard controllers and 100 nodes with agents.</summary>
 internal sealed class CostWorld : IDisposable
 {
     private const int Nodes = 100;
@@ -62,7 +62,7 @@ internal sealed class CostWorld : IDisposable
         _log.Dispose();
     }
 
-    /// <summary>Runs a command, then the controllers until they are idle.</summary>
+    /// <summary>Runs a command, then runs the controllers until they are idle.</summary>
     public void Run(Action<IStoreTransaction> command)
     {
         Task done = _writer.SubmitAsync("test", command);
@@ -70,10 +70,9 @@ internal sealed class CostWorld : IDisposable
         Assert.True(done.IsCompletedSuccessfully && _writer.Counters.IsIdle);
     }
 
-    /// <summary>Lets the agents report until they have nothing to report.</summary>
+    /// <summary>Runs the agents until they have nothing left to report.</summary>
     public void RunAgents() => _agents.Run();
 
-    /// <summary>Measures some work.</summary>
     public Costs Measure(Action work)
     {
         CountActions();
@@ -84,7 +83,7 @@ internal sealed class CostWorld : IDisposable
         return new Costs(bytes, _reads.Count - reads, CountActions());
     }
 
-    /// <summary>Creates a service, and waits until all its tasks have nodes.</summary>
+    /// <summary>Creates a service and waits until all its tasks are assigned to nodes.</summary>
     public Costs CreateService(string id, int replicas)
     {
         Costs costs = Measure(() =>
@@ -105,7 +104,7 @@ internal sealed class CostWorld : IDisposable
         return costs;
     }
 
-    /// <summary>Changes the spec of a service with running tasks, and waits until new tasks have replaced all its tasks.</summary>
+    /// <summary>Updates the spec of a running service and waits until all its tasks have been replaced.</summary>
     public Costs UpdateService(string id, Func<ServiceSpec, ServiceSpec> change)
     {
         Costs costs = Measure(() =>

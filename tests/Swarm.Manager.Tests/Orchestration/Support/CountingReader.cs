@@ -6,7 +6,7 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>Reads a store and counts the objects that are read.</summary>
+/// <summary>A store reader that counts the objects read.</summary>
 internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreReader, IHostnameIndex
 {
     public ulong Index => inner.Index;

@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>A transaction that counts the objects that are read.</summary>
+/// <summary>A transaction that counts the objects read.</summary>
 internal sealed class CountingTransaction(IStoreTransaction inner, ReadCounter reads) : CountingReader(inner, reads), IStoreTransaction
 {
     private readonly IStoreTransaction _inner = inner;

@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>Runs a controller and records the events that it counts for metrics: the name of the controller, then the event.</summary>
+/// <summary>Runs a controller and records its metric events, each as the controller name followed by the event.</summary>
 internal sealed class EventRecorder(IController inner, List<string> events) : IController
 {
     public string Name => inner.Name;

@@ -4,14 +4,14 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>A new leader that only has a stored state. It has the standard controllers. There are no agents.</summary>
+/// <summary>A new leader that starts from stored state alone, with the standard controllers and no agents.</summary>
 internal sealed class Leader : IAsyncDisposable
 {
     private readonly ManualMailbox _mailbox;
     private readonly LocalProposer _log;
     private readonly StoreWriter _writer;
 
-    /// <summary>Starts the leader, and lets its controllers work until they are idle.</summary>
+    /// <summary>Starts the leader and runs its controllers until they are idle.</summary>
     /// <param name="state">The state after the last log entry.</param>
     public Leader(StoreView state, DateTimeOffset now)
     {
@@ -32,7 +32,7 @@ internal sealed class Leader : IAsyncDisposable
 
     public StoreView State => _writer.Committed;
 
-    /// <summary>The number of errors that were logged.</summary>
+    /// <summary>The number of errors logged.</summary>
     public long Errors => _writer.Counters.Errors;
 
     public void Do(Action<IStoreTransaction> command)

@@ -6,36 +6,36 @@ using Swarm.Testing;
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>
-/// Kills the leader after each log entry that follows from one command. The next leader has only the state after this entry. It must finish
-/// the work, without a second command.
+/// Kills the leader after each log entry that a command produces. The next leader has only the state as of that entry, and must finish the
+/// work without the command being reissued.
 /// </summary>
 internal sealed class LeaderKills
 {
     private static readonly TimeSpan ElectionTime = TimeSpan.FromSeconds(1);
 
-    /// <summary>Gets how the agents behave. It applies to each leader, for example to make some tasks fail.</summary>
+    /// <summary>Gets the agent setup that is applied to every leader, for example to make some tasks fail.</summary>
     public Action<World> Agents { get; init; } = static _ => { };
 
-    /// <summary>Gets the state before the command: nodes and services. No leader is killed here.</summary>
+    /// <summary>Gets the setup that creates nodes and services before the command. No leader is killed during setup.</summary>
     public required Action<World> Before { get; init; }
 
-    /// <summary>Gets the command. All that it requests must be in one log entry.</summary>
+    /// <summary>Gets the command. Everything it requests must go into a single log entry.</summary>
     public required Action<World> Command { get; init; }
 
-    /// <summary>Gets the simulated seconds that each leader has to finish the work.</summary>
+    /// <summary>Gets how many simulated seconds each leader has to finish the work.</summary>
     public double Seconds { get; init; } = 60;
 
-    /// <summary>Gets whether nothing is left to do in the end. False if tasks fail forever.</summary>
+    /// <summary>Gets whether the cluster eventually goes idle. False if tasks keep failing.</summary>
     public bool BecomesIdle { get; init; } = true;
 
-    /// <summary>Gets the smallest number of entries. With fewer entries, the test would show little.</summary>
+    /// <summary>Gets the minimum number of entries for the test to be meaningful.</summary>
     public int MinEntries { get; init; } = 5;
 
-    /// <summary>Runs the command, and then once more for each entry at which a leader can be killed.</summary>
-    /// <param name="assertFinished">Checks the result. The message of a failed check must contain the second parameter.</param>
+    /// <summary>Runs the command once, then again for each entry at which the leader can be killed.</summary>
+    /// <param name="assertFinished">Checks the result. Failure messages must include its second argument.</param>
     public async Task RunAsync(Action<World, string> assertFinished)
     {
-        // One write for each controller in a turn, so that each step has its own entry.
+        // One write per controller per turn, so that each step gets its own entry.
         await using var first = new World(writer: new StoreWriterOptions { MaxWritesPerController = 1, VerifyEntries = true });
         Agents(first);
         Before(first);
@@ -82,7 +82,7 @@ internal sealed class LeaderKills
             return;
         }
 
-        // A leader that repeats work would also write now.
+        // A leader that was redoing work would keep writing.
         int writes = world.Writes;
         world.Advance(Seconds);
         Assert.True(writes == world.Writes, $"{where}: {world.Writes - writes} writes after the work was finished");

@@ -14,7 +14,7 @@ internal sealed class ManualMailbox(TimeProvider time) : Mailbox
 
     public override void Post(SendOrPostCallback d, object? state) => _queue.Enqueue((d, state));
 
-    /// <summary>Runs all posted work, including new work that it posts. Returns false if there was no work.</summary>
+    /// <summary>Runs all posted work, including any that it posts in turn. Returns false if there was none.</summary>
     public bool Pump()
     {
         bool any = false;

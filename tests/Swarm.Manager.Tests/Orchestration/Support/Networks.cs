@@ -8,7 +8,7 @@ namespace Swarm.Manager.Tests.Orchestration.Support;
 /// <summary>Creates networks, and services that use them.</summary>
 internal static class Networks
 {
-    /// <summary>Creates a network. Returns its id.</summary>
+    /// <summary>Creates a network and returns its ID.</summary>
     public static string CreateNetwork(this World world, string name, Action<NetworkSpec>? change = null)
     {
         Network network = New(name, change);
@@ -48,11 +48,11 @@ internal static class Networks
 
     public static Network GetNetwork(this World world, string id) => world.View.Get<Network>(id)!;
 
-    /// <summary>Gets the addresses of a task in a network, for example <c>10.0.1.5/24</c>.</summary>
+    /// <summary>Gets a task's addresses on a network, for example <c>10.0.1.5/24</c>.</summary>
     public static IReadOnlyList<string> AddressesIn(this ClusterTask task, string networkId) =>
         task.Networks.SingleOrDefault(a => a.Network.Id == networkId)?.Addresses ?? [];
 
-    /// <summary>Gets the addresses of a node in a network.</summary>
+    /// <summary>Gets a node's addresses on a network.</summary>
     public static IReadOnlyList<string> AddressesIn(this Node node, string networkId) =>
         node.Attachments.SingleOrDefault(a => a.Network.Id == networkId)?.Addresses ?? [];
 }

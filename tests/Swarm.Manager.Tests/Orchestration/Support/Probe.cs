@@ -3,7 +3,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>A controller that only records the changes of Head.</summary>
+/// <summary>A controller that only records changes to Head.</summary>
 internal sealed class Probe(List<StoreChange> changes) : IController
 {
     public string Name => "probe";

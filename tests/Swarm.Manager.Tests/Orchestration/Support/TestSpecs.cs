@@ -4,7 +4,7 @@ using Swarm.Api;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
-/// <summary>Specs for tests. Each call creates a new spec, so a test can modify it before it stores it.</summary>
+/// <summary>Test specs. Each call returns a new instance, so a test can modify it before storing it.</summary>
 internal static class TestSpecs
 {
     public static ServiceSpec Replicated(string name, ulong replicas, Action<ServiceSpec>? change = null)

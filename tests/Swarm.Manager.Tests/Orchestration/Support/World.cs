@@ -12,8 +12,8 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>
-/// A cluster without processes. It has the real writer and the real controllers. The test advances the clock. Simulated agents report what
-/// healthy agents would report, unless the test requests something else.
+/// A simulated cluster with the real writer and controllers but no processes. The test advances the clock. Simulated agents behave like
+/// healthy ones unless the test says otherwise.
 /// </summary>
 internal sealed class World : IAsyncDisposable
 {
@@ -26,10 +26,10 @@ internal sealed class World : IAsyncDisposable
     private readonly FaultyProposer? _faulty;
 
     /// <summary>Creates a cluster.</summary>
-    /// <param name="options">The options of the controllers.</param>
-    /// <param name="writer">The options of the writer. By default, it checks each entry and each object.</param>
-    /// <param name="faults">The seed of a log that loses entries and leadership. Null means a log without faults.</param>
-    /// <param name="more">Controllers in addition to the standard controllers.</param>
+    /// <param name="options">The controller options.</param>
+    /// <param name="writer">The writer options. By default, every entry and object is verified.</param>
+    /// <param name="faults">The seed for a log that loses entries and leadership, or null for a fault-free log.</param>
+    /// <param name="more">Controllers to run in addition to the standard ones.</param>
     public World(
         OrchestrationOptions? options = null,
         StoreWriterOptions? writer = null,
@@ -70,7 +70,7 @@ internal sealed class World : IAsyncDisposable
         IReadOnlyList<Func<IController>> controllers = [.. standard, .. more, () => new Probe(Changes)];
         writer ??= new StoreWriterOptions { DetectMutation = true, VerifyEntries = true };
 
-        // Another seed, because the next leader must not create the same ids again.
+        // Use a different seed so that the next leader does not generate the same IDs.
         Writer = new StoreWriter(
             writer,
             _faulty ?? (IProposer)_local,
@@ -85,11 +85,11 @@ internal sealed class World : IAsyncDisposable
     }
 
     /// <summary>
-    /// Creates a cluster with the state that an earlier leader has stored. The first controllers run at once. The agents of nodes that are
-    /// DOWN report nothing.
+    /// Creates a cluster from the state stored by an earlier leader. The first controllers run immediately. Agents on DOWN nodes report
+    /// nothing.
     /// </summary>
     /// <param name="state">The stored state.</param>
-    /// <param name="options">The options of the controllers.</param>
+    /// <param name="options">The controller options.</param>
     public static World Continue(StoreView state, DateTimeOffset now, OrchestrationOptions? options = null) =>
         new(state, now, options, null, null, []);
 
@@ -99,21 +99,21 @@ internal sealed class World : IAsyncDisposable
 
     public StoreWriter Writer { get; }
 
-    /// <summary>All changes of Head, in order.</summary>
+    /// <summary>All changes to Head, in order.</summary>
     public List<StoreChange> Changes { get; } = [];
 
-    /// <summary>The events that the standard controllers counted for metrics, in order.</summary>
+    /// <summary>The metric events that the standard controllers counted, in order.</summary>
     public List<string> Events { get; } = [];
 
     public StoreView View => Writer.Committed;
 
     /// <summary>
-    /// The state that a task reaches when it must run: RUNNING, an end state, or any lower state in which it stays. The tasks of jobs run
-    /// until the test reports their end.
+    /// The state a task reaches when told to run: RUNNING, a terminal state, or an earlier state in which it gets stuck. Batch job tasks
+    /// run until the test reports that they have finished.
     /// </summary>
     public Func<ClusterTask, TaskState> OnRun { get; set; } = static _ => TaskState.Running;
 
-    /// <summary>The state that a task reaches before it may start: READY, or an end state if its preparation fails.</summary>
+    /// <summary>The state a task reaches before it may start: READY, or a terminal state if preparation fails.</summary>
     public Func<ClusterTask, TaskState> OnPrepare { get; set; } = static _ => TaskState.Ready;
 
     /// <summary>Whether a task stops on request.</summary>
@@ -133,10 +133,10 @@ internal sealed class World : IAsyncDisposable
         return done;
     }
 
-    /// <summary>How often leadership was lost.</summary>
+    /// <summary>How many times leadership was lost.</summary>
     public int LeadershipLosses => _faulty?.TermsEnded ?? 0;
 
-    /// <summary>Runs a command. If the log has faults, repeats the command until it is applied.</summary>
+    /// <summary>Runs a command. If the log is faulty, retries until the command is applied.</summary>
     public void Do(Action<IStoreTransaction> command)
     {
         for (int attempt = 0; attempt < 1000; attempt++)
@@ -167,7 +167,7 @@ internal sealed class World : IAsyncDisposable
         Assert.Fail("no manager leads for long enough");
     }
 
-    /// <summary>The manager stops leading. One second later it leads again, with new controllers.</summary>
+    /// <summary>The manager steps down, then leads again one second later with fresh controllers.</summary>
     public void StartNewTerm()
     {
         ulong before = Writer.LeadingTerm;
@@ -212,7 +212,7 @@ internal sealed class World : IAsyncDisposable
     public void SetAvailability(string id, Availability availability) =>
         ChangeNode(id, n => n.WithSpec(n.Spec.WithAvailability(availability)));
 
-    /// <summary>Drains a node as the control API does: with a deadline.</summary>
+    /// <summary>Drains a node with a deadline, as the control API does.</summary>
     public void Drain(string id, double? seconds = null) =>
         Do(tx =>
         {
@@ -221,7 +221,7 @@ internal sealed class World : IAsyncDisposable
             tx.Update(NodeCommands.ApplySpec(tx, node, spec.WithAvailability(Availability.Drain)));
         });
 
-    /// <summary>Changes a service as the control API does: with all rules.</summary>
+    /// <summary>Updates a service with all the rules applied, as the control API does.</summary>
     public void Edit(string id, Action<ServiceSpec> change) =>
         Do(tx =>
         {
@@ -242,7 +242,7 @@ internal sealed class World : IAsyncDisposable
             )
         );
 
-    /// <summary>The node reports that its host is shutting down. Its agent continues.</summary>
+    /// <summary>The node reports that its host is shutting down. Its agent keeps running.</summary>
     public void Leave(string id) =>
         ChangeNode(id, n =>
             n.WithStatus(
@@ -250,7 +250,7 @@ internal sealed class World : IAsyncDisposable
             )
         );
 
-    /// <summary>The node loses the connection to its manager. The node gets the given state, and its agent reports nothing.</summary>
+    /// <summary>Disconnects a node from its manager. The node enters the given state, and its agent stops reporting.</summary>
     public void TakeDown(string id, NodeState state = NodeState.Down)
     {
         _deaf.Add(id);
@@ -332,7 +332,7 @@ internal sealed class World : IAsyncDisposable
 
     public void Report(string taskId, TaskState state, string error = "") => Do(tx => Report(tx, taskId, state, error));
 
-    /// <summary>Lets the agents report until they have nothing to report. The time does not advance.</summary>
+    /// <summary>Runs the agents until they have nothing left to report, without advancing time.</summary>
     public void RunAgents()
     {
         for (int round = 0; round < 200; round++)
@@ -391,7 +391,7 @@ internal sealed class World : IAsyncDisposable
                 .ThenBy(static t => t.Meta.CreatedAt.ToDateTimeOffset()),
         ];
 
-    /// <summary>The tasks that must run, or must get ready.</summary>
+    /// <summary>The tasks that should be running or preparing to run.</summary>
     public List<ClusterTask> MustRun(string serviceId) => Tasks(serviceId).FindAll(static t => t.DesiredState <= TaskState.Running);
 
     public ClusterTask MustRunIn(string serviceId, ulong slot) => Assert.Single(MustRun(serviceId), t => t.Slot == slot);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>The clock of one process. It can run faster or slower than the simulated time, and stops with the process.</summary>
+/// <summary>A per-process clock. It can run faster or slower than simulated time, and stops when the process does.</summary>
 internal sealed class MemberClock(RaftEventLoop loop, double rate) : TimeProvider
 {
     private readonly long _started = loop.Now;

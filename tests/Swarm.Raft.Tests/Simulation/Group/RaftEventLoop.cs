@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>
-/// The planned events, ordered by simulated time. Events at the same time keep their order. The time is in ticks of 100 ns.
-/// </summary>
+/// <summary>Scheduled events, ordered by simulated time in 100 ns ticks. Simultaneous events run in FIFO order.</summary>
 internal sealed class RaftEventLoop
 {
     private readonly PriorityQueue<Action, (long When, long Order)> _events = new();

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>
-/// Checks the safety rules of Raft (paper, figure 3) after every step of a simulation, for all members and all their restarts.
-/// </summary>
+/// <summary>Checks Raft's safety properties (paper, figure 3) after every simulation step, across all members and restarts.</summary>
 internal sealed class RaftInvariants
 {
     private readonly Dictionary<ulong, ulong> _leaders = [];
@@ -21,17 +19,17 @@ internal sealed class RaftInvariants
 
     internal ulong LastCommitted => (ulong)_committed.Count - 1;
 
-    /// <summary>The members after the last change that any member applied.</summary>
+    /// <summary>The configuration after the latest change that any member has applied.</summary>
     internal ConfState Members { get; private set; } = ConfState.Empty;
 
-    /// <summary>Gets the log of a member; null if its disk is corrupt.</summary>
+    /// <summary>Returns a member's log, or null if its disk is corrupt.</summary>
     internal Func<ulong, ShadowLog?> LogOf { get; set; } = static _ => null;
 
     internal HashSet<ulong> Removed { get; } = [];
 
     /// <summary>
-    /// Checks a message of a leader: the term has no other leader, and the log of the leader contains all entries that were committed
-    /// before. Returns true for the first message of a term.
+    /// Checks a message from a leader: the term has no other leader, and the leader's log contains every previously committed entry.
+    /// Returns true for the first message of a term.
     /// </summary>
     internal bool CheckLeader(ulong member, ulong term, ShadowLog log)
     {
@@ -45,7 +43,7 @@ internal sealed class RaftInvariants
         _leaders.Add(term, member);
         if (term < _newestLedTerm)
         {
-            // The leader does not have to know later commits.
+            // The leader doesn't have to know about later commits.
             return true;
         }
 
@@ -64,7 +62,7 @@ internal sealed class RaftInvariants
     }
 
     /// <summary>
-    /// Checks new entries of a log. If two logs contain an entry with the same index and term, they must be the same up to this entry.
+    /// Checks log matching: if two logs contain an entry with the same index and term, they are identical up to that entry.
     /// </summary>
     internal void CheckWrite(ulong member, in LogEntry entry, ulong previousTerm)
     {
@@ -83,7 +81,7 @@ internal sealed class RaftInvariants
         }
     }
 
-    /// <summary>Checks an applied entry. All members must apply the same entry at this index, and have the same state after it.</summary>
+    /// <summary>Checks that all members apply the same entry at this index and reach the same state.</summary>
     internal void CheckApplied(ulong member, in LogEntry entry, ulong state)
     {
         ulong hash = HashOf(entry);
@@ -149,7 +147,7 @@ internal sealed class RaftInvariants
         return votes > voters.Count / 2;
     }
 
-    /// <summary>Checks a restored snapshot: it must contain the same state that all members had at this index.</summary>
+    /// <summary>Checks that a restored snapshot contains the state that all members had at its index.</summary>
     internal void CheckRestored(ulong member, SnapshotMetadata snapshot, ulong contents, ulong before, ulong state)
     {
         if (contents != snapshot.Index || snapshot.Index > LastCommitted || snapshot.Term != _committed[(int)snapshot.Index].Term)
@@ -216,7 +214,7 @@ internal sealed class RaftInvariants
         _membersAt = index;
     }
 
-    /// <summary>Gets the members that were in force after an entry, and after all later changes.</summary>
+    /// <summary>Returns the configuration in effect at an index, and all later ones.</summary>
     internal IEnumerable<ConfState> GetMembersFrom(ulong index)
     {
         ulong first = _members.Keys.Where(changed => changed <= index).DefaultIfEmpty().Max();

@@ -7,7 +7,7 @@ public sealed partial class RaftSimulation
 {
     private const int Clients = 4;
 
-    // The time in which the group must work again after the faults end.
+    // How long the group has to recover after the faults stop.
     private const long MaxRecoveryTime = 60 * Second;
     private static readonly string[] Keys =
     [
@@ -201,7 +201,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Ends all faults. Then the group must work again, and all members must get the same entries.</summary>
+    /// <summary>Stops all faults. The group must then recover, and all members must converge on the same entries.</summary>
     private void Recover()
     {
         StopFaults();
@@ -218,7 +218,7 @@ public sealed partial class RaftSimulation
                 proof = null;
             }
 
-            // This member crashed after the proposal, because a fault was still in progress. It will not respond.
+            // A pending fault crashed this member after the proposal, so it will never respond.
             proof = _members.Values.Any(m => m.Node == asked) ? proof : null;
             if (proven == 0 && proof is null && Leader()?.Node is { } leader)
             {

@@ -7,8 +7,8 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <content>
-/// Members that lose their directories. All members start by the same rules as those of <c>AddRaftGroup</c> (<see cref="MemberBootstrap"/>), and
-/// ask each other over the simulated network.
+/// Members that lose their directories. All members bootstrap as they do with <c>AddRaftGroup</c> (<see cref="MemberBootstrap"/>), querying
+/// each other over the simulated network.
 /// </content>
 public sealed partial class RaftSimulation
 {
@@ -18,7 +18,7 @@ public sealed partial class RaftSimulation
 
     private int _lostAfterAccepting;
 
-    /// <summary>The process of each machine, by its configured id. A process that lost its directory is replaced by a new one.</summary>
+    /// <summary>Each machine's process, by configured ID. A process that loses its directory is replaced with a new one.</summary>
     private readonly SortedDictionary<ulong, SimulatedMember> _processes = [];
 
     private static string AddressOf(ulong configuredId) => configuredId.ToString(CultureInfo.InvariantCulture);
@@ -69,7 +69,7 @@ public sealed partial class RaftSimulation
         Start(member);
     }
 
-    /// <summary>Returns whether a process can start as a member now. Otherwise it asks the others.</summary>
+    /// <summary>Returns whether a process can start as a member now. If it can't, it queries its peers.</summary>
     private bool CanStart(SimulatedMember member, out RaftRecovery found)
     {
         ulong id = member.ConfiguredId;
@@ -81,7 +81,7 @@ public sealed partial class RaftSimulation
         );
         if (member.Damage is not null && record is null)
         {
-            // It has forgotten its id. This is the same as an empty directory.
+            // It has lost its ID, which is equivalent to an empty directory.
             Crash(member, power: false);
             Lose(member);
             return false;
@@ -179,7 +179,7 @@ public sealed partial class RaftSimulation
             byte[] report = Report(other).Encode();
             _loop.At(Arrival(other.Id, member.Id), () =>
             {
-                // A response that arrives after the next question was sent is ignored, as with a closed connection.
+                // Ignore a response that arrives after the next query was sent, as if the connection had closed.
                 if (member.Generation == life && member.Responded == responded && !start.IsDecided)
                 {
                     responded.Add(AddressOf(peer));
@@ -225,7 +225,7 @@ public sealed partial class RaftSimulation
                 : [.. machine.Members.AllIds().Select(id => ReportedMember.Create(machine.Members, id, AddressOf(_configuredIds[id])))],
         };
 
-    /// <summary>A member that returned with a new id asks the leader to replace the old member, until it can vote.</summary>
+    /// <summary>Has a member that returned with a new ID keep asking the leader to replace its old self until it becomes a voter.</summary>
     private void ReplaceLater(SimulatedMember member)
     {
         int life = member.Generation;
@@ -280,7 +280,7 @@ public sealed partial class RaftSimulation
         });
     }
 
-    /// <summary>Ends a member whose disk is corrupt. Its operator deletes the directory and starts it again.</summary>
+    /// <summary>Retires a member whose disk is corrupt. The operator deletes the directory and restarts the process.</summary>
     private void Lose(SimulatedMember member)
     {
         member.IsLost = true;
@@ -291,7 +291,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>A machine loses its directory, and its process starts again with the same options.</summary>
+    /// <summary>A machine loses its directory, and its process restarts with the same options.</summary>
     private void LoseDirectory()
     {
         SimulatedMember[] all = [.. _processes.Values];
@@ -306,8 +306,8 @@ public sealed partial class RaftSimulation
     }
 
     /// <summary>
-    /// Returns whether a majority still has its directories if this member loses its own. Perhaps only this member knows the last change of
-    /// the members. Then the others still need a majority of the voters before this change.
+    /// Returns whether a majority would keep their directories if this member lost its own. This member may be the only one that knows the
+    /// latest membership change, in which case the others still need a majority of the previous voters.
     /// </summary>
     private bool CanLose(SimulatedMember member)
     {
@@ -331,16 +331,16 @@ public sealed partial class RaftSimulation
     }
 
     /// <summary>
-    /// Returns whether another configured member still has its directory. Otherwise all configured members would be empty, although the group
-    /// has a majority of members that were added later. If those cannot be reached, nobody could know that there is a group.
+    /// Returns whether another configured member still has its directory. Otherwise every configured member would be empty while members
+    /// added later form a majority, and if those were unreachable, nobody could tell that the group exists.
     /// </summary>
     private bool KeepsFirst(SimulatedMember next) =>
         _processes.Values.Any(p =>
             p != next && _configured.ContainsKey(p.ConfiguredId) && _members.GetValueOrDefault(p.Id) == p && !p.IsLost && !p.IsDamaged
         );
 
-    // A change can still be in progress: it removes a healthy voter, or adds a member that is not a voter yet. Afterwards, the lost
-    // directories must also be a minority.
+    // A pending change may remove a healthy voter or add a member that isn't a voter yet. The lost directories must still be a minority
+    // afterward.
     private bool KeepsMajority(IReadOnlyList<ulong> voters, SimulatedMember next)
     {
         bool isChanging = _loop.Now - _lastChange < 30 * Second;
@@ -354,10 +354,10 @@ public sealed partial class RaftSimulation
         !_options.LostDirectories
         || _invariants.Members.AllIds().All(id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost);
 
-    /// <summary>A majority loses its directories. Then no member can have a leader, and all members must know the reason.</summary>
+    /// <summary>A majority lose their directories. No member may have a leader after that, and every member must know why.</summary>
     private void LoseMajority()
     {
-        // A leader without CheckQuorum never steps down, so it is one of them.
+        // Include the leader, because without CheckQuorum it would never step down.
         IReadOnlyList<ulong> voters = _invariants.Members.Voters;
         ulong[] lost = [.. voters.OrderBy(id => id == Leader()?.Id ? 0 : 1).Take((voters.Count + 1) / 2).Order()];
         int leaders = _invariants.LeaderCount;

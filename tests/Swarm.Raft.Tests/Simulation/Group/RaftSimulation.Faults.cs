@@ -2,7 +2,7 @@
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <summary>
-/// The faults and their times. Each seed selects some kinds of faults and their frequency. So each kind also occurs without some of the
+/// Fault scheduling. Each seed picks a subset of the fault kinds and their frequency, so each kind is also tested without some of the
 /// others.
 /// </summary>
 public sealed partial class RaftSimulation
@@ -121,7 +121,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Proposes many entries to all members that act as leader. No client waits for the results.</summary>
+    /// <summary>Proposes a burst of entries to every member that believes it is the leader. No client waits for the results.</summary>
     private void Burst()
     {
         Fault("burst");
@@ -177,7 +177,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Usually selects a member whose failure leaves a majority. Sometimes selects any member.</summary>
+    /// <summary>Usually picks a member whose failure preserves quorum, but occasionally picks any member.</summary>
     private SimulatedMember? SelectMemberToFail()
     {
         int down = _invariants.Members.Voters.Count(id => _members.TryGetValue(id, out SimulatedMember? m) && !m.IsUp);

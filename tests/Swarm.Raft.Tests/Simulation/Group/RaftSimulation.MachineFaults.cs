@@ -3,10 +3,10 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <content>Faults of machines: crashes, disks and clocks.</content>
+/// <content>Machine faults: crashes, disks and clocks.</content>
 public sealed partial class RaftSimulation
 {
-    /// <summary>Ends a process. Its operating system continues.</summary>
+    /// <summary>Kills a process. The operating system keeps running.</summary>
     private void Kill() => Crash("kill", power: false);
 
     private void CutPower() => Crash("power cut", power: true);
@@ -22,7 +22,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>Sometimes crashes a new leader. A new leader often has entries that no other member has.</summary>
+    /// <summary>Occasionally crashes a new leader, which often has entries that no other member has.</summary>
     private void CrashNewLeader(SimulatedMember leader)
     {
         if (_newLeaderCrashPercent == 0 || _recovering || !Chance(_newLeaderCrashPercent))
@@ -32,7 +32,7 @@ public sealed partial class RaftSimulation
 
         if (_newLeadersWrite)
         {
-            // The next leaders must handle its uncommitted entries.
+            // Later leaders have to deal with its uncommitted entries.
             Write(leader, Between(1, 6));
         }
 
@@ -136,7 +136,9 @@ public sealed partial class RaftSimulation
         }
     }
 
-    /// <summary>One member misses some entries. A second one loses them, and the leader, which has the only other copy, is off for a while.</summary>
+    /// <summary>
+    /// One member misses some entries, a second loses them, and the leader, which has the only other copy, goes down for a while.
+    /// </summary>
     private void CorruptBesideAMemberThatIsBehind()
     {
         SimulatedMember[] followers = [.. _members.Values.Where(m => m.IsUp && m != Leader())];
@@ -177,8 +179,8 @@ public sealed partial class RaftSimulation
         });
     }
 
-    // Only a minority may be corrupted, also in a configuration that some member still uses. A later change can make a
-    // learner a voter, so learners count, too.
+    // Only a minority may be corrupted, in every configuration that some member still uses. Learners count too, because a later change can
+    // promote them.
     private bool CanCorrupt(SimulatedMember member)
     {
         ConfState members = _invariants.Members;

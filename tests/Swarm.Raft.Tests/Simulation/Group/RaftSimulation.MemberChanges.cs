@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <content>Changes of the members during the faults.</content>
+/// <content>Membership changes during faults.</content>
 public sealed partial class RaftSimulation
 {
     private void AddOne()
@@ -23,13 +23,13 @@ public sealed partial class RaftSimulation
         _members[id].KnownSinceJoin = [.. members.AllIds()];
         bool learner = !_mixed && Chance(30) && !members.Voters.Contains(id);
 
-        // There are only few addresses, so some are already used. The table of the state machine then rejects the member, but the Raft
-        // group adds it.
+        // The address range is small, so addresses collide. The state machine's table then rejects the member, but the Raft group still
+        // adds it.
         byte[] address = [(byte)_random.Next(16)];
         _ = leader.ChangeMembersAsync(new ConfChange(learner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode, id, address));
     }
 
-    /// <summary>Gets a process that belongs to no group: a new one, or one whose addition was rejected earlier.</summary>
+    /// <summary>Returns a process that belongs to no group: either a new one, or one that was rejected earlier.</summary>
     private ulong GetSpareMember()
     {
         HashSet<ulong> members = [.. _invariants.Members.AllIds()];
@@ -78,8 +78,8 @@ public sealed partial class RaftSimulation
     }
 
     /// <summary>
-    /// Ends the process of a removed member after some time. Until then it runs, because it may not know its removal, and the others may
-    /// still need its vote.
+    /// Stops a removed member's process after a delay. It keeps running until then because it may not know that it was removed, and the
+    /// others may still need its vote.
     /// </summary>
     private void NoteRemoval(ulong id, Task removal) => _loop.After(Below(10 * Second), () =>
         {

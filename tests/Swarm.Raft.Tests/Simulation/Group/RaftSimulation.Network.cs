@@ -3,7 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>The network: it delays, drops, duplicates and reorders messages, and has partitions.</summary>
+/// <summary>The network, which delays, drops, duplicates and reorders messages, and can be partitioned.</summary>
 public sealed partial class RaftSimulation
 {
     private readonly NetworkState _network;
@@ -11,7 +11,7 @@ public sealed partial class RaftSimulation
 
     internal void Send(SimulatedMember sender, RaftMessage message)
     {
-        // A leader sends messages before its own disk contains entries of its term. So check the log with which it was elected.
+        // A leader sends messages before it has persisted any entry of its term, so check the log it was elected with.
         bool leads = message.Type is MessageType.MsgApp or MessageType.MsgHeartbeat or MessageType.MsgSnap;
         if (leads && message.From == sender.Id && _invariants.CheckLeader(sender.Id, message.Term, sender.Shadow))
         {
@@ -120,7 +120,7 @@ public sealed partial class RaftSimulation
         return arrived;
     }
 
-    /// <summary>Returns whether a member gets a response to a health check from another member, and knows this member.</summary>
+    /// <summary>Returns whether a member knows another member and gets a response to its health check.</summary>
     private bool IsHealthy(SimulatedMember member, ulong other) =>
         _members.TryGetValue(other, out SimulatedMember? asked)
         && asked.IsUp

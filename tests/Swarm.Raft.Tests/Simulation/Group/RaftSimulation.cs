@@ -6,9 +6,9 @@ using Swarm.Raft.Storage;
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <summary>
-/// Simulates a Raft group with real members (<see cref="RaftNode"/> with <see cref="RaftDisk"/>) in one thread. Time, network, disks and
-/// clocks are simulated, and have faults. Clients read and write, and members are added and removed. One seed decides everything. The rules
-/// of Raft are checked after every step, and the responses to the clients at the end. Runs once. Not thread-safe.
+/// A single-threaded simulation of a Raft group with real members (<see cref="RaftNode"/> with <see cref="RaftDisk"/>). Time, network,
+/// disks and clocks are simulated, with fault injection. Clients read and write while members are added and removed, all determined by one
+/// seed. Raft's invariants are checked after every step, and the client history at the end. Runs once. Not thread-safe.
 /// </summary>
 public sealed partial class RaftSimulation
 {
@@ -56,8 +56,7 @@ public sealed partial class RaftSimulation
     private ulong Count => (ulong)(_options.Members > 0 ? _options.Members : Between(3, 5));
 
     /// <summary>Runs the simulation.</summary>
-    /// <returns>A report about the events.</returns>
-    /// <exception cref="RaftSimulationException">A rule of Raft was broken.</exception>
+    /// <exception cref="RaftSimulationException">A Raft invariant was violated.</exception>
     public RaftSimulationReport Run()
     {
         try
@@ -101,7 +100,7 @@ public sealed partial class RaftSimulation
         );
     }
 
-    /// <summary>Handles the end of a process: the power failed, or the process stopped itself.</summary>
+    /// <summary>Handles a process that died in a power failure or stopped itself.</summary>
     internal void Ended(SimulatedMember member)
     {
         Exception? reason = member.PowerLost ? null : member.Failure;

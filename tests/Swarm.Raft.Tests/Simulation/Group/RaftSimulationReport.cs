@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Raft.Tests.Simulation;
 
-/// <summary>The events of a <see cref="RaftSimulation"/> without an error.</summary>
+/// <summary>Statistics from a successful <see cref="RaftSimulation"/>.</summary>
 public sealed class RaftSimulationReport
 {
-    /// <summary>Gets the seed.</summary>
     public ulong Seed { get; internal init; }
 
     /// <summary>Gets the simulated time.</summary>
@@ -13,7 +12,7 @@ public sealed class RaftSimulationReport
     /// <summary>Gets the number of delivered messages.</summary>
     public long Delivered { get; internal init; }
 
-    /// <summary>Gets the number of client operations with a response.</summary>
+    /// <summary>Gets the number of client operations that got a response.</summary>
     public int Acknowledged { get; internal init; }
 
     /// <summary>Gets the number of client operations with an unknown outcome.</summary>
@@ -28,12 +27,12 @@ public sealed class RaftSimulationReport
     /// <summary>Gets the number of faults of each kind.</summary>
     public IReadOnlyDictionary<string, int> Faults { get; internal init; } = new Dictionary<string, int>();
 
-    /// <summary>Gets the id of the last leader.</summary>
+    /// <summary>Gets the ID of the last leader.</summary>
     internal ulong Leader { get; init; }
 
-    /// <summary>Gets the ids of the members that behaved like SwarmKit managers.</summary>
+    /// <summary>Gets the IDs of the members that behaved like SwarmKit managers.</summary>
     internal IReadOnlyList<ulong> SwarmKitMembers { get; init; } = [];
 
-    /// <summary>Gets the hash of all events. It is the same for the same seed and options.</summary>
+    /// <summary>Gets a hash of all events. The same seed and options produce the same hash.</summary>
     public ulong Hash { get; internal init; }
 }

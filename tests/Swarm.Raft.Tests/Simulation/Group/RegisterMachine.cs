@@ -4,10 +4,10 @@ using System.Buffers.Binary;
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <summary>
-/// A state machine with a few registers. Each transaction sets a register. A compare-and-set then checks the old value, and is undone if
-/// that value is wrong. The machine stores a hash of all entries, so two machines are equal only if they applied the same entries in the
-/// same order. It also has a table with the addresses of the members. The table rejects a member if another member has the same address. As
-/// with SwarmKit managers, this member still belongs to the group.
+/// A state machine with a few registers. Each transaction sets a register; a compare-and-set then checks the old value and rolls back on a
+/// mismatch. The machine keeps a hash of all entries, so two machines are equal only if they applied the same entries in the same order. It
+/// also keeps a member address table that rejects duplicate addresses. As with SwarmKit managers, a rejected member still belongs to the
+/// group.
 /// </summary>
 internal class RegisterMachine(RaftInvariants invariants, SimulatedMember member) : IRaftStateMachine, IRaftObserver
 {
@@ -125,7 +125,7 @@ internal class RegisterMachine(RaftInvariants invariants, SimulatedMember member
 
     public void Failed(Exception reason) => member.Failed(reason);
 
-    /// <summary>Sets a register. If the register did not have the demanded value, everything is undone.</summary>
+    /// <summary>Sets a register, and rolls back if it did not have the expected value.</summary>
     protected virtual bool Transact(ref long[] values, int register, long value, long? demanded)
     {
         if (demanded is { } desired && values[register] != desired)
@@ -188,8 +188,8 @@ internal class RegisterMachine(RaftInvariants invariants, SimulatedMember member
 }
 
 /// <summary>
-/// Applies the transactions like a SwarmKit manager: it runs the actions one after the other on a copy of the registers. If an action
-/// fails, the copy is discarded and the log continues. A SwarmKit manager applies only normal entries and single membership changes.
+/// Applies transactions the way a SwarmKit manager does: the actions run in order on a copy of the registers, and if one fails, the copy is
+/// discarded and the log moves on. A SwarmKit manager only applies normal entries and single membership changes.
 /// </summary>
 internal sealed class SwarmKitRegisterMachine(RaftInvariants invariants, SimulatedMember member) : RegisterMachine(invariants, member)
 {

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Tests.Simulation;
 
 /// <summary>
-/// A copy of the data that a member wrote to its disk. Faults of the disk do not affect this copy. So it shows which durable data the
-/// member must find at its next start.
+/// A copy of what a member wrote to its disk. Disk faults don't affect it, so it shows which durable data the member must recover on
+/// restart.
 /// </summary>
 internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
 {
@@ -18,12 +18,12 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
 
     internal ulong LastTerm => _terms.Count > 0 ? _terms[^1] : _baseTerm;
 
-    /// <summary>Gets the commit index that the member finds at its next start.</summary>
+    /// <summary>Gets the commit index that the member will recover on restart.</summary>
     internal ulong Committed => _hard.Commit;
 
     internal bool IsRepairing => _hard.IsRepairing;
 
-    /// <summary>Gets the term of an entry; 0 if the log does not contain it; null if a snapshot replaced it.</summary>
+    /// <summary>Returns an entry's term, 0 if the log does not contain it, or null if it was compacted into a snapshot.</summary>
     internal ulong? TermAt(ulong index)
     {
         if (index < _base)
@@ -81,7 +81,7 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
         _hard = hard ?? _hard;
     }
 
-    /// <summary>Checks that a new process finds all durable data. Returns null, or a description of the missing data.</summary>
+    /// <summary>Checks that a restarted process recovered all durable data. Returns a description of what is missing, or null.</summary>
     internal string? Missing(RaftInitialState found)
     {
         if (
@@ -152,7 +152,7 @@ internal sealed class ShadowLog(RaftInvariants invariants, ulong member)
     }
 }
 
-/// <summary>The storage of a member. It also records all writes in the <see cref="ShadowLog"/>.</summary>
+/// <summary>A member's storage that also records every write in the <see cref="ShadowLog"/>.</summary>
 internal sealed class ShadowStorage(IRaftStorage disk, ShadowLog shadow) : IRaftStorage
 {
     public void Write(ReadOnlySpan<Ready> batches)

@@ -21,18 +21,18 @@ internal sealed class SimulatedMember
 
     internal ulong Id { get; private set; }
 
-    /// <summary>The id in the options of the process. It stays the same if the process returns with an empty directory.</summary>
+    /// <summary>The ID in the process's options. It doesn't change when the process returns with an empty directory.</summary>
     internal ulong ConfiguredId { get; }
 
-    /// <summary>Decides how the member starts; null if the simulation does not lose directories, or if the process does not run.</summary>
+    /// <summary>Decides how the member starts. Null if the simulation doesn't lose directories or the process is not running.</summary>
     internal MemberBootstrap? Start { get; set; }
 
-    /// <summary>The addresses that responded to the current questions of <see cref="Start"/>.</summary>
+    /// <summary>The addresses that have responded to the current round of queries from <see cref="Start"/>.</summary>
     internal HashSet<string> Responded { get; set; } = [];
 
     internal bool IsSwarmKit { get; }
 
-    /// <summary>Gets or sets the members in the response to its join. A new member knows them before it has any entry.</summary>
+    /// <summary>The members listed in the join response. A new member knows them before it has any entries.</summary>
     internal ulong[] KnownSinceJoin { get; set; } = [];
 
     internal SimulatedDisk Files { get; }
@@ -53,24 +53,24 @@ internal sealed class SimulatedMember
 
     internal long StalledUntil { get; set; }
 
-    /// <summary>The factor by which the disk is slower than usual.</summary>
+    /// <summary>The disk's slowdown factor.</summary>
     internal int DiskSlowness { get; set; } = 1;
 
-    /// <summary>True if the disk is corrupt. No process uses it again.</summary>
+    /// <summary>True if the disk is corrupt and will never be used again.</summary>
     internal bool IsLost { get; set; }
 
     internal bool IsRetired { get; set; }
 
-    /// <summary>File corruption that no start has checked yet; null if there is none.</summary>
+    /// <summary>File corruption that no startup has checked yet, or null.</summary>
     internal DiskCorruption? Damage { get; set; }
 
-    /// <summary>True if this member cannot vote, because of disk corruption.</summary>
+    /// <summary>True if disk corruption prevents this member from voting.</summary>
     internal bool IsDamaged => Damage is not null || Shadow.IsRepairing;
 
-    /// <summary>The number of disk calls until the power fails; 0 for no power failure.</summary>
+    /// <summary>The number of disk calls until the power fails, or 0 for never.</summary>
     internal int PowerLossIn { get; set; }
 
-    /// <summary>The number of disk calls until a call fails; 0 for no failure.</summary>
+    /// <summary>The number of disk calls until one fails, or 0 for never.</summary>
     internal int FailureIn { get; set; }
 
     internal DiskOperation? FailingOperation { get; set; }
@@ -83,7 +83,7 @@ internal sealed class SimulatedMember
 
     internal bool IsUp => Node is not null;
 
-    /// <summary>Sets the id in the group. The process got this id after it had asked the other members.</summary>
+    /// <summary>Sets the member ID that the process obtained by querying its peers.</summary>
     internal void Identify(RaftInvariants invariants, ulong id)
     {
         Id = id;
@@ -94,7 +94,7 @@ internal sealed class SimulatedMember
 
     internal void Failed(Exception reason) => Failure ??= reason;
 
-    /// <summary>Runs a piece of work of the process, and checks whether the process has ended.</summary>
+    /// <summary>Runs a work item, then checks whether the process has died.</summary>
     internal void Work(Action work)
     {
         int life = Generation;
@@ -133,10 +133,10 @@ internal sealed class SimulatedMember
     }
 }
 
-/// <summary>Simulates a power failure during a call to the disk. It ends all work of the process.</summary>
+/// <summary>Simulates a power failure during a disk call, which aborts everything the process is doing.</summary>
 internal sealed class PowerLossException : Exception;
 
-/// <summary>A work queue of a simulated member. Each piece of work starts after a delay.</summary>
+/// <summary>A simulated member's work queue. Each work item starts after a delay.</summary>
 internal sealed class SimulatedWorkQueue(RaftEventLoop loop, SimulatedMember member, Func<long> delay) : IRaftWorkQueue
 {
     private readonly Queue<Action> _work = new();

@@ -11,7 +11,7 @@ public sealed class CertificateFuzzTests
     [Fact]
     public Task Chains_NeverThrow_AndForgedOnesAreRejected() => Fuzzer.RunAsync(static () => Task.FromResult<IFuzzTarget>(new Target()));
 
-    // The input is a chain of certificates in DER. The keys are fixed, so that the examples are valid in each process.
+    // The input is a DER certificate chain. The keys are fixed so that the examples are valid in every process.
     private sealed class Target : IFuzzTarget
     {
         private const string CorruptSubject = """

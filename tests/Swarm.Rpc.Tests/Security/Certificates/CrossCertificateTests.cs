@@ -9,7 +9,7 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tests;
 
-/// <summary>Tests certificates of clusters that change their root, with real and with simulated cryptography.</summary>
+/// <summary>Tests certificates during root CA rotation, with both real and simulated cryptography.</summary>
 public sealed class CrossCertificateTests
 {
     public static TheoryData<bool> IsSimulated => [false, true];
@@ -36,7 +36,7 @@ public sealed class CrossCertificateTests
         Assert.True(ca.CreateToken().Matches(second.CertificatePem));
     }
 
-    // The first builds of this project encoded the names of their roots as UTF8String.
+    // An existing root may have its name encoded as UTF8String.
     [Fact]
     public void NewRoot_FormerRootHasANameInUtf8_NodesOfTheClusterAcceptIt()
     {

@@ -75,7 +75,7 @@ public class ClusterCaTests
     {
         X500DistinguishedName subject = new CertificateSubject("cluster1", "swarm-worker", name).Encode();
 
-        // The value follows the type of the common name, 2.5.4.3.
+        // The value follows the common name OID, 2.5.4.3.
         Assert.EndsWith("0603550403" + value, Convert.ToHexStringLower(subject.RawData), StringComparison.Ordinal);
     }
 
@@ -99,7 +99,7 @@ public class ClusterCaTests
         Assert.Equal(TestTime.Now.AddYears(20), credentials.NotAfter);
     }
 
-    // From the year 2050, times have another encoding.
+    // Times from 2050 onward use a different encoding.
     [Theory]
     [InlineData(2030, false)]
     [InlineData(2049, true)]

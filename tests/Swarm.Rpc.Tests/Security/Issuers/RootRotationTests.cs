@@ -8,8 +8,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc.Tests;
 
 /// <summary>
-/// Tests nodes while their cluster changes its root. Managers then send the node certificate, followed by a certificate for the new root
-/// that the old root signed. The nodes trust only the old root.
+/// Tests nodes during root CA rotation. Managers send the node certificate followed by the new root, cross-signed by the old one. The nodes
+/// trust only the old root.
 /// </summary>
 public class RootRotationTests
 {

@@ -31,7 +31,7 @@ public class JoinMachineTests
         Assert.DoesNotContain(_token.Text, request.ToString(), StringComparison.Ordinal);
         Assert.Equal("n1", Assert.IsType<JoinStep.PollStatus>(machine.Next(new JoinOutcome.Requested("n1"), Now)).Request.NodeId);
 
-        // The manager first responds too early, then with the certificate of another request, then with the correct certificate.
+        // The manager first responds too early, then with a certificate for another request, and finally with the right one.
         var pause = Assert.IsType<JoinStep.Pause>(machine.Next(Status(State.Pending, request.Request.Csr, null), Now));
         Assert.Same(pause.Then, machine.Next(new JoinOutcome.PauseOver(), Now));
         ByteString other = _issuer.CreateRequest().CertificatePem;

@@ -7,8 +7,7 @@ namespace Swarm.Rpc.Tests;
 
 public class JoinTokenTests
 {
-    // Computed with another program: the SHA-256 hash of "root
-    // " and the bytes 0 to 15, both in base 36.
+    // Computed independently: the SHA-256 hash of "root\n" and the bytes 0 to 15, both in base 36.
     private const string Golden = "SWMTKN-1-22jyp2hzoj7mkvyfoolduv30v8slh75qgw0oltki1ev2ksr3iy-000avh9he7dy896m08s18udxr";
     private static readonly ByteString Root = ByteString.CopyFromUtf8("root\n");
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#pragma warning disable xUnit1031 // One thread runs everything, so a task has always completed before its result is read.
+#pragma warning disable xUnit1031 // Everything runs on one thread, so tasks always complete before their results are read.
 using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;

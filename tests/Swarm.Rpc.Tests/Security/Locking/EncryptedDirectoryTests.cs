@@ -49,7 +49,7 @@ public sealed class EncryptedDirectoryTests : IDisposable
             _protector.Mask = mask;
             _directory.Reprotect();
 
-            // Repeat this with the remaining file of an interrupted write.
+            // Try again with a file left over from an interrupted write.
             File.WriteAllText(KeyFile + ".new", saved.Pair.KeyPem.ToStringUtf8());
             _directory.Reprotect();
             Assert.Equal(on, _directory.IsKeyEncrypted);

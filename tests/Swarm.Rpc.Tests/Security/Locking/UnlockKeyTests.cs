@@ -5,7 +5,7 @@ namespace Swarm.Rpc.Tests;
 
 public sealed class UnlockKeyTests
 {
-    // The bytes 0 to 31 in the format of SwarmKit.
+    // The bytes 0 to 31 in SwarmKit's format.
     private const string Known = "SWMKEY-1-AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8";
 
     [Fact]

@@ -5,7 +5,7 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>Controls one task of the model, with the executor's fault.</summary>
+/// <summary>Controls one model task, applying the executor's fault.</summary>
 internal sealed class ModelController(ModelExecutor executor, ModelItem item, ITaskDependencies dependencies)
     : ITaskController,
         ITaskLogSource,

@@ -6,7 +6,6 @@ using Swarm.Runtime;
 
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>The executor of the model.</summary>
 internal sealed class ModelExecutor(SortedDictionary<string, ModelItem> world, Fault fault, int epoch) : IExecutor
 {
     private readonly NodeDescription _shared = Describe();

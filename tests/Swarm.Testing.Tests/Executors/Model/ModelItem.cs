@@ -37,7 +37,7 @@ internal sealed class ModelItem(ConformanceWork work)
             Lines.Add(new TaskLogLine(time.GetUtcNow(), stream, System.Text.Encoding.UTF8.GetBytes(line)));
         }
 
-        // A reader on another thread must see the lines when it sees the start.
+        // A reader on another thread that sees the start must also see the lines.
         Starts++;
         if (work.ExitCode is { } code)
         {

@@ -6,7 +6,7 @@ using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing.Tests.Executors;
 
-/// <summary>Reads the logs of the model, with the executor's fault.</summary>
+/// <summary>Reads the model's logs, applying the executor's fault.</summary>
 internal static class ModelLogs
 {
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(

@@ -15,10 +15,10 @@ internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = Mo
     private readonly SortedDictionary<string, ModelItem> _world = new(StringComparer.Ordinal);
     private int _epoch;
 
-    // This fault is only visible if the work ends with the agent.
+    // This fault only shows if the work does not outlive the agent.
     public ConformanceFeatures Features => fault == Fault.ReportsLostWorkAsSuccess ? features & ~ConformanceFeatures.Adoption : features;
 
-    // With fewer features, the fault can be correct behavior.
+    // With fewer features, the fault may be correct behavior.
     public TimeSpan Timeout => TimeSpan.FromSeconds(fault == Fault.None || features != Modeled ? TestLimits.HangSeconds : 1);
 
     public ValueTask<IExecutor> CreateExecutorAsync(CancellationToken cancellationToken) => new(new ModelExecutor(_world, fault, ++_epoch));

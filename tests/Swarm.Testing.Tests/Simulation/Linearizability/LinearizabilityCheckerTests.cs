@@ -101,7 +101,7 @@ public sealed class LinearizabilityCheckerTests
             );
     }
 
-    // Each client is idle, has called an operation, or has an operation that took effect but has no response yet. A seed selects the next
+    // Each client is idle, has invoked an operation, or is awaiting the response to one that has taken effect. The seed picks the next
     // step.
     private static List<Op> Real(int clients, int operations, int keys, int seed)
     {

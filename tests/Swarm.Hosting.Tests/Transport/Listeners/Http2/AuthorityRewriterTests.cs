@@ -89,7 +89,7 @@ public class AuthorityRewriterTests
     [Fact]
     public void Push_BlockLargerThanAFrame_IsCutIntoContinuations()
     {
-        // With Huffman code, the input fits into one frame. The output has no Huffman code, so it needs more than one.
+        // The Huffman-encoded input fits in one frame. The output is not Huffman-encoded, so it needs several.
         var stream = new ArrayBufferWriter<byte>();
         stream.Write(Preface);
         WriteHeaders(stream, 1, Block(18_000, huffman: true, again: false), 0, false, 1);

@@ -9,7 +9,7 @@ public sealed class HpackFuzzTests
     public Task Frames_AreRejected_OrRewrittenToHeadersThatCanBeRead() =>
         Fuzzer.RunAsync(static () => Task.FromResult<IFuzzTarget>(new Target()));
 
-    // The first byte is the size of the parts in which the frames arrive.
+    // The first byte sets the size of the chunks in which the frames arrive.
     private sealed class Target : IFuzzTarget
     {
         public IEnumerable<byte[]> Examples =>

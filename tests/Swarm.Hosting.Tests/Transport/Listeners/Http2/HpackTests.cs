@@ -5,10 +5,10 @@ using CsCheck;
 
 namespace Swarm.Hosting.Tests.Transport;
 
-/// <summary>Tests HPACK, also with the examples of RFC 7541, Appendix C.</summary>
+/// <summary>Tests HPACK, including the examples in RFC 7541, Appendix C.</summary>
 public class HpackTests
 {
-    // C.4: three requests on one connection, with Huffman code, and then the content of the dynamic table.
+    // C.4: three Huffman-encoded requests on one connection, followed by the contents of the dynamic table.
     [Theory]
     [InlineData(
         new[] { "828684418cf1e3c2e5f23a6ba0ab90f4ff", "828684be5886a8eb10649cbf", "828785bf408825a849e95ba97d7f8925a849e95bb8e8b4bf" },
@@ -39,7 +39,7 @@ public class HpackTests
         Assert.Equal(size, decoder.TableSize);
     }
 
-    // C.5 and C.6: responses with a table of 256 bytes, so that entries are evicted.
+    // C.5 and C.6: responses with a 256-byte table, which forces evictions.
     [Theory]
     [InlineData(
         "4803333032580770726976617465611d4d6f6e2c203231204f637420323031332032303a31333a323120474d546e1768747470733a2f2f7777772e6578616d706c652e636f6d",
@@ -123,7 +123,7 @@ public class HpackTests
     [Fact]
     public void Decode_HeadersBeyondTheBound_AreRejected()
     {
-        // The block refers to one table entry many times. So it is small on the wire, but large when decoded.
+        // The block refers to one table entry many times, so it is small on the wire but large when decoded.
         byte[] block =
         [
             .. Convert.FromHexString("400161").Concat(new byte[] { 100 }).Concat(new byte[100]).Concat(Enumerable.Repeat((byte)0xbe, 100)),

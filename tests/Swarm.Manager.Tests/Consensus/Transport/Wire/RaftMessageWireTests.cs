@@ -7,7 +7,7 @@ using Raftpb = Swarm.Api.Raftpb;
 
 namespace Swarm.Manager.Tests;
 
-/// <summary>Tests that the hand-written encoding and the generated types of <c>raftpb</c> can read each other's messages.</summary>
+/// <summary>Tests that the hand-written codec and the generated <c>raftpb</c> types can read each other's messages.</summary>
 public sealed class RaftMessageWireTests
 {
     private static readonly Gen<ulong> Number = Gen.Frequency((1, Gen.Const(0UL)), (3, Gen.ULong[0, 200]), (1, Gen.ULong));
@@ -99,7 +99,7 @@ public sealed class RaftMessageWireTests
             .Sample(
                 static (message, chunk) =>
                 {
-                    // Convert the message with the generated types. They write all fields that are set, even zeros, as Go does.
+                    // Round-trip the message through the generated types. Like Go, they write every field that is set, even if it is zero.
                     byte[] written = new RaftEnvelope(new RaftMessageWire(message, chunk)).ToByteArray();
                     var theirs = StreamRaftMessageRequest.Parser.ParseFrom(written);
                     theirs.Message.Snapshot ??= new Raftpb.Snapshot
@@ -139,7 +139,7 @@ public sealed class RaftMessageWireTests
     [Fact]
     public void Read_PackedIds_AreRead()
     {
-        // The field of the snapshot, its metadata with index 1, and the members.
+        // The snapshot field, its metadata with index 1, and the members.
         var message = new RaftMessageWire();
         message.MergeFrom(new byte[] { 0x4a, 14, 0x12, 12, 0x10, 1, 0x0a, 8, 0x0a, 3, 1, 2, 3, 0x12, 1, 9 });
         ConfState state = message.ToMessage().Snapshot!.Configuration;
@@ -161,7 +161,7 @@ public sealed class RaftMessageWireTests
                     }
                     catch (InvalidProtocolBufferException)
                     {
-                        // Invalid data from another member must not lead to any other exception.
+                        // Malformed data from a peer must not cause any other exception.
                     }
                 }
             );
