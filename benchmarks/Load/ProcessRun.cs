@@ -6,7 +6,9 @@ namespace Load;
 /// <summary>Provides a temporary state directory and signal handling for multi-process scenarios.</summary>
 internal static class ProcessRun
 {
-    /// <summary>Runs a scenario, and returns the exit code. A signal cancels its token, so that it can end its processes.</summary>
+    /// <summary>
+    /// Runs a scenario and returns the exit code. A signal cancels the scenario's token so that it can stop its processes.
+    /// </summary>
     public static async Task<int> RunAsync(Func<string, CancellationToken, Task> scenario)
     {
         using var stop = new CancellationTokenSource();

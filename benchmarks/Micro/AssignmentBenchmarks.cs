@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Micro;
 
-/// <summary>Measures how long a manager needs to find the changed assignments of a node.</summary>
+/// <summary>Measures how long a manager takes to compute a node's assignment changes.</summary>
 [MemoryDiagnoser]
 public class AssignmentBenchmarks
 {
@@ -34,7 +34,7 @@ public class AssignmentBenchmarks
         _told.TakeChanges(_before, MessageBytes, complete: true);
     }
 
-    /// <summary>All assignments, when a node opens its stream.</summary>
+    /// <summary>Computes the full assignment set, as when a node opens its stream.</summary>
     [Benchmark]
     public int Complete()
     {
@@ -43,7 +43,7 @@ public class AssignmentBenchmarks
         return set.TakeChanges(_before, MessageBytes, complete: true).Count;
     }
 
-    /// <summary>One changed task, when the node already has all earlier changes.</summary>
+    /// <summary>Computes one task change for a node that is otherwise up to date.</summary>
     [Benchmark]
     public int Incremental()
     {

@@ -3,7 +3,7 @@ using Swarm.Core;
 
 namespace Micro;
 
-/// <summary>Runs the posted work on the thread of the benchmark, on request.</summary>
+/// <summary>Runs posted work on demand, on the benchmark thread.</summary>
 internal sealed class BenchmarkMailbox : Mailbox
 {
     private readonly Queue<(SendOrPostCallback Work, object? State)> _queue = new();
@@ -23,7 +23,7 @@ internal sealed class BenchmarkMailbox : Mailbox
         }
     }
 
-    /// <summary>Runs all posted work, including new work that it posts.</summary>
+    /// <summary>Runs all posted work, including any work posted along the way.</summary>
     public void RunAll()
     {
         while (true)

@@ -8,7 +8,7 @@ using Swarm.Networking.Internal;
 
 namespace Micro;
 
-/// <summary>Measures how long it takes to respond to a DNS query about the names of a network, without sockets.</summary>
+/// <summary>Measures how long it takes to answer a DNS query for a name on a network, excluding socket I/O.</summary>
 [MemoryDiagnoser]
 [SupportedOSPlatform("linux")]
 public class DnsBenchmarks
@@ -18,7 +18,7 @@ public class DnsBenchmarks
     private byte[] _query = [];
     private ulong _turn;
 
-    /// <summary>The name in the query: one address, ten addresses, one address by its name with the network, and an unknown name.</summary>
+    /// <summary>The queried name: one with a single address, one with ten, a network-qualified name, and an unknown name.</summary>
     [Params("service500", "tasks.service500", "service500.backend", "www.example.com")]
     public string Name { get; set; } = "";
 
@@ -34,7 +34,6 @@ public class DnsBenchmarks
         _query = query[..writer.Length];
     }
 
-    /// <summary>One response.</summary>
     [Benchmark]
     public bool Answer() => _zone.WriteResponse(_query, _answer, isStream: false, _turn++, out _) == DnsResult.Answered;
 

@@ -8,7 +8,7 @@ using Swarm.Runtime;
 
 namespace Micro;
 
-/// <summary>Measures how long the executor needs for one task in the application: prepare, start, stop and remove.</summary>
+/// <summary>Measures the executor's time to prepare, start, stop and remove one in-process task.</summary>
 [MemoryDiagnoser]
 public class InProcessTaskBenchmarks
 {

@@ -4,7 +4,7 @@ using Micro.Costs;
 
 namespace Micro;
 
-/// <summary>Measures the time from the command that creates a service until all its tasks have nodes and are committed.</summary>
+/// <summary>Measures the time from creating a service until all its task assignments are committed.</summary>
 [MemoryDiagnoser]
 public class OrchestrationBenchmarks : IDisposable
 {

@@ -7,8 +7,8 @@ using Swarm.Scheduler;
 namespace Micro;
 
 /// <summary>
-/// Compares the plain placement of 10,000 tasks on 1,000 nodes with a score plugin and with the strategy "binpack". A score plugin must not
-/// more than double the time.
+/// Compares default placement of 10,000 tasks on 1,000 nodes against a score plugin and the "binpack" strategy. A score plugin should at
+/// most double the time.
 /// </summary>
 [MemoryDiagnoser]
 public class PlacementPluginBenchmarks
@@ -30,17 +30,17 @@ public class PlacementPluginBenchmarks
         _binPackedLoad = new SchedulingLoad(Services, new Annotations { Labels = { [PlacementLabels.Strategy] = "binpack" } });
     }
 
-    /// <summary>Schedules the tasks without plugins of an application.</summary>
+    /// <summary>Schedules the tasks without custom plugins.</summary>
     /// <returns>The number of placed tasks.</returns>
     [Benchmark(Baseline = true)]
     public int Plain() => _load.Schedule(_options);
 
-    /// <summary>Schedules the tasks with a plugin that reads a label of each node.</summary>
+    /// <summary>Schedules the tasks with a plugin that reads a label on each node.</summary>
     /// <returns>The number of placed tasks.</returns>
     [Benchmark]
     public int Scored() => _load.Schedule(_scoredOptions);
 
-    /// <summary>Schedules the tasks with the strategy "binpack".</summary>
+    /// <summary>Schedules the tasks with the "binpack" strategy.</summary>
     /// <returns>The number of placed tasks.</returns>
     [Benchmark]
     public int BinPacked() => _binPackedLoad.Schedule(_options);

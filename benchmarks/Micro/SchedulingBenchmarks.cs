@@ -6,7 +6,7 @@ using Swarm.Scheduler;
 namespace Micro;
 
 /// <summary>
-/// Measures how long it takes to schedule 10,000 tasks on 1,000 empty nodes, including the reports of all nodes and tasks.
+/// Measures how long it takes to schedule 10,000 tasks on 1,000 empty nodes, including adding the nodes and tasks to the queue.
 /// </summary>
 [MemoryDiagnoser]
 public class SchedulingBenchmarks
@@ -18,8 +18,8 @@ public class SchedulingBenchmarks
     public int Services { get; set; }
 
     /// <summary>
-    /// The requirements of the tasks: none, a constraint that one node in ten meets, a spread over zones, or more resources than any node
-    /// has.
+    /// The tasks' placement requirement: none, a constraint that one node in ten meets, a spread across zones, or more resources than any
+    /// node has.
     /// </summary>
     [Params("plain", "constrained", "zones", "impossible")]
     public string Asking { get; set; } = "plain";
@@ -28,7 +28,7 @@ public class SchedulingBenchmarks
     [GlobalSetup]
     public void Setup() => _load = new SchedulingLoad(Services, change: Change);
 
-    /// <summary>Reports all nodes and tasks to a new queue and runs it until no work is left.</summary>
+    /// <summary>Adds all nodes and tasks to a new queue and runs it to completion.</summary>
     /// <returns>The number of placed tasks.</returns>
     [Benchmark]
     public int Schedule() => _load.Schedule(new PlacementOptions());

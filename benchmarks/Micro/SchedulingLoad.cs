@@ -18,9 +18,9 @@ internal sealed class SchedulingLoad
     private readonly ClusterTask[] _tasks;
 
     /// <summary>Creates the nodes and tasks.</summary>
-    /// <param name="services">The number of services. Each service has the same number of tasks.</param>
-    /// <param name="labels">The labels of the services.</param>
-    /// <param name="change">Changes the spec of each service.</param>
+    /// <param name="services">The number of services, among which the tasks are divided evenly.</param>
+    /// <param name="labels">The service labels.</param>
+    /// <param name="change">Customizes each service's task spec.</param>
     public SchedulingLoad(int services, Annotations? labels = null, Action<TaskSpec>? change = null)
     {
         TaskSpec[] specs = [.. Enumerable.Range(0, services).Select(_ => CreateSpec(change))];
@@ -42,8 +42,7 @@ internal sealed class SchedulingLoad
         ];
     }
 
-    /// <summary>Reports all nodes and tasks to a new queue and runs it until no work is left.</summary>
-    /// <param name="options">The options of the queue, with the plugins.</param>
+    /// <summary>Adds all nodes and tasks to a new queue and runs it to completion.</summary>
     /// <returns>The number of placed tasks.</returns>
     public int Schedule(PlacementOptions options)
     {

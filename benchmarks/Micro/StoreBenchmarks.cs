@@ -7,7 +7,7 @@ using Swarm.Store;
 
 namespace Micro;
 
-/// <summary>Measures the store with 10,000 tasks of 100 services: writes, from the command to the committed result, and reads.</summary>
+/// <summary>Measures reads and writes on a store with 10,000 tasks in 100 services. Writes are timed from command to commit.</summary>
 [MemoryDiagnoser]
 public class StoreBenchmarks : IDisposable
 {
@@ -62,7 +62,7 @@ public class StoreBenchmarks : IDisposable
         GC.SuppressFinalize(this);
     }
 
-    /// <summary>A command that updates the status of some tasks, until it is committed.</summary>
+    /// <summary>Updates the status of several tasks in one command and waits for the commit.</summary>
     [Benchmark]
     [Arguments(1)]
     [Arguments(200)]
@@ -81,7 +81,7 @@ public class StoreBenchmarks : IDisposable
         return done.IsCompletedSuccessfully;
     }
 
-    /// <summary>Reads one task by its id.</summary>
+    /// <summary>Reads one task by ID.</summary>
     [Benchmark]
     public ClusterTask? Get()
     {
@@ -89,7 +89,7 @@ public class StoreBenchmarks : IDisposable
         return _writer.Committed.Get<ClusterTask>(_ids[_next]);
     }
 
-    /// <summary>Reads the 100 tasks of a service with the index.</summary>
+    /// <summary>Reads a service's 100 tasks through the index.</summary>
     [Benchmark]
     public int TasksByService()
     {

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 
 namespace Micro;
 
-/// <summary>Measures one update of one object with all controllers, from the command to the committed result.</summary>
+/// <summary>Measures a single object update from command to commit, with all controllers running.</summary>
 [MemoryDiagnoser]
 public class UpdateBenchmarks : IDisposable
 {

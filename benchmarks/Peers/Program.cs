@@ -75,7 +75,7 @@ for (int i = 0; i < args.Length; i++)
     }
 }
 
-// PostgreSQL would survive this process, so a signal must not end it at once.
+// Handle signals instead of exiting immediately, which would leave PostgreSQL running.
 using var stop = new CancellationTokenSource();
 using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
 using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);

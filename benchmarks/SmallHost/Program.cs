@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A small web application, with or without a node. It prints a line when a part of its work runs. See 'eng/checks/bench.sh embedded'.
+// A small web application, with or without a node. It prints a line as each component starts. See 'eng/checks/bench.sh embedded'.
 using SmallHost;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
@@ -18,7 +18,7 @@ app.MapGet("/", () => "Hello");
 app.Lifetime.ApplicationStarted.Register(() => Console.WriteLine("runs: web"));
 await app.RunAsync();
 
-// In its own method, so that the empty application does not load our assemblies.
+// A separate method keeps the baseline application from loading our assemblies.
 static void AddNode(WebApplicationBuilder builder) =>
     builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm")).AddReplicated<Mailer>("mailer").AddLeaderOnly<Billing>();
 

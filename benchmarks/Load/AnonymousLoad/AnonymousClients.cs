@@ -5,8 +5,8 @@ using System.Net;
 namespace Load.AnonymousLoad;
 
 /// <summary>
-/// Sends slow, large and unfinished requests to the remote API of a manager, from clients without a certificate. Ordinary clients only
-/// request the root certificate.
+/// Sends slow, oversized and incomplete requests to a manager's remote API from unauthenticated clients. Well-behaved clients only request
+/// the root certificate.
 /// </summary>
 internal static class AnonymousClients
 {

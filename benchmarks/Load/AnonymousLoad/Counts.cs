@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Load.AnonymousLoad;
 
-/// <summary>The work of all clients.</summary>
+/// <summary>Counters shared by all clients.</summary>
 internal sealed class Counts
 {
     public int Connections;

@@ -5,7 +5,7 @@ using System.Net.Security;
 
 namespace Load.AnonymousLoad;
 
-/// <summary>A client that asks for the root certificate, as each node does before it joins.</summary>
+/// <summary>A well-behaved client that requests the root certificate, as every node does before it joins.</summary>
 internal static class OrdinaryClient
 {
     public static async Task RunAsync(IPEndPoint server, Counts counts, CancellationToken end)
@@ -35,7 +35,7 @@ internal static class OrdinaryClient
             }
             catch (OperationCanceledException)
             {
-                // The time is over.
+                // The run is over.
             }
         }
     }

@@ -3,8 +3,8 @@ using System.Globalization;
 
 namespace Load.Calibrate;
 
-/// <summary>Measures this machine. SWARM_BENCH_DIR selects the disk.</summary>
-/// <remarks>Arguments: [SECONDS], the time for each loop.</remarks>
+/// <summary>Measures this machine's baseline performance. SWARM_BENCH_DIR selects the disk.</summary>
+/// <remarks>Arguments: [SECONDS], the duration of each loop.</remarks>
 internal static class Calibration
 {
     public static int Run(string[] args)

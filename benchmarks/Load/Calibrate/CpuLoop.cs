@@ -4,8 +4,8 @@ using System.Diagnostics;
 namespace Load.Calibrate;
 
 /// <summary>
-/// Measures a CPU with 100,000 steps of xorshift64* (Marsaglia; Vigna). Each step depends on the previous step. The loop uses no memory. So
-/// the result shows the clock rate, and how much CPU time other programs use.
+/// Measures CPU speed with 100,000 steps of xorshift64* (Marsaglia; Vigna). Each step depends on the previous one and touches no memory, so
+/// the result reflects the clock rate and CPU contention from other processes.
 /// </summary>
 internal static class CpuLoop
 {
@@ -31,7 +31,7 @@ internal static class CpuLoop
             durations.Add(Stopwatch.GetElapsedTime(before).TotalMicroseconds);
         }
 
-        // The result is used, otherwise the compiler could remove the work.
+        // Use the result so that the compiler cannot optimize the loop away.
         return x == 0 ? [] : durations;
     }
 

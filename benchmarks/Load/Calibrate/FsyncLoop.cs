@@ -3,8 +3,7 @@ using Swarm.Raft.Storage;
 
 namespace Load.Calibrate;
 
-/// <summary>Measures durable writes (fdatasync) of 4 KiB in a file that already has its full size. An append to a log cannot be
-/// faster.</summary>
+/// <summary>Measures durable 4 KiB writes (fdatasync) to a preallocated file, the lower bound for a log append.</summary>
 internal static class FsyncLoop
 {
     private const int Bytes = 4096;

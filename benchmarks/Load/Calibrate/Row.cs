@@ -6,8 +6,7 @@ namespace Load.Calibrate;
 /// <summary>Prints one row of the result table.</summary>
 internal static class Row
 {
-    /// <summary>Repeats an action and prints how long it took. Before that, it runs the action for a tenth of the time without
-    /// measuring.</summary>
+    /// <summary>Runs an action repeatedly and prints its timings, after warming up for a tenth of the given time.</summary>
     public static void Measure(string what, TimeSpan time, Action work)
     {
         for (long start = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(start) < time / 10; )
@@ -28,8 +27,8 @@ internal static class Row
 
     /// <summary>Prints a row.</summary>
     /// <param name="what">The name of the action.</param>
-    /// <param name="durations">The duration of each action, in microseconds.</param>
-    /// <param name="threads">The number of threads that ran the action at the same time.</param>
+    /// <param name="durations">The duration of each run, in microseconds.</param>
+    /// <param name="threads">The number of threads that ran the action concurrently.</param>
     public static void Print(string what, List<double> durations, int threads)
     {
         double rate = threads * durations.Count / (durations.Sum() / 1e6);

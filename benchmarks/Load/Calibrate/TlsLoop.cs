@@ -8,8 +8,7 @@ using System.Security.Cryptography.X509Certificates;
 namespace Load.Calibrate;
 
 /// <summary>
-/// Measures round trips of 128 bytes over TLS 1.3 on loopback, with blocking calls, one at a time. A request with its response cannot be
-/// faster.
+/// Measures sequential, blocking 128-byte round trips over TLS 1.3 on loopback, the lower bound for a request and its response.
 /// </summary>
 internal static class TlsLoop
 {
@@ -31,7 +30,7 @@ internal static class TlsLoop
         {
             client.Connect((IPEndPoint)listener.LocalEndpoint);
 
-            // The server is another thread of this program, so its certificate needs no check.
+            // The server is another thread in this process, so skip certificate validation.
             using var stream = new SslStream(client.GetStream(), leaveInnerStreamOpen: false, static (_, _, _, _) => true);
             stream.AuthenticateAsClient("calibrate");
             byte[] message = new byte[Bytes];

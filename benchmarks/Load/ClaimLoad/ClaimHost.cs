@@ -41,7 +41,7 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
         switch (command)
         {
             case "probe-and-wait":
-                // All processes of a machine have the same monotonic clock.
+                // The monotonic clock is shared by all processes on a machine.
                 await Jobs.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()));
                 return 0;
             case "probe-partition":
@@ -72,7 +72,7 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
                 await Tenants.SetAsync(Enumerable.Range(0, count).Select(static i => $"tenant-{i}.example.com"));
                 return 0;
             case "hold":
-                // A lock ends with the lease of its host.
+                // The lock is lost if its host's lease expires.
                 _held = await Locks.AcquireAsync($"host-{Environment.ProcessId}");
                 _held.Lost.Register(static () => _lostLeases++);
                 return 0;
@@ -100,7 +100,7 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
             _ => null,
         };
 
-    // Returns their common time, in seconds since 1970. It leaves half a millisecond for each call.
+    // Returns the Unix time, in seconds, at which all the schedules are due. It allows half a millisecond for creating each one.
     private async Task<double> SetSchedulesAsync(int count)
     {
         DateTimeOffset due = DateTimeOffset.UtcNow.AddSeconds(5 + (count / 2_000));

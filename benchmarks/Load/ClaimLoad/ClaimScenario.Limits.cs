@@ -4,7 +4,7 @@ using Load.Hosts;
 
 namespace Load.ClaimLoad;
 
-// Rates, partitions and schedules.
+// Rate limits, partitions and schedules.
 internal sealed partial class ClaimScenario
 {
     private const int ApiCalls = 50;

@@ -11,7 +11,7 @@ internal sealed partial class ClaimScenario(HostGroup hosts, string directory)
     private const int Callers = 64;
     private const int Probes = 600;
 
-    // The first rounds let the JIT compiler optimize the code.
+    // The first rounds warm up the JIT compiler.
     private const int WarmUpRounds = 2;
     private const int Rounds = 3;
 
@@ -52,7 +52,7 @@ internal sealed partial class ClaimScenario(HostGroup hosts, string directory)
         await PrintMemoryAsync("with a third of these keys");
         await (waiting == 0 ? MeasureCallsAsync() : FillAsync(waiting));
 
-        // The longest wait includes an election. With a full queue, the new leader must also read it.
+        // Killing the leader is the worst case: recovery includes an election, and the new leader must also read any backlog.
         int leader = Array.IndexOf(await hosts.CallAllAsync("leader"), 1);
         time.Restart();
         hosts.Kill(leader);

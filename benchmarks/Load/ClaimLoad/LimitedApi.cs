@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Load.ClaimLoad;
 
-/// <summary>A web server that refuses a call if it has accepted too many in the last second. Thread-safe.</summary>
+/// <summary>A web server that rejects calls above a per-second rate limit. Thread-safe.</summary>
 internal sealed class LimitedApi(WebApplication app) : IAsyncDisposable
 {
     public const int CallsPerSecond = 5;

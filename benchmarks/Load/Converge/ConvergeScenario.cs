@@ -6,8 +6,8 @@ using Swarm.Testing;
 namespace Load.Converge;
 
 /// <summary>
-/// Measures an in-process cluster with the real clock: the time from the creation of a service until all its tasks run, and the memory
-/// for each running task. The memory includes the store, the dispatcher, the agent and the executor.
+/// Measures an in-process cluster in real time: how long it takes from creating a service until all its tasks are running, and the memory
+/// per running task. Memory includes the store, dispatcher, agent and executor.
 /// </summary>
 /// <remarks>Arguments: [RUNS] [NODES] [TASKS].</remarks>
 internal static class ConvergeScenario

@@ -5,8 +5,8 @@ using Swarm.Tests.Engines;
 namespace Load.DockerLoad;
 
 /// <summary>
-/// Measures the start of containers on one private Docker Engine. Compares this project, the engine's own swarm mode, and the plain
-/// engine. They run in turns, so that other load on the machine affects all of them equally. Needs root.
+/// Measures container startup on a private Docker Engine, comparing this project, the engine's swarm mode and the plain engine. The runs
+/// are interleaved so that background load affects them equally. Requires root.
 /// </summary>
 /// <remarks>Arguments: SWARMD [--runs N] [--replicas N] [--rounds N] [--log-level LEVEL].</remarks>
 internal static class DockerScenario

@@ -6,7 +6,7 @@ using System.Text.Json;
 
 namespace Load.DockerLoad;
 
-/// <summary>Calls the Engine API without a client library, so that the comparison includes only the engine.</summary>
+/// <summary>Calls the Engine API without a client library, so that only the engine is measured.</summary>
 internal sealed class EngineHttp : IDisposable
 {
     private readonly HttpClient _http;
@@ -50,7 +50,7 @@ internal sealed class EngineHttp : IDisposable
         (await ReadAsync(path, answer)).Dispose();
     }
 
-    /// <summary>Gets the ids of the containers with a label. An empty label returns all containers.</summary>
+    /// <summary>Gets the IDs of the containers that have a label, or of all containers if the label is empty.</summary>
     public async Task<string[]> ContainersAsync(string label = "")
     {
         string filters = label.Length == 0 ? "" : "&filters=" + Uri.EscapeDataString($$"""{"label":["{{label}}"]}""");

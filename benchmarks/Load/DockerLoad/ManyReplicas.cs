@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Load.DockerLoad;
 
-/// <summary>Starts many replicas on one engine, with this project and with swarm mode. The order changes with each pair.</summary>
+/// <summary>Starts many replicas on one engine, with this project and with swarm mode, alternating which goes first.</summary>
 internal static class ManyReplicas
 {
     public static async Task RunAsync(Starts starts, int runs, int replicas)

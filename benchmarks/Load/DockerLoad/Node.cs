@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Load.DockerLoad;
 
-/// <summary>A cluster with one node: a swarmd process that is manager and worker, on the measured engine.</summary>
+/// <summary>A single-node cluster: one swarmd process that acts as both manager and worker on the engine under test.</summary>
 internal sealed class Node : IAsyncDisposable
 {
     private readonly Process _process;
@@ -21,7 +21,7 @@ internal sealed class Node : IAsyncDisposable
 
     public SwarmClient Client { get; }
 
-    /// <summary>The CPU time of the process since its start, in seconds.</summary>
+    /// <summary>The process's total CPU time, in seconds.</summary>
     public double ProcessorSeconds
     {
         get

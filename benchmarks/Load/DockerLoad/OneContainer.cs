@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Load.DockerLoad;
 
-/// <summary>Measures the start of one container, in each way.</summary>
+/// <summary>Measures the startup of a single container with each method.</summary>
 internal static class OneContainer
 {
     public static async Task RunAsync(Starts starts, int rounds)

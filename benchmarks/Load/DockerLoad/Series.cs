@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Load.DockerLoad;
 
-/// <summary>The measured times of one way to start containers, in milliseconds, in the order of the rounds.</summary>
+/// <summary>The timings for one way of starting containers, in milliseconds and in round order.</summary>
 internal sealed class Series(string name)
 {
     private readonly List<double> _times = [];
@@ -12,7 +12,7 @@ internal sealed class Series(string name)
 
     public void Add(double time) => _times.Add(time);
 
-    /// <summary>Compares this series with another one: the ratio of the medians, and the median of the ratios of each round.</summary>
+    /// <summary>Compares this series with another, giving the ratio of the medians and the median of the per-round ratios.</summary>
     public string Ratio(Series other) =>
         string.Create(
             CultureInfo.InvariantCulture,

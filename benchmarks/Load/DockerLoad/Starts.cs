@@ -10,13 +10,13 @@ using Swarm.Tests.Engines;
 namespace Load.DockerLoad;
 
 /// <summary>
-/// The different ways to start containers. Each method measures the time from the request until all containers run. Then it removes them.
+/// The ways to start containers. Each method measures the time from the request until all containers are running, then removes them.
 /// </summary>
 internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
 {
     private const string Cli = "/usr/bin/docker";
 
-    // Both clusters are queried with the same interval.
+    // Both clusters are polled at the same interval.
     private static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan PeriodOfMany = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan Longest = TimeSpan.FromMinutes(3);
@@ -38,7 +38,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         }
     }
 
-    /// <summary>Measures the command-line client: docker run -d.</summary>
+    /// <summary>Measures the CLI: docker run -d.</summary>
     public async Task<double> CliAsync()
     {
         var start = new ProcessStartInfo(Cli, ["-H", engine.Endpoint.ToString(), "run", "-d", PrivateEngine.Image])
@@ -58,7 +58,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         return time;
     }
 
-    /// <summary>Measures two requests to the engine: create and start.</summary>
+    /// <summary>Measures two Engine API requests: create and start.</summary>
     public async Task<double> ApiAsync()
     {
         var watch = Stopwatch.StartNew();
@@ -93,7 +93,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         return time;
     }
 
-    /// <summary>Measures a service of this project.</summary>
+    /// <summary>Measures a service run by this project.</summary>
     public async Task<double> OursAsync(int replicas)
     {
         var watch = Stopwatch.StartNew();
@@ -105,7 +105,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         return time;
     }
 
-    /// <summary>Measures a service of the engine's swarm mode.</summary>
+    /// <summary>Measures a service run by the engine's swarm mode.</summary>
     public async Task<double> SwarmModeAsync(int replicas)
     {
         string spec = string.Create(
@@ -141,7 +141,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         return watch.Elapsed.TotalMilliseconds;
     }
 
-    // Checks that the reported containers really run on the engine.
+    // Verifies that the reported containers are actually running on the engine.
     private async Task CheckAsync(int replicas)
     {
         using JsonDocument info = await http.GetAsync("info");
@@ -175,7 +175,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
             await Task.Delay(PeriodOfMany);
         }
 
-        // The shim processes end a little later than their containers.
+        // Shim processes exit shortly after their containers.
         await Task.Delay(500);
     }
 }

@@ -8,7 +8,9 @@ using System.Threading.Channels;
 
 namespace Load.Failover;
 
-/// <summary>Measures what <c>kill -9</c> interrupts in three processes of the sample EmbeddedHost, while each of them calls a service by its name.</summary>
+/// <summary>
+/// Measures the disruption that <c>kill -9</c> causes in three EmbeddedHost sample processes, each calling a service by name.
+/// </summary>
 internal sealed class FailoverScenario(string program, string directory, CancellationToken stop)
 {
     private const int Hosts = 3;
@@ -32,7 +34,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private TimeSpan _lastFailure;
     private TimeSpan _lastStart;
 
-    /// <summary>Kills the leader and a follower, each for a number of times.</summary>
+    /// <summary>Kills the leader and a follower, each the given number of times.</summary>
     public async Task RunAsync(int kills)
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -152,7 +154,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
 
     private void Report(int host, string line) => _events.Writer.TryWrite((host, line.Split(' '), _clock.Elapsed));
 
-    // Reports the result of each call, so the time also advances if nothing else happens. Only the calls of managers count.
+    // Reports every call's result, so that time advances even when nothing else happens. Calls count only once the host is a manager.
     private async Task CallAsync(int host, CancellationToken end)
     {
         var server = new Uri($"http://{_addresses[Hosts + host]}");

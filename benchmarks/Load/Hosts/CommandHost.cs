@@ -11,7 +11,7 @@ internal abstract class CommandHost
 
     public async Task RunAsync()
     {
-        // Only responses may reach the standard output.
+        // Standard output is reserved for responses.
         TextWriter responses = Console.Out;
         Console.SetOut(Console.Error);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
@@ -21,7 +21,7 @@ internal abstract class CommandHost
         Services = host.Services;
         await host.StartAsync();
 
-        // The read blocks, so it must not use the thread pool.
+        // ReadLine blocks, so keep it off the thread pool.
         while (await Task.Factory.StartNew(Console.ReadLine, default, TaskCreationOptions.LongRunning, TaskScheduler.Default) is { } line)
         {
             string[] words = line.Split(' ');

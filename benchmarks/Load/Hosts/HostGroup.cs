@@ -12,7 +12,9 @@ internal sealed class HostGroup(string kind, CancellationToken stop) : IDisposab
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
 
-    /// <summary>Starts the first host, which creates the tables or the cluster, and then the others. Or all at once.</summary>
+    /// <summary>
+    /// Starts the first host, which creates the tables or the cluster, and then the others. Optionally starts them all at once.
+    /// </summary>
     public async Task StartAsync(Func<int, string[]> settings, bool together = false, int size = Size)
     {
         for (int i = 0; i < size; i++)

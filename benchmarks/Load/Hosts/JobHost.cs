@@ -27,7 +27,7 @@ internal abstract class JobHost : CommandHost
 
     public static void CountHandled() => Interlocked.Increment(ref _handled);
 
-    /// <summary>Runs one caller. It creates the next request when the last one is stored.</summary>
+    /// <summary>Runs one caller, which waits for each job to be stored before creating the next.</summary>
     protected abstract Task EnqueueAsync(int requests, Func<Mail> create);
 
     protected override async Task<double> ExecuteAsync(string command, int count)
@@ -44,7 +44,7 @@ internal abstract class JobHost : CommandHost
                 await Task.WhenAll(Enumerable.Range(0, _callers).Select(_ => EnqueueAsync(count, static () => new Mail(Sent: 0))));
                 return 0;
             case "probe":
-                // All processes of a machine have the same monotonic clock.
+                // The monotonic clock is shared by all processes on a machine.
                 await EnqueueAsync(1, static () => new Mail(Stopwatch.GetTimestamp()));
                 return 0;
             case "trickle":
@@ -61,7 +61,7 @@ internal abstract class JobHost : CommandHost
         }
     }
 
-    // Callers do not wait for each other, and the hosts do not call at the same moment. Returns the number of jobs.
+    // Calls do not wait for each other, and jitter keeps the hosts from calling in lockstep. Returns the number of jobs.
     private async Task<int> TrickleAsync(TimeSpan duration)
     {
         TimeSpan interval = TimeSpan.FromSeconds(_hosts) / TrickleJobsPerSecond;

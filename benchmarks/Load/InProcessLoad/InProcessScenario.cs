@@ -5,9 +5,9 @@ using System.Globalization;
 namespace Load.InProcessLoad;
 
 /// <summary>
-/// Measures tasks inside the application: one host with its state on disk runs one service with many replicas. Each round measures the
-/// time until all tasks are RUNNING in the committed state, and the additional memory. Both values are for one task. The CPU time is also
-/// printed, because other programs on the machine affect it less. Between two rounds, the service and all its tasks are removed.
+/// Measures in-process tasks on a single disk-backed host that runs one service with many replicas. Each round reports, per task, the time
+/// until all tasks are committed as RUNNING and the memory growth. It also reports CPU time, which is less sensitive to other load on the
+/// machine. The service and its tasks are removed between rounds.
 /// </summary>
 /// <remarks>Arguments: [TASKS] [ROUNDS]. SWARM_BENCH_DIR selects the disk.</remarks>
 internal static class InProcessScenario

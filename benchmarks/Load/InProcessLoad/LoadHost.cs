@@ -11,7 +11,7 @@ using Swarm.Store;
 
 namespace Load.InProcessLoad;
 
-/// <summary>An application that contains a cluster with one node.</summary>
+/// <summary>An application that embeds a single-node cluster.</summary>
 internal sealed class LoadHost : IAsyncDisposable
 {
     private const string Work = "wait";
@@ -84,7 +84,7 @@ internal sealed class LoadHost : IAsyncDisposable
         _state.Delete(recursive: true);
     }
 
-    // Checks every new commit until the condition is true.
+    // Watches commits until one satisfies the condition.
     private async Task WatchAsync(Func<StoreView, IReadOnlyList<StoreChange>, bool> isLast)
     {
         using FeedReader feed = _node.Manager!.Writer.Feed.Subscribe(capacity: 1_000_000);

@@ -9,16 +9,14 @@ using Swarm.Store;
 
 namespace Load.LargeSnapshot;
 
-/// <summary>Many services with completed tasks, as a large cluster keeps them: with a spec, a network and a status.</summary>
+/// <summary>Builds the task history of a large cluster: many services whose completed tasks have a spec, a network and a status.</summary>
 internal static class History
 {
     private const int Slots = 200;
     private const int TasksPerService = 20 * Slots;
 
-    /// <summary>Creates services with tasks until they need at least some number of bytes in a snapshot.</summary>
-    /// <param name="writer">The writer of the leader.</param>
-    /// <param name="bytes">The number of bytes.</param>
-    /// <returns>The number of tasks.</returns>
+    /// <summary>Creates services and tasks until their snapshot size reaches at least the given number of bytes.</summary>
+    /// <returns>The number of tasks created.</returns>
     public static async Task<long> CreateAsync(StoreWriter writer, long bytes)
     {
         // A negative limit keeps all completed tasks.
@@ -85,7 +83,7 @@ internal static class History
             };
             tx.Create(network);
 
-            // Each slot has a completed task from the beginning. So the orchestrator creates none.
+            // Each slot starts out with a completed task, so the orchestrator creates none.
             CreateTasks(tx, service, network, first);
             return state => (state.Get<Service>(service.Id)!, state.Get<Network>(network.Id)!);
         });

@@ -11,7 +11,7 @@ using Swarm.Store;
 
 namespace Load.LargeSnapshot;
 
-/// <summary>A complete manager with its own state directory, as in an application.</summary>
+/// <summary>A full manager with its own state directory, as an application would host it.</summary>
 internal sealed class LoadedManager : IAsyncDisposable
 {
     private readonly NodeStateDirectory _directory;
@@ -25,9 +25,9 @@ internal sealed class LoadedManager : IAsyncDisposable
 
     public StoreWriter Writer => _node.Manager!.Writer;
 
-    /// <summary>Starts the manager and waits until it leads.</summary>
+    /// <summary>Starts the manager and waits for it to become the leader.</summary>
     /// <param name="path">The state directory.</param>
-    /// <param name="snapshotBytes">The size of the log in bytes after which the manager writes a snapshot.</param>
+    /// <param name="snapshotBytes">The log size, in bytes, that triggers a snapshot.</param>
     public static async Task<LoadedManager> StartAsync(string path, long snapshotBytes)
     {
         var mailboxes = new ThreadPoolMailboxFactory();
@@ -79,7 +79,7 @@ internal sealed class LoadedManager : IAsyncDisposable
         _directory.Dispose();
     }
 
-    // After a restart, the manager has the same address.
+    // The manager keeps its address across restarts.
     private static string Address(string path)
     {
         string file = path + ".address";

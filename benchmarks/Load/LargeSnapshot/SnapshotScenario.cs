@@ -7,10 +7,10 @@ using Swarm.Store;
 namespace Load.LargeSnapshot;
 
 /// <summary>
-/// Checks that a manager can restart from a snapshot of several GiB. The exit code is 1 if the state is different after the restart, or
-/// if the memory peak is too high.
+/// Verifies that a manager can restart from a multi-GiB snapshot. Exits with code 1 if the state differs after the restart or peak memory
+/// is too high.
 /// </summary>
-/// <remarks>Arguments: <c>write DIRECTORY GIB</c> creates a manager and a snapshot. <c>restart DIRECTORY</c> starts it again.</remarks>
+/// <remarks>Arguments: <c>write DIRECTORY GIB</c> creates a manager and a snapshot. <c>restart DIRECTORY</c> restarts it.</remarks>
 internal static class SnapshotScenario
 {
     public static async Task<int> RunAsync(string[] args)
@@ -55,7 +55,7 @@ internal static class SnapshotScenario
             StoreView read = manager.Writer.Committed;
             long peak = ProcessBytes("VmHWM");
 
-            // The memory that the manager still needs, without the garbage of the start.
+            // Measure steady-state memory, excluding garbage left over from startup.
             GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
             long steady = ProcessBytes("VmRSS");
             double ratio = (double)peak / steady;

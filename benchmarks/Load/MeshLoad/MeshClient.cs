@@ -7,13 +7,15 @@ using System.Runtime.InteropServices;
 namespace Load.MeshLoad;
 
 /// <summary>
-/// Requests a page from several addresses in turn, each time with a new connection, until it receives SIGINT or SIGTERM. It never repeats
-/// a request. Each request must get a complete page within 2 s, or within SWARM_MESH_LIMIT seconds. Prints "running" after the first
-/// page, and the results at the end. The file SWARM_MESH_LOG receives a line for each failed request: seconds since 1970, IP:PORT,
-/// reason. Exit codes: 0 = all requests succeeded, 1 = a request failed, 2 = wrong arguments, 3 = this machine could not send enough
-/// requests. Each connection stays open for SWARM_MESH_HOLD seconds after its page (default: 0). With SWARM_MESH_HTTPS, it requests this
-/// host name with TLS.
+/// Requests a page from several addresses round-robin until it receives SIGINT or SIGTERM. Each request uses a new connection, is never
+/// retried, and must receive the complete page within 2 s (or SWARM_MESH_LIMIT seconds). Prints "running" after the first page, and the
+/// results on exit.
 /// </summary>
+/// <remarks>
+/// Failed requests are logged to the file named by SWARM_MESH_LOG: Unix time in seconds, IP:PORT, reason. SWARM_MESH_HOLD keeps each
+/// connection open for that many seconds after the response (default: 0). SWARM_MESH_HTTPS enables TLS and specifies the host name. Exit
+/// codes: 0 = all requests succeeded, 1 = a request failed, 2 = invalid arguments, 3 = this machine could not sustain the request rate.
+/// </remarks>
 internal static class MeshClient
 {
     public static async Task<int> RunAsync(string[] args)
@@ -57,7 +59,7 @@ internal static class MeshClient
         {
             while (!end.IsCancellationRequested)
             {
-                // The number of requests follows from the time, not from the responses. So slow responses do not reduce the load.
+                // Open loop: the request count depends only on elapsed time, so slow responses do not reduce the load.
                 long due = (long)(watch.Elapsed.TotalSeconds * rate);
                 maxBacklog = Math.Max(maxBacklog, due - started - 1);
                 for (; started < due && !end.IsCancellationRequested; started++)

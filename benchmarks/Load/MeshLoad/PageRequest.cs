@@ -11,20 +11,20 @@ using System.Text;
 namespace Load.MeshLoad;
 
 /// <summary>The result of one request.</summary>
-/// <param name="Error">Why the request failed. Null if it succeeded.</param>
-/// <param name="Duration">The time from the start of the connection to the end of the page.</param>
+/// <param name="Error">The failure reason, or null on success.</param>
+/// <param name="Duration">The time from starting to connect until the whole page was received.</param>
 internal readonly record struct PageResult(string? Error, TimeSpan Duration);
 
-/// <summary>Requests a page with a new connection.</summary>
+/// <summary>Requests a page over a new connection.</summary>
 internal static class PageRequest
 {
     private const int MaxPageBytes = 8 * 1024;
     private static readonly byte[] Request = "GET / HTTP/1.0\r\nHost: web\r\n\r\n"u8.ToArray();
 
     /// <summary>Requests the page.</summary>
-    /// <param name="maxTime">The time in which the page must be complete.</param>
-    /// <param name="hold">How long the connection stays open after the page.</param>
-    /// <param name="httpsHost">The host name for TLS. Null for HTTP.</param>
+    /// <param name="maxTime">The timeout for receiving the whole page.</param>
+    /// <param name="hold">How long to keep the connection open afterward.</param>
+    /// <param name="httpsHost">The TLS host name, or null for plain HTTP.</param>
     public static async Task<PageResult> SendAsync(IPEndPoint server, TimeSpan maxTime, TimeSpan hold = default, string? httpsHost = null)
     {
         long start = Stopwatch.GetTimestamp();
@@ -73,7 +73,7 @@ internal static class PageRequest
         PageResult Failed(string reason) => new($"{server} {step}: {reason}", Stopwatch.GetElapsedTime(start));
     }
 
-    // Checks the status and the length, because a server that stops can close the connection before the end of the page.
+    // Checks the length as well as the status, because a server that is shutting down may close the connection mid-response.
     private static string? FindProblem(ReadOnlySpan<byte> page, IPEndPoint server)
     {
         int end = page.IndexOf("\r\n\r\n"u8);

@@ -4,8 +4,8 @@ using System.Globalization;
 
 namespace Load.MeshLoad;
 
-/// <summary>Counts the results of all requests. Thread-safe.</summary>
-/// <param name="log">Receives a line for each failed request, with the time at which it started in seconds since 1970. Null: none.</param>
+/// <summary>Aggregates the results of all requests. Thread-safe.</summary>
+/// <param name="log">An optional log that receives a line per failed request, with its start time in Unix seconds.</param>
 internal sealed class Results(TextWriter? log)
 {
     private readonly ConcurrentDictionary<Task, bool> _running = new();
@@ -15,10 +15,9 @@ internal sealed class Results(TextWriter? log)
     private TimeSpan _slowest;
     private long _succeeded;
 
-    /// <summary>Gets the number of failed requests.</summary>
     public long Failed => _errors.Values.Sum(static n => (long)n);
 
-    /// <summary>Adds a request in progress.</summary>
+    /// <summary>Tracks an in-flight request.</summary>
     public void Add(Task<PageResult> request)
     {
         _first ??= request;
@@ -30,11 +29,11 @@ internal sealed class Results(TextWriter? log)
         }
     }
 
-    /// <summary>Waits for all requests in progress.</summary>
+    /// <summary>Waits for all in-flight requests.</summary>
     public Task WaitAsync() => Task.WhenAll(_running.Keys);
 
-    /// <summary>Prints one line with the sums, and one line for each reason of a failure.</summary>
-    /// <param name="seconds">The length of the test.</param>
+    /// <summary>Prints a line of totals, followed by a line per failure reason.</summary>
+    /// <param name="seconds">The test duration.</param>
     /// <param name="lag">How far the generator fell behind its schedule. A large value means it was starved of CPU.</param>
     public void Print(double seconds, TimeSpan lag)
     {
@@ -55,7 +54,7 @@ internal sealed class Results(TextWriter? log)
 
     private async Task CountAsync(Task<PageResult> request)
     {
-        // After the request, this program can wait for a CPU.
+        // Take the timestamp up front, because this process may have to wait for a CPU once the request completes.
         double started = (DateTimeOffset.UtcNow - DateTimeOffset.UnixEpoch).TotalSeconds;
         PageResult result = await request;
         lock (_gate)

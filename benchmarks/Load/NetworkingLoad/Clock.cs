@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Load.NetworkingLoad;
 
-/// <summary>Measures how long actions take, and prints the median.</summary>
+/// <summary>Times actions and prints the median.</summary>
 internal static class Clock
 {
     public static void Time(string what, int rounds, Action work, Action? before = null)
@@ -15,7 +15,7 @@ internal static class Clock
             long start = Stopwatch.GetTimestamp();
             work();
 
-            // The first round is not counted, because it includes the time to compile the code.
+            // Discard the first round, which includes JIT compilation.
             if (round > 0)
             {
                 times.Add(Stopwatch.GetElapsedTime(start).TotalMilliseconds);

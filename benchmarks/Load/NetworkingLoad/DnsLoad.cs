@@ -9,7 +9,7 @@ using Swarm.Networking.Internal;
 
 namespace Load.NetworkingLoad;
 
-/// <summary>Sends UDP queries to a DNS server in a separate process on one core, and measures the CPU time of the server.</summary>
+/// <summary>Sends UDP queries to a DNS server running in a separate process on one core, and measures the server's CPU time.</summary>
 internal static class DnsLoad
 {
     private const int Clients = 4;
@@ -60,7 +60,7 @@ internal static class DnsLoad
         );
     }
 
-    /// <summary>Runs the server. Prints its address, and its statistics after each line of input.</summary>
+    /// <summary>Runs the server. Prints its address, then its statistics for each line of input.</summary>
     public static async Task ServeAsync()
     {
         var tasks = new DnsTask("web.1.x", [IPAddress.Parse("10.0.0.5")]);

@@ -44,7 +44,7 @@ internal static class IpvsTable
         MeasureHost(rounds).GetAwaiter().GetResult();
     }
 
-    // Measures the same table as a desired state, with virtual addresses and marks.
+    // Measures the same table applied as desired state, including virtual IPs and marks.
     private static async Task MeasureHost(int rounds)
     {
         using NetworkNamespace host = NetworkNamespace.Create();
@@ -114,8 +114,8 @@ internal static class IpvsTable
         }
     }
 
-    // A namespace that never had services. This matters because the kernel keeps removed backends for two minutes, and searches all of them
-    // for each new backend.
+    // A namespace that has never had services. The kernel keeps removed backends for two minutes and scans them all whenever a backend is
+    // added, which would skew the results.
     private sealed class Fresh : IDisposable
     {
         private NetworkNamespace? _namespace;

@@ -5,7 +5,7 @@ using Swarm.Networking.Overlays;
 
 namespace Load.NetworkingLoad;
 
-/// <summary>Measures how long it takes to configure the kernel, and compares this with the usual tools in the same run.</summary>
+/// <summary>Measures how long it takes to configure the kernel, compared with the standard tools in the same run.</summary>
 /// <remarks>Arguments: [ROUNDS].</remarks>
 internal static class NetworkingScenario
 {
@@ -41,7 +41,7 @@ internal static class NetworkingScenario
             Console.WriteLine("This kernel does not support nftables for IP, or the tool nft is not installed.");
         }
 
-        // The server gets its own core. The clients use another core.
+        // Give the server a dedicated core, and run the clients on another.
         if (Environment.ProcessorCount > 1)
         {
             DnsLoad.Measure(rounds);

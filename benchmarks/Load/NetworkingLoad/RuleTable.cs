@@ -5,7 +5,7 @@ using Swarm.Networking.Firewall;
 
 namespace Load.NetworkingLoad;
 
-/// <summary>Measures 1,000 marks and 1,000 destination translations.</summary>
+/// <summary>Measures 1,000 mark rules and 1,000 DNAT rules.</summary>
 internal static class RuleTable
 {
     private const int Rules = 1000;

@@ -10,8 +10,8 @@ using Swarm.Networking.Overlays;
 namespace Load.NetworkingLoad;
 
 /// <summary>
-/// Measures the throughput of one TCP connection between two hosts: directly, through an overlay network, and through a virtual address of
-/// this network.
+/// Measures the throughput of a single TCP connection between two hosts: directly, over an overlay network, and through a virtual IP on
+/// that network.
 /// </summary>
 internal static class Throughput
 {

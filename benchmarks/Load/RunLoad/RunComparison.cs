@@ -13,7 +13,7 @@ internal sealed class RunComparison(int rounds, Func<Task> waitForCleanup, Cance
 
     public int Samples { get; init; } = 10;
 
-    /// <summary>Gets how many runs each rate measurement takes. With 0, only the time to the result is reported.</summary>
+    /// <summary>Gets the number of runs per throughput measurement. If 0, only the time to the result is reported.</summary>
     public int BatchSize { get; init; }
 
     public int WarmUpRounds { get; init; } = 1;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Load.Scale;
 
-/// <summary>Collects the figures of several programs, and prints their medians beside each other.</summary>
+/// <summary>Collects measurements from several programs and prints their medians side by side.</summary>
 internal sealed class Comparison
 {
     public const int Runs = 3;
@@ -16,7 +16,7 @@ internal sealed class Comparison
         }
     }
 
-    /// <summary>Prints a table. The ratios divide the figure of the first program by that of each other one.</summary>
+    /// <summary>Prints the table. Each ratio is the first program's value divided by another program's.</summary>
     public void Print()
     {
         string[] programs = [.. _figures.Select(figure => figure.Program).Distinct()];

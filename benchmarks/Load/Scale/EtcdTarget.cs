@@ -10,12 +10,12 @@ using Grpc.Net.Client;
 
 namespace Load.Scale;
 
-/// <summary>Three members of etcd with their default settings, and with mutual TLS for clients and peers.</summary>
+/// <summary>A three-member etcd cluster with default settings and mutual TLS for clients and peers.</summary>
 internal sealed class EtcdTarget(string program) : IWriteTarget
 {
     private static readonly ByteString Value = ByteString.CopyFromUtf8(new string('a', WriteComparison.ValueBytes));
 
-    // An Any has the same encoding as a request with a key and a value. The response is ignored.
+    // Any has the same wire format as a key-value put request. The response is ignored.
     private static readonly Method<Any, byte[]> Put = new(
         MethodType.Unary,
         "etcdserverpb.KV",
@@ -91,7 +91,7 @@ internal sealed class EtcdTarget(string program) : IWriteTarget
                 }
                 catch (HttpRequestException)
                 {
-                    // The member does not accept requests yet.
+                    // The member is not accepting requests yet.
                 }
             }
         }

@@ -3,10 +3,10 @@ using System.Diagnostics;
 
 namespace Load.Scale;
 
-/// <summary>Measures what a node adds to a small web application: the time until its work runs, its memory, and its idle CPU time.</summary>
-/// <param name="application">The program SmallHost.</param>
-/// <param name="precompiled">The same program, published with ReadyToRun.</param>
-/// <param name="orleans">The program Peers.</param>
+/// <summary>Measures the overhead that a node adds to a small web application: startup time, memory and idle CPU time.</summary>
+/// <param name="application">The SmallHost executable.</param>
+/// <param name="precompiled">The same executable, published with ReadyToRun.</param>
+/// <param name="orleans">The Peers executable.</param>
 internal sealed class HostComparison(string application, string precompiled, string orleans)
 {
     private const string ThreeHosts = "idle, each of three hosts: % of a CPU";
@@ -48,7 +48,7 @@ internal sealed class HostComparison(string application, string precompiled, str
             ("Orleans", orleans, ServerProcess.CreateFolder("orleans"), ["small-orleans", Loopback.FindAddress()]),
         ];
 
-        // The programs start one after the other. Idle programs do not disturb each other.
+        // Start the programs one at a time. Once idle, they do not interfere with each other.
         var idle = new List<(string Work, string Name, Process[] Processes)>();
         var memory = new List<Task>();
         foreach ((string name, string path, string folder, string[] arguments) in programs)
@@ -90,7 +90,7 @@ internal sealed class HostComparison(string application, string precompiled, str
         _comparison.Add("memory after 20 s, MiB", name, process.WorkingSet64 / 1048576.0);
     }
 
-    // The program prints a line for its web server, its work and its leader-only work.
+    // The program prints one line each for its web server, its replicated work and its leader-only work.
     private async Task<(Process Process, double Seconds)> StartAsync(string program, string folder, string[] arguments)
     {
         var time = Stopwatch.StartNew();
@@ -98,7 +98,7 @@ internal sealed class HostComparison(string application, string precompiled, str
         await server.WaitForLinesAsync("runs: ", 3);
         double seconds = time.Elapsed.TotalSeconds;
 
-        // The JIT compiler continues for a moment.
+        // Let background JIT compilation subside.
         await Task.Delay(TimeSpan.FromSeconds(1));
         return (server.Process, seconds);
     }

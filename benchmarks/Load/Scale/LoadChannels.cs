@@ -9,12 +9,12 @@ using Swarm.Rpc.Internal;
 
 namespace Load.Scale;
 
-/// <summary>Opens TLS connections to managers, and counts their bytes. Thread-safe.</summary>
+/// <summary>Opens TLS connections to managers and counts their traffic. Thread-safe.</summary>
 internal static class LoadChannels
 {
     private static long _bytes;
 
-    /// <summary>Gets the bytes that this process has sent and received, with TLS and without TCP headers.</summary>
+    /// <summary>Gets the number of bytes this process has sent and received, including TLS overhead but not TCP headers.</summary>
     public static long Bytes => Volatile.Read(ref _bytes);
 
     public static GrpcChannel Open(
@@ -44,7 +44,7 @@ internal static class LoadChannels
                     },
                     SslOptions = new SslClientAuthenticationOptions
                     {
-                        // All nodes of a process would share their TLS sessions.
+                        // Otherwise, all nodes in this process would share TLS sessions.
                         AllowTlsResume = false,
                         ClientCertificateContext = certificate,
                         CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
@@ -54,7 +54,7 @@ internal static class LoadChannels
             }
         );
 
-    /// <summary>Creates a certificate for servers and clients on loopback. It is its own root.</summary>
+    /// <summary>Creates a self-signed certificate for loopback servers and clients.</summary>
     public static X509Certificate2 CreateCertificate()
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);

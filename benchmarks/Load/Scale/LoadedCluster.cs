@@ -8,10 +8,10 @@ using Swarm.Api.Objects;
 
 namespace Load.Scale;
 
-/// <summary>The CPU time in seconds of all managers and of the load, and the size of the largest manager.</summary>
+/// <summary>The CPU time of the managers and of the load generators, in seconds, and the size of the largest manager.</summary>
 internal sealed record ProcessUsage(double ManagerSeconds, double LoadSeconds, long Memory, int Threads);
 
-/// <summary>The processes of a run: the managers, and the processes with the nodes.</summary>
+/// <summary>The processes in a run: the managers, and the processes that host the simulated nodes.</summary>
 internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
 {
     private const int MaxNodesPerProcess = 2500;
@@ -22,10 +22,10 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
 
     public Control.ControlClient Control => Managers[0].Control;
 
-    /// <summary>Gets the last status of the nodes, for error messages.</summary>
+    /// <summary>Gets the nodes' most recent status, for error messages.</summary>
     public GroupStatus? LastStatus { get; private set; }
 
-    /// <returns>The token for workers, and the root certificate that nodes report.</returns>
+    /// <returns>The worker join token, and the root certificate that nodes report.</returns>
     public async Task<(string Token, NodeTLSInfo Tls)> StartManagersAsync(CancellationToken limit)
     {
         Managers.Add(new ManagerProcess(options, "manager-0", []));
@@ -71,11 +71,11 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
                 );
         }
 
-        // The processes respond when they have created their keys.
+        // The processes respond once they have generated their keys.
         await SendAsync(new(GroupAction.Status), limit);
     }
 
-    /// <summary>Sends a request to all processes with nodes, and adds up their responses.</summary>
+    /// <summary>Sends a request to every node process and sums the responses.</summary>
     public async Task<GroupStatus> SendAsync(GroupRequest request, CancellationToken limit)
     {
         Managers.ForEach(manager => manager.ThrowIfEnded());
@@ -120,7 +120,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
         );
     }
 
-    /// <summary>Drains a node. Reads the node again if its version has changed.</summary>
+    /// <summary>Drains a node, rereading it after a version conflict.</summary>
     public async Task DrainAsync(Node node, CancellationToken limit)
     {
         while (true)
@@ -155,7 +155,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
         Managers.ForEach(manager => manager.Dispose());
     }
 
-    // Waits until a new manager works. It must get no tasks, because it would really start them.
+    // Waits for a new manager to become ready, then drains it, because it would actually run any tasks assigned to it.
     private async Task<NodeTLSInfo> WaitForManagerAsync(string name, CancellationToken limit)
     {
         while (true)
@@ -176,7 +176,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
             }
             catch (RpcException)
             {
-                // The manager does not accept requests yet.
+                // The manager is not accepting requests yet.
             }
         }
     }

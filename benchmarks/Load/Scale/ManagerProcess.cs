@@ -48,7 +48,7 @@ internal sealed class ManagerProcess : IDisposable
 
     public Control.ControlClient Control { get; }
 
-    /// <summary>Gets a certificate with which a client can call this manager.</summary>
+    /// <summary>Loads a client certificate that this manager accepts.</summary>
     public X509Certificate2 LoadCertificate() =>
         X509Certificate2.CreateFromPemFile($"{_state}/certificates/swarm-node.crt", $"{_state}/certificates/swarm-node.key");
 

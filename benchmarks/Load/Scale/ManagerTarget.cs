@@ -9,7 +9,9 @@ using Swarm.Api.Objects;
 
 namespace Load.Scale;
 
-/// <summary>Three managers. The control API can change the labels of a config, but not its data. So a label contains the value.</summary>
+/// <summary>
+/// Three managers. The value is stored in a label, because the control API can update a config's labels but not its data.
+/// </summary>
 internal sealed class ManagerTarget(ScaleOptions options) : IWriteTarget
 {
     private static readonly string[] Values = [new('a', WriteComparison.ValueBytes), new('b', WriteComparison.ValueBytes)];

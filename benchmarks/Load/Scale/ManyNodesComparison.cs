@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Load.Scale;
 
-/// <summary>Runs the same steps with 1,000 nodes on each manager program in turn.</summary>
+/// <summary>Runs the same 1,000-node steps against each manager implementation in turn.</summary>
 internal static class ManyNodesComparison
 {
-    /// <param name="programs">Pairs of an option and a path, such as --swarmd PATH.</param>
+    /// <param name="programs">Option and path pairs, such as --swarmd PATH.</param>
     public static async Task RunAsync(string[] programs)
     {
         var comparison = new Comparison();
@@ -12,7 +12,7 @@ internal static class ManyNodesComparison
         {
             foreach (string[] program in programs.Chunk(2))
             {
-                // .NET optimizes its code during the first idle time. The table keeps the last row of each step.
+                // The first idle step lets the JIT compiler finish optimizing. The table keeps only the last row for each step name.
                 var options = ScaleOptions.Parse([.. program, "join", "idle:20", "idle:15", "create:10000"]);
                 ScaleTable table = await ScaleRun.RunAsync(options);
                 comparison.Add("1,000 nodes join: CPU time of the manager, s", options.Name, table.Get("join", "manager_s"));

@@ -6,7 +6,7 @@ using Swarm.Api;
 
 namespace Load.Scale;
 
-/// <summary>The settings of a process with nodes. It has each <c>Groups</c>-th node, from the number <c>Index</c>.</summary>
+/// <summary>The settings of a node process, which hosts every <c>Groups</c>-th node starting at <c>Index</c>.</summary>
 internal sealed record GroupSettings(
     int Index,
     int Groups,
@@ -19,10 +19,10 @@ internal sealed record GroupSettings(
     byte[] Tls
 );
 
-/// <summary>A request for the nodes with the numbers from <c>From</c> to <c>To</c> - 1.</summary>
+/// <summary>A request for the nodes numbered <c>From</c> through <c>To</c> - 1.</summary>
 internal sealed record GroupRequest(GroupAction Action, int From = 0, int To = 0, Measured Measured = Measured.Nothing);
 
-/// <summary>The counters of nodes. <c>Running</c> excludes drained nodes: their tasks are <c>Draining</c>.</summary>
+/// <summary>Node counters. Tasks on drained nodes count as <c>Draining</c> instead of <c>Running</c>.</summary>
 internal sealed record GroupStatus(
     int Sessions,
     int Running,
@@ -54,7 +54,7 @@ internal enum Measured
     LastState,
 }
 
-/// <summary>The nodes of one child process. Each line of the input is a request, and each line of the output is a status.</summary>
+/// <summary>The nodes in one child process. Each input line is a request, and each output line is a status.</summary>
 internal sealed class NodeGroup(GroupSettings settings)
 {
     public const string Command = "node-group";
@@ -68,15 +68,15 @@ internal sealed class NodeGroup(GroupSettings settings)
 
     public NodeTLSInfo Tls { get; } = NodeTLSInfo.Parser.ParseFrom(settings.Tls);
 
-    /// <summary>Gets the limit for nodes that join or connect. A node has a slot until the TLS handshake of its session has ended.</summary>
+    /// <summary>Limits how many nodes join or connect at once. A node holds its slot until its session's TLS handshake completes.</summary>
     public SemaphoreSlim Slots { get; } = new(settings.Joins);
 
-    /// <summary>Gets the start of the step. All processes of a machine have the same <see cref="Stopwatch"/> clock.</summary>
+    /// <summary>Gets the step's start timestamp. The <see cref="Stopwatch"/> clock is shared by all processes on a machine.</summary>
     public long StepStart { get; private set; }
 
     public string? LastError { get; set; }
 
-    /// <summary>Runs until the input ends. So this process ends with its parent.</summary>
+    /// <summary>Runs until standard input closes, so that this process exits with its parent.</summary>
     public static void Serve()
     {
         GroupSettings settings = JsonSerializer.Deserialize<GroupSettings>(Console.ReadLine() ?? "")!;

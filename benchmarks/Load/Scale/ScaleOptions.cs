@@ -188,5 +188,5 @@ internal enum ProgramKind
 
 internal sealed record ScaleStep(string Text, string Name, int Count, string Kind = "wait");
 
-/// <summary>An error that ends the program with one message.</summary>
+/// <summary>A fatal error that is reported as a single message.</summary>
 internal sealed class ScaleException(string message) : Exception(message);

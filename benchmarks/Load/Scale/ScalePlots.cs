@@ -4,7 +4,7 @@ using System.Security;
 
 namespace Load.Scale;
 
-/// <summary>Draws line plots as SVG, with one line for each manager program. Repeated measurements give their median.</summary>
+/// <summary>Draws SVG line charts with one line per manager implementation. Repeated measurements are plotted as their median.</summary>
 internal static class ScalePlots
 {
     private const int Left = 56,

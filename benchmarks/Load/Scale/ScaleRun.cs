@@ -7,7 +7,7 @@ using Swarm.Api.Objects;
 
 namespace Load.Scale;
 
-/// <summary>Executes the steps of the command line, and prints one row for each step.</summary>
+/// <summary>Runs the steps given on the command line and prints a row for each.</summary>
 internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
 {
     private readonly ScaleTable _table = new(options);
@@ -19,7 +19,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
     private int _services;
     private int _tasks;
 
-    // Nodes join in the order of their numbers. They are drained or killed in the same order.
+    // Nodes join in numerical order, and are drained or killed in the same order.
     private int _joined;
     private int _retired;
     private int _killed;
@@ -145,7 +145,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         _begin = (Stopwatch.GetTimestamp(), usage, status);
     }
 
-    // Reads only the counters of the nodes, so the managers have no additional work.
+    // Polls only the nodes' counters, to avoid adding load to the managers.
     private async Task WaitAsync(int samples = 0)
     {
         GroupStatus status;
@@ -175,7 +175,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         await BeginAsync(Measured.Assigned);
         for (int i = 0; i < services; i++)
         {
-            // SwarmKit collects changes for up to 100 ms. A random pause prevents that all requests arrive at the same point of this period.
+            // SwarmKit batches changes for up to 100 ms. Jitter keeps requests from always arriving at the same point in that window.
             await Task.Delay(Random.Shared.Next(100, 200), _limit);
             await CreateServiceAsync(1, "wait");
             await WaitAsync();
@@ -217,7 +217,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.AlreadyExists)
         {
-            // An earlier attempt has created the service, but its response was lost.
+            // An earlier attempt created the service, but its response was lost.
         }
 
         _services++;

@@ -24,14 +24,14 @@ internal sealed class ScaleTable(ScaleOptions options)
         ("b/s/node", "0"),
     ];
 
-    // The sums of all steps with the same name. With them, one run gives several points of a plot.
+    // Running totals by step name, so that one run yields several data points.
     private readonly Dictionary<string, (double Wall, double Manager)> _totals = [];
     private readonly Dictionary<string, double[]> _lastRows = [];
 
     public static string CsvHeader =>
         $"program,step,{string.Join(',', Columns.Select(column => column.Name))},total_wall_s,total_manager_s";
 
-    /// <summary>Gets a value of the last step with a name.</summary>
+    /// <summary>Gets a value from the most recent step with the given name.</summary>
     public double Get(string step, string column) => _lastRows[step][Array.FindIndex(Columns, known => known.Name == column)];
 
     public void PrintHeader() => Print(options.Name, Columns.Select(column => column.Name), "");

@@ -16,7 +16,7 @@ internal sealed class ServerProcess : IDisposable
         _folder = folder;
         Process = Process.Start("sh", ["-c", """exec "$@" </dev/null >"$0/log" 2>&1""", folder, Path.GetFullPath(program), .. arguments]);
 
-        // The input of the guard ends with this program, even after kill -9.
+        // The guard's standard input closes when this process exits, even after kill -9.
         string script =
             $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
         _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, folder]) { RedirectStandardInput = true })!;
@@ -27,7 +27,7 @@ internal sealed class ServerProcess : IDisposable
     public static string CreateFolder(string name) =>
         Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, $"scale-{Environment.ProcessId}-{name}")).FullName;
 
-    /// <summary>Waits until the log has a number of lines that start with a text.</summary>
+    /// <summary>Waits until the log contains the given number of lines with the given prefix.</summary>
     public async Task WaitForLinesAsync(string start, int count)
     {
         string log = Path.Combine(_folder, "log");

@@ -13,7 +13,7 @@ using Swarm.Core.Internal;
 
 namespace Load.Scale;
 
-/// <summary>A simulated node. It makes the calls of a real agent, with the same timeouts and the same delays after errors.</summary>
+/// <summary>A simulated node that makes the same calls as a real agent, with the same timeouts and retry delays.</summary>
 internal sealed class ThinNode : IDisposable
 {
     private const int MaxBackoffSeconds = 8;
@@ -42,7 +42,7 @@ internal sealed class ThinNode : IDisposable
         _managers = group.Settings.Managers;
         Tasks = new ThinTasks(group);
 
-        // Managers have limits for each address, and an address has few ports.
+        // Each node gets its own address, because managers enforce per-address limits and one address has only so many ports.
         _address = new IPAddress([127, (byte)(1 + (number / 62500)), (byte)(number / 250 % 250), (byte)(1 + (number % 250))]);
         _signingRequest = ByteString.CopyFromUtf8(
             new CertificateRequest("CN=node", _key, HashAlgorithmName.SHA256).CreateSigningRequestPem()
@@ -61,7 +61,7 @@ internal sealed class ThinNode : IDisposable
 
     public static string NameOf(int number) => $"node-{number}";
 
-    /// <summary>Disconnects the node permanently, without an announcement.</summary>
+    /// <summary>Disconnects the node permanently, without notifying the manager.</summary>
     public void Dispose() => _killed.Cancel();
 
     public async Task RunAsync()
@@ -69,7 +69,7 @@ internal sealed class ThinNode : IDisposable
         SslStreamCertificateContext? certificate = null;
         for (double backoff = 0; !IsKilled; )
         {
-            // Real nodes have their own CPUs. Here, too many handshakes at the same time would all exceed their timeout.
+            // Unlike real nodes, these share CPUs, so too many concurrent handshakes would all time out.
             await _group.Slots.WaitAsync();
             _hasSlot = 1;
             try
@@ -120,7 +120,7 @@ internal sealed class ThinNode : IDisposable
         }
     }
 
-    // The end of this stream does not end the session.
+    // Reopens a stream with exponential backoff. Losing this stream does not close the session.
     private static async Task RepeatAsync(Func<Task> follow, CancellationToken closed)
     {
         for (int seconds = 1; ; seconds = Math.Min(2 * seconds, 16))
@@ -166,7 +166,7 @@ internal sealed class ThinNode : IDisposable
         using var leaf = X509Certificate2.CreateFromPem(response.Certificate.Certificate_.ToStringUtf8());
         _manager = "";
 
-        // With its own list of roots, .NET does not search the roots of the machine.
+        // A custom trust list keeps .NET from searching the machine's root store.
         return SslStreamCertificateContext.Create(
             leaf.CopyWithPrivateKey(_key),
             null,
@@ -177,7 +177,7 @@ internal sealed class ThinNode : IDisposable
 
     private async Task HoldSessionAsync(SslStreamCertificateContext certificate)
     {
-        // Disposing the channel ends all its calls.
+        // Disposing the channel cancels all its calls.
         using GrpcChannel channel = LoadChannels.Open(PickManager(_manager), _address, certificate, ReleaseSlot);
         using var closed = CancellationTokenSource.CreateLinkedTokenSource(_killed.Token);
         var dispatcher = new Dispatcher.DispatcherClient(channel);

@@ -9,8 +9,8 @@ using Swarm.Api.Objects;
 namespace Load.Scale;
 
 /// <summary>
-/// The tasks of a simulated node. The first argument of a task says what it does: wait, end, fail or hang. The second argument is the time
-/// at which its service was created. Thread-safe.
+/// The tasks on a simulated node. A task's first argument selects its behavior: wait, end, fail or hang. The second is its service's
+/// creation time. Thread-safe.
 /// </summary>
 internal sealed class ThinTasks(NodeGroup group)
 {
@@ -21,7 +21,7 @@ internal sealed class ThinTasks(NodeGroup group)
     private readonly HashSet<Entry> _unreported = [];
     private readonly Channel<bool> _changed = Channel.CreateBounded<bool>(1);
 
-    /// <summary>Gets the number of waiting tasks for which a manager has acknowledged the state RUNNING.</summary>
+    /// <summary>Gets the number of "wait" tasks whose RUNNING state a manager has acknowledged.</summary>
     public int Running { get; private set; }
 
     public void Apply(AssignmentsMessage message)
@@ -49,7 +49,7 @@ internal sealed class ThinTasks(NodeGroup group)
         _changed.Writer.TryWrite(true);
     }
 
-    /// <summary>Reports the changed states, with one call at a time. Ends only with an error.</summary>
+    /// <summary>Reports state changes, one call at a time. Runs until an error occurs.</summary>
     public async Task ReportAsync(Dispatcher.DispatcherClient dispatcher, string sessionId, TimeSpan limit, CancellationToken closed)
     {
         while (true)
@@ -91,7 +91,7 @@ internal sealed class ThinTasks(NodeGroup group)
             }
             catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
             {
-                // A real agent keeps its session, too.
+                // Keep the session and retry, as a real agent does.
                 await Task.Delay(TimeSpan.FromSeconds(1), closed);
                 continue;
             }
@@ -102,7 +102,7 @@ internal sealed class ThinTasks(NodeGroup group)
                 {
                     SetReported(task, state);
 
-                    // Failing tasks of earlier steps restart all the time, so they do not count.
+                    // Failing tasks from earlier steps restart continually, so exclude them.
                     if (state == task.Last && (task.Last == TaskState.Running || task.Created >= group.StepStart))
                     {
                         group.Record(Measured.LastState, task.Created);
@@ -144,7 +144,7 @@ internal sealed class ThinTasks(NodeGroup group)
             }
         }
 
-        // A SwarmKit manager acknowledges a report before it has stored it. So a new session can start with older states.
+        // A SwarmKit manager acknowledges a report before storing it, so a new session may start with stale states.
         TaskState reported = isNewSession || task.Reported == TaskState.New ? assigned.Status.State : task.Reported;
         if (reported > TaskState.Running)
         {
@@ -189,7 +189,7 @@ internal sealed class ThinTasks(NodeGroup group)
     {
         public string Id => id;
 
-        /// <summary>Gets the state in which the task stays, unless a manager stops it.</summary>
+        /// <summary>Gets the state that the task remains in unless a manager stops it.</summary>
         public TaskState Last => last;
 
         public long Created => created;

@@ -10,21 +10,21 @@ internal interface IWriteTarget : IDisposable
 
     Task StartAsync(CancellationToken limit);
 
-    /// <summary>Replaces the value of a caller, and waits until a quorum has stored it.</summary>
+    /// <summary>Overwrites a caller's value and waits until a quorum has stored it.</summary>
     Task WriteAsync(int caller);
 }
 
-/// <summary>Measures the writes per second of each program in turn.</summary>
+/// <summary>Measures each program's write throughput in turn.</summary>
 internal static class WriteComparison
 {
     public const int MaxCallers = 128;
     public const int ValueBytes = 1024;
 
-    // Until then, .NET still compiles code.
+    // Long enough for JIT compilation to settle.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(3);
 
-    /// <param name="programs">Pairs of an option and a path, such as --etcd PATH.</param>
+    /// <param name="programs">Option and path pairs, such as --etcd PATH.</param>
     public static async Task RunAsync(string[] programs)
     {
         var comparison = new Comparison();
@@ -39,7 +39,7 @@ internal static class WriteComparison
                 await MeasureAsync(targets[^1].Target, callers: 16, WarmUp);
             }
 
-            // The idle programs need little CPU time, and the speed of the machine changes for all of them.
+            // Interleave the programs so that drift in machine speed affects them all. The idle ones use little CPU time.
             for (int run = 0; run < Comparison.Runs; run++)
             {
                 foreach (int callers in new[] { 1, 16, MaxCallers })

@@ -6,10 +6,10 @@ using Swarm.Tests.Engines;
 
 namespace Load.WaitingClients;
 
-/// <summary>A program with Docker's API, its CPU time, and the times of its responses.</summary>
+/// <summary>A Docker API server under test, with its CPU time and response times.</summary>
 internal sealed class MeasuredServer : IAsyncDisposable
 {
-    // No node has this label. So all tasks wait, and no container runs.
+    // No node has this label, so all tasks stay pending and no containers run.
     private const string Spec = """
         {"Name":"NAME","TaskTemplate":{"ContainerSpec":{"Image":"swarm-test:latest"},"Placement":{"Constraints":["node.labels.none==yes"]}},
         "Mode":{"Replicated":{"Replicas":1}}}
@@ -34,7 +34,7 @@ internal sealed class MeasuredServer : IAsyncDisposable
         _directory = directory;
     }
 
-    /// <summary>Starts swarmd in the network of an engine.</summary>
+    /// <summary>Starts swarmd in an engine's network.</summary>
     public static MeasuredServer StartSwarmd(string program, PrivateEngine engine)
     {
         string directory = Directory.CreateTempSubdirectory("swarm-bench.").FullName;
@@ -56,7 +56,7 @@ internal sealed class MeasuredServer : IAsyncDisposable
         return new MeasuredServer("swarmd", socket, Process.Start(command[0], command[1..]), directory);
     }
 
-    /// <summary>Finds the process of an engine.</summary>
+    /// <summary>Finds an engine's process.</summary>
     public static MeasuredServer Find(PrivateEngine engine)
     {
         Process process = Process
@@ -81,7 +81,7 @@ internal sealed class MeasuredServer : IAsyncDisposable
         }
     }
 
-    /// <summary>Lets clients wait for different services, and measures their requests.</summary>
+    /// <summary>Runs clients that wait for different services, and measures their requests.</summary>
     public async Task MeasureAsync(int clients, TimeSpan duration)
     {
         WaitingClient[] waiting = [.. Enumerable.Range(0, clients).Select(_ => new WaitingClient(_socket))];
@@ -96,7 +96,7 @@ internal sealed class MeasuredServer : IAsyncDisposable
         Array.ForEach(waiting, static client => client.Dispose());
     }
 
-    /// <summary>Forgets all measurements.</summary>
+    /// <summary>Discards all measurements.</summary>
     public void Reset()
     {
         _times.Clear();
@@ -104,7 +104,7 @@ internal sealed class MeasuredServer : IAsyncDisposable
         _processorSeconds = 0;
     }
 
-    /// <summary>Creates a row with the results.</summary>
+    /// <summary>Formats the results as a table row.</summary>
     public string Describe()
     {
         double[] sorted = [.. _times.Order()];

@@ -6,16 +6,14 @@ using Load.DockerLoad;
 
 namespace Load.WaitingClients;
 
-/// <summary>Sends the same requests as a docker command that waits for a service, on one connection.</summary>
+/// <summary>Sends the same requests as the Docker CLI does while it waits for a service, over a single connection.</summary>
 internal sealed class WaitingClient : IDisposable
 {
-    // The docker command asks again after this time.
+    // The Docker CLI's polling interval.
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     private readonly HttpClient _http;
 
-    /// <summary>Creates a client.</summary>
-    /// <param name="socket">The path of the socket with Docker's API.</param>
     public WaitingClient(string socket) => _http = EngineHttp.CreateClient(socket);
 
     /// <summary>Waits until the server responds.</summary>
@@ -45,10 +43,8 @@ internal sealed class WaitingClient : IDisposable
         return response.IsSuccessStatusCode ? text : throw new HttpRequestException($"{path}: {text}");
     }
 
-    /// <summary>Waits for a service that never runs.</summary>
-    /// <param name="service">The id of the service.</param>
-    /// <param name="duration">How long to wait.</param>
-    /// <returns>The time until each response was complete, in milliseconds.</returns>
+    /// <summary>Polls a service that never starts, for the given duration.</summary>
+    /// <returns>The time taken by each response, in milliseconds.</returns>
     public async Task<List<double>> WaitAsync(string service, TimeSpan duration)
     {
         string filters = Uri.EscapeDataString($$$"""{"_up-to-date":{"true":true},"service":{"{{{service}}}":true}}""");

@@ -5,8 +5,8 @@ using Swarm.Tests.Engines;
 namespace Load.WaitingClients;
 
 /// <summary>
-/// Measures what clients cost that wait for services, as <c>docker service create</c> does. Compares Docker's API of swarmd with a Docker
-/// Engine in Swarm mode. Both have the same services, and they are measured in turns. Needs root.
+/// Measures the cost of clients that wait for services, as <c>docker service create</c> does. Compares swarmd's Docker API with a Docker
+/// Engine in swarm mode. Both have the same services and are measured alternately. Requires root.
 /// </summary>
 /// <remarks>Arguments: SWARMD [--clients N] [--services N] [--seconds N] [--rounds N].</remarks>
 internal static class WaitingScenario

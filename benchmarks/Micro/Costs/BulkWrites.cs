@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 
 namespace Micro.Costs;
 
-/// <summary>Creates many objects on three complete managers with disks. Each command creates 1,000 objects.</summary>
+/// <summary>Bulk-creates objects on three full, disk-backed managers, 1,000 per command.</summary>
 internal static class BulkWrites
 {
     private const int Objects = 1_000;
@@ -15,7 +15,7 @@ internal static class BulkWrites
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(10);
 
-    /// <summary>Measures one object. The allocated memory is the sum of all three managers.</summary>
+    /// <summary>Measures the cost per object. Allocations are summed across all three managers.</summary>
     public static async System.Threading.Tasks.Task<Cost> MeasureAsync()
     {
         string directory = Path.Combine(BenchmarkDisk.Root, $"swarm-costs-{Environment.ProcessId}");

@@ -3,9 +3,7 @@ using System.Diagnostics;
 
 namespace Micro.Costs;
 
-/// <summary>The costs of some work.</summary>
-/// <param name="Microseconds">The time.</param>
-/// <param name="Bytes">The allocated memory.</param>
+/// <summary>The elapsed time and allocated memory of an operation.</summary>
 internal readonly record struct Cost(double Microseconds, double Bytes)
 {
     /// <summary>Runs the work on this thread and measures it.</summary>
@@ -19,7 +17,7 @@ internal readonly record struct Cost(double Microseconds, double Bytes)
         return new(time.TotalMicroseconds, GC.GetAllocatedBytesForCurrentThread() - bytes);
     }
 
-    /// <summary>Gets the cost of one unit.</summary>
+    /// <summary>Gets the cost per unit.</summary>
     public Cost Per(int units) => new(Microseconds / units, Bytes / units);
 
     /// <summary>Gets the medians of several measurements.</summary>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Micro.Costs;
 
-/// <summary>Measures what the control plane costs, and prints a table. benchmarks/README.md contains the results.</summary>
+/// <summary>Measures control plane costs and prints them as a table. See benchmarks/README.md for results.</summary>
 internal static class CostTable
 {
     private const int LoggedTasks = 10_000;
@@ -19,8 +19,7 @@ internal static class CostTable
         new("follow", "read and apply a new task on a follower", 10_000, TaskCosts.Follow),
     ];
 
-    /// <summary>Measures and prints rows.</summary>
-    /// <param name="keys">The keys of the rows. Empty selects all rows.</param>
+    /// <summary>Measures and prints the rows with the given keys, or all rows if there are no keys.</summary>
     public static async System.Threading.Tasks.Task PrintAsync(IReadOnlyCollection<string> keys)
     {
         Console.WriteLine("| work | µs | allocated kB |\n|---|---|---|");

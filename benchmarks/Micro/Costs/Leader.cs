@@ -9,9 +9,7 @@ using Swarm.Tests;
 
 namespace Micro.Costs;
 
-/// <summary>
-/// The store and the controllers of a leader with 1,000 nodes, without disk and network. All its work runs on the thread of the caller.
-/// </summary>
+/// <summary>The store and controllers of a leader with 1,000 nodes, with no disk or network. All work runs on the calling thread.</summary>
 internal sealed class Leader : IDisposable
 {
     private const int Nodes = 1_000;
@@ -23,8 +21,8 @@ internal sealed class Leader : IDisposable
     private readonly SimulatedAgents? _agents;
 
     /// <summary>Starts the leader and creates the nodes.</summary>
-    /// <param name="hasAgents">Whether there are agents that run the tasks.</param>
-    /// <param name="entries">Receives all log entries. Null if they are not needed.</param>
+    /// <param name="hasAgents">Whether agents run the tasks.</param>
+    /// <param name="entries">An optional list that receives all log entries.</param>
     public Leader(bool hasAgents = false, List<StoreProposal>? entries = null)
     {
         _log = new LocalProposer(_mailbox);
@@ -63,7 +61,7 @@ internal sealed class Leader : IDisposable
         done.GetAwaiter().GetResult();
     }
 
-    /// <summary>Runs a command, then the controllers until they are idle.</summary>
+    /// <summary>Runs a command, then runs the controllers until they are idle.</summary>
     public void Run(Action<IStoreTransaction> command)
     {
         System.Threading.Tasks.Task done = _writer.SubmitAsync("benchmark", command);
@@ -74,10 +72,10 @@ internal sealed class Leader : IDisposable
         }
     }
 
-    /// <summary>Lets the agents report until they have nothing to report.</summary>
+    /// <summary>Runs the agents until they have nothing left to report.</summary>
     public void RunAgents() => _agents?.Run();
 
-    /// <summary>Creates a service. All its tasks must get a node.</summary>
+    /// <summary>Creates a service and verifies that all its tasks are assigned.</summary>
     public void CreateService(int tasks)
     {
         Run(tx =>
@@ -100,8 +98,8 @@ internal sealed class Leader : IDisposable
     }
 
     /// <summary>
-    /// Updates the image of the service. The agents replace 100 tasks at a time. Without agents, all tasks are replaced at once, and the
-    /// new tasks only get nodes.
+    /// Updates the service's image. With agents, tasks are replaced 100 at a time. Without agents, they are all replaced at once, and the
+    /// new tasks are assigned but never started.
     /// </summary>
     public void UpdateService(int tasks)
     {
@@ -121,7 +119,7 @@ internal sealed class Leader : IDisposable
         Require(tasks, t => t.Spec.Container.Image == "web:2" && t.ObservedState() == goal, "were updated");
     }
 
-    /// <summary>Removes the service. All its tasks must get the desired state REMOVE.</summary>
+    /// <summary>Removes the service and verifies that all its tasks have the desired state REMOVE.</summary>
     public void RemoveService(int tasks)
     {
         Run(static tx => tx.Remove<Service>(ServiceId));

@@ -5,7 +5,7 @@ using Swarm.Core;
 
 namespace Micro.Costs;
 
-/// <summary>The cost of a service with one task in a cluster that has many other tasks.</summary>
+/// <summary>Measures the cost of a single-task service in a cluster with many other tasks.</summary>
 internal static class OtherTasks
 {
     public static readonly int[] Counts = [1_000, 100_000, 1_000_000];
@@ -14,7 +14,7 @@ internal static class OtherTasks
     private const int Runs = 7;
     private const int ServicesPerRun = 200;
 
-    /// <summary>Measures the creation of one service, until its task has a node. All runs use one leader, because its setup takes long.</summary>
+    /// <summary>Measures creating a service and assigning its task. All runs share one leader, because setup is slow.</summary>
     public static Cost Measure(int others)
     {
         using var leader = new Leader();
@@ -51,7 +51,7 @@ internal static class OtherTasks
             },
         };
 
-    // The command fails if a task has no node.
+    // The command fails if any task is unassigned.
     private static void Remove(Leader leader, Service[] services) =>
         leader.Run(tx =>
         {

@@ -3,7 +3,7 @@ using Swarm.Store;
 
 namespace Micro.Costs;
 
-/// <summary>Keeps all entries that the leader proposes.</summary>
+/// <summary>Records every entry that the leader proposes.</summary>
 internal sealed class RecordingProposer(IProposer log, List<StoreProposal> entries) : IProposer
 {
     /// <inheritdoc/>

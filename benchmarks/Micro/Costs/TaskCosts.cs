@@ -7,17 +7,17 @@ using Swarm.Store;
 
 namespace Micro.Costs;
 
-/// <summary>The costs of tasks and of single writes, without disk and network.</summary>
+/// <summary>Measures the cost of tasks and individual writes, with no disk or network.</summary>
 internal static class TaskCosts
 {
-    /// <summary>Creates a service. All its tasks get nodes.</summary>
+    /// <summary>Creates a service and assigns all its tasks.</summary>
     public static Cost Create(int tasks)
     {
         using var leader = new Leader();
         return Cost.Of(() => leader.CreateService(tasks));
     }
 
-    /// <summary>Updates a service. The new tasks get nodes, but no agent starts them.</summary>
+    /// <summary>Updates a service. The new tasks are assigned, but no agent starts them.</summary>
     public static Cost Replace(int tasks)
     {
         using var leader = new Leader();
@@ -25,7 +25,7 @@ internal static class TaskCosts
         return Cost.Of(() => leader.UpdateService(tasks));
     }
 
-    /// <summary>Updates a service. The agents stop the old tasks and start the new tasks.</summary>
+    /// <summary>Updates a service. The agents stop the old tasks and start the new ones.</summary>
     public static Cost Update(int tasks)
     {
         using var leader = new Leader(hasAgents: true);
@@ -34,7 +34,7 @@ internal static class TaskCosts
         return Cost.Of(() => leader.UpdateService(tasks));
     }
 
-    /// <summary>Removes a service. All its tasks must stop.</summary>
+    /// <summary>Removes a service, marking all its tasks to stop.</summary>
     public static Cost Remove(int tasks)
     {
         using var leader = new Leader(hasAgents: true);
@@ -43,7 +43,7 @@ internal static class TaskCosts
         return Cost.Of(() => leader.RemoveService(tasks));
     }
 
-    /// <summary>Deletes the tasks of a removed service. The agents report that they have stopped.</summary>
+    /// <summary>Deletes a removed service's tasks as the agents report them stopped.</summary>
     public static Cost Delete(int tasks)
     {
         using var leader = new Leader(hasAgents: true);
@@ -54,7 +54,7 @@ internal static class TaskCosts
         return leader.State.Count<ClusterTask>() == 0 ? cost : throw new InvalidOperationException("Some tasks were not deleted.");
     }
 
-    /// <summary>Writes one object again and again, each time in its own command.</summary>
+    /// <summary>Writes one object repeatedly, one command per write.</summary>
     public static Cost Write(int writes)
     {
         using var leader = new Leader();

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Micro.Managers;
 
-/// <summary>Runs callers at the same time and prints their results as one row of the table.</summary>
+/// <summary>Runs concurrent callers and prints the results as a table row.</summary>
 internal static class Load
 {
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(1);
@@ -18,21 +18,20 @@ internal static class Load
             "| what | callers | per second | p50 ms | p99 ms | CPU us each | allocated kB each | paused by GC % |\n|---|---|---|---|---|---|---|---|"
         );
 
-    /// <summary>Runs callers for 10 s without measuring. Before that, the runtime uses up to half of the CPU time for recompiling
-    /// code.</summary>
-    /// <param name="call">One call. Its parameter is the number of the caller.</param>
+    /// <summary>Runs callers for 10 s without measuring. Until then, the runtime spends up to half the CPU time recompiling code.</summary>
+    /// <param name="call">Makes one call, given the caller's index.</param>
     public static async Task WarmUpAsync(Func<int, Task> call)
     {
         long end = Stopwatch.GetTimestamp() + (long)(FirstWarmUp.TotalSeconds * Stopwatch.Frequency);
         await Task.WhenAll(Enumerable.Range(0, WarmUpCallers).Select(n => Task.Run(() => CallAsync(n, end, end, call))));
     }
 
-    /// <summary>Runs callers for some time, after a warm-up of one second, and prints a row.</summary>
-    /// <param name="what">The name of the calls.</param>
-    /// <param name="callers">The number of callers.</param>
-    /// <param name="time">The time to measure.</param>
-    /// <param name="units">The number of changes that one call makes.</param>
-    /// <param name="call">One call. Its parameter is the number of the caller.</param>
+    /// <summary>Runs callers for the given time, after a one-second warm-up, and prints a row.</summary>
+    /// <param name="what">The row's label.</param>
+    /// <param name="callers">The number of concurrent callers.</param>
+    /// <param name="time">The measurement duration.</param>
+    /// <param name="units">The number of changes per call.</param>
+    /// <param name="call">Makes one call, given the caller's index.</param>
     public static async Task MeasureAsync(string what, int callers, TimeSpan time, int units, Func<int, Task> call)
     {
         long begin = Stopwatch.GetTimestamp() + (long)(WarmUp.TotalSeconds * Stopwatch.Frequency);

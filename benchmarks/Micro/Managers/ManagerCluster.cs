@@ -16,9 +16,8 @@ using Swarm.Store;
 namespace Micro.Managers;
 
 /// <summary>
-/// Complete managers, as in an application. Each manager has its own listener, certificate and state directory. They use gRPC with mutual
-/// TLS on loopback.
-/// The first manager is the leader.
+/// Full managers, as an application would host them, each with its own listener, certificate and state directory. They communicate over
+/// gRPC with mutual TLS on loopback. The first manager is the leader.
 /// </summary>
 internal sealed class ManagerCluster : IAsyncDisposable
 {
@@ -58,8 +57,8 @@ internal sealed class ManagerCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Creates an object that the benchmark can update.</summary>
-    /// <returns>The id of the object.</returns>
+    /// <summary>Creates an object for the benchmark to update.</summary>
+    /// <returns>The object's ID.</returns>
     public Task<string> CreateAsync(string name, ByteString data) => Leader.SubmitAsync<string>("bench.create", tx =>
         {
             string id = tx.Ids.NewId();
@@ -77,7 +76,7 @@ internal sealed class ManagerCluster : IAsyncDisposable
             return _ => id;
         });
 
-    /// <summary>Waits until every manager has an object. So no manager is still catching up when the measurement starts.</summary>
+    /// <summary>Waits until every manager has the object, so that none is still catching up when the measurement starts.</summary>
     public async Task WaitForAllAsync(string id)
     {
         foreach (SwarmNode node in _nodes)

@@ -9,8 +9,8 @@ using Swarm.Store;
 namespace Micro.Managers;
 
 /// <summary>
-/// Measures changes on complete managers, from the request to the response. The change is then durable on a majority. A caller updates an
-/// object of 1 kB in the leader's process and waits for the commit. The row "control" uses the control API instead.
+/// Measures writes on full managers from request to response, at which point the change is durable on a majority. Each caller updates a 1
+/// kB object in the leader's process and waits for the commit. The "control" row uses the control API instead.
 /// </summary>
 /// <remarks>Arguments: [SECONDS] [ROW[:CALLERS]...]. ROW is three, control, bulk or one. SWARM_BENCH_DIR selects the disk.</remarks>
 internal static class ManagerTable
@@ -71,7 +71,7 @@ internal static class ManagerTable
             }
         }
 
-        // The control API can change the labels of a config, but not its data. So the label contains the kilobyte.
+        // The kilobyte goes in a label, because the control API can update a config's labels but not its data.
         async Task ControlUpdatesAsync(ManagerCluster group, string what, int[] callers)
         {
             await using IRpcConnection connection = new GrpcConnector(RpcTrust.Unverified).Connect(

@@ -3,14 +3,14 @@ using BenchmarkDotNet.Attributes;
 
 namespace Micro.RaftCore;
 
-/// <summary>Measures the time and memory that the Raft core needs for one proposal, on all three members together.</summary>
+/// <summary>Measures the Raft core's time and allocations per proposal, summed across all three members.</summary>
 [MemoryDiagnoser]
 public class CommitBenchmarks
 {
     private const int Proposals = 64 * 1024;
     private Group? _group;
 
-    /// <summary>Gets or sets the number of proposals before anything is sent.</summary>
+    /// <summary>Gets or sets the number of proposals made before any messages are sent.</summary>
     [Params(1, 64, 1024)]
     public int Batch { get; set; }
 

@@ -4,8 +4,8 @@ using Swarm.Raft;
 namespace Micro.RaftCore;
 
 /// <summary>
-/// Three members in one process, without a disk or a network. Messages are delivered immediately, and data counts as written immediately. A
-/// batch is complete when all members have committed and applied it.
+/// Three members in one process, with no disk or network. Messages are delivered and writes complete immediately. A batch is complete when
+/// all members have committed and applied it.
 /// </summary>
 internal sealed class Group
 {

@@ -4,7 +4,7 @@ using System.Diagnostics.Tracing;
 
 namespace Micro.RaftCore;
 
-/// <summary>Prints the results after a few seconds: proposals per second, and the allocated bytes and objects for each proposal.</summary>
+/// <summary>Runs for a few seconds, then prints proposals per second and the bytes and objects allocated per proposal.</summary>
 internal static class Table
 {
     internal static void Print(int seconds)
@@ -39,8 +39,8 @@ internal static class Table
     }
 
     /// <summary>
-    /// Estimates the number of objects from the random allocation samples of the runtime. An object of n bytes is in a sample with the
-    /// probability 1 − (1 − p)ⁿ, p = 1/102400.
+    /// Estimates the object count from the runtime's randomized allocation sampling. An n-byte object is sampled with probability 1 − (1 −
+    /// p)ⁿ, where p = 1/102400.
     /// </summary>
     private sealed class AllocationCounter : EventListener
     {

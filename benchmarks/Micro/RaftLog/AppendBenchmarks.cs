@@ -6,9 +6,9 @@ using Swarm.Raft.Storage;
 namespace Micro.RaftLog;
 
 /// <summary>
-/// Measures one durable append: a batch of entries of 512 bytes and a hard state, with one write and one fsync. The last row shows the
-/// minimum: the same bytes with only the system calls. SWARM_BENCH_DIR selects the parent of the test directory. By default, it is the
-/// system's directory for temporary files.
+/// Measures a durable append: a batch of 512-byte entries plus a hard state, with one write and one fsync. The last row is the lower bound:
+/// the same bytes written with raw system calls. SWARM_BENCH_DIR sets the parent of the test directory, and defaults to the system's
+/// temporary directory.
 /// </summary>
 [MemoryDiagnoser]
 public class AppendBenchmarks : IDisposable
@@ -24,7 +24,7 @@ public class AppendBenchmarks : IDisposable
     private ulong _last;
     private ulong _snapshot;
 
-    /// <summary>Gets or sets the number of entries in one append.</summary>
+    /// <summary>Gets or sets the number of entries per append.</summary>
     [Params(1, 16, 128)]
     public int Batch { get; set; }
 
@@ -32,7 +32,7 @@ public class AppendBenchmarks : IDisposable
     [Params(false, true)]
     public bool Encrypted { get; set; }
 
-    /// <summary>Opens a log with a prepared segment, and a separate file that is filled with zeros.</summary>
+    /// <summary>Opens a log with a preallocated segment, and a separate zero-filled file.</summary>
     [GlobalSetup]
     public void Open()
     {
@@ -57,7 +57,7 @@ public class AppendBenchmarks : IDisposable
         _floor.Flush();
     }
 
-    /// <summary>Appends to the log. Segments are prepared and deleted at the same time, as in a real program.</summary>
+    /// <summary>Appends to the log while segments are preallocated and deleted, as in production.</summary>
     [Benchmark(Baseline = true)]
     public void Append()
     {
@@ -74,7 +74,7 @@ public class AppendBenchmarks : IDisposable
         }
     }
 
-    /// <summary>Writes the same bytes with only the system calls.</summary>
+    /// <summary>Writes the same bytes with raw system calls.</summary>
     [Benchmark]
     public void Floor()
     {

@@ -4,7 +4,7 @@ using Swarm.Raft.Storage;
 
 namespace Micro.RaftLog;
 
-/// <summary>Measures the encryption and decryption of a record, without a disk.</summary>
+/// <summary>Measures record encryption and decryption, without disk I/O.</summary>
 [MemoryDiagnoser]
 public class CipherBenchmarks : IDisposable
 {

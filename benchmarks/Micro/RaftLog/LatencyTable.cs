@@ -6,8 +6,8 @@ using Swarm.Raft.Storage;
 namespace Micro.RaftLog;
 
 /// <summary>
-/// Measures percentiles of durable appends, and of only the system calls for the same bytes. Both run in turns. On a machine that also does
-/// other work, only such pairs can be compared.
+/// Measures latency percentiles for durable appends and for raw system calls that write the same bytes. The two are interleaved, because
+/// only paired measurements are comparable on a busy machine.
 /// </summary>
 internal static class LatencyTable
 {
@@ -77,7 +77,7 @@ internal static class LatencyTable
             offset += raw.Length;
             bare.Add(Stopwatch.GetElapsedTime(before).TotalMicroseconds);
 
-            // A real program also prepares segments and creates snapshots. This work is not included in the result.
+            // Preallocate segments and take snapshots as in production, but outside the timed section.
             if ((last - snapshot) * Bytes > 32 << 20)
             {
                 snapshot = last;

@@ -6,7 +6,7 @@ using Swarm.Raft.Storage;
 namespace Micro.RaftLog;
 
 /// <summary>
-/// Measures a start with a log of 64 MiB: the log is read, checked and converted to entries. The files are in the system's cache.
+/// Measures startup with a 64 MiB log, which is read, verified and decoded into entries. The files are in the page cache.
 /// </summary>
 [MemoryDiagnoser]
 public class RecoveryBenchmarks : IDisposable

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Peers;
 
-/// <summary>A host of a hub with one connection, which has no socket. So only the backplane counts.</summary>
-/// <param name="settings">The address of Redis. Or for Swarm: the state directory, the own address and the peers.</param>
+/// <summary>Hosts a hub with a single socketless connection, so that only the backplane is measured.</summary>
+/// <param name="settings">The Redis address or, for Swarm, the state directory, this host's address and its peers.</param>
 internal sealed class BackplaneHost(string[] settings) : CommandHost
 {
     public const int Callers = 50;
@@ -50,7 +50,7 @@ internal sealed class BackplaneHost(string[] settings) : CommandHost
                 await Hub.OnConnectedAsync(_connection);
                 return 0;
             case "send":
-                // It ends when this host has the messages of all hosts.
+                // Completes once this host has received every host's messages.
                 Task received = _connection.WaitAsync(HostGroup.Size * count);
                 await Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => SendAsync(count / Callers)));
                 await received;
@@ -59,7 +59,7 @@ internal sealed class BackplaneHost(string[] settings) : CommandHost
                 _connection.Delays = new();
                 return 0;
             case "probe":
-                // All processes of a machine have the same monotonic clock.
+                // The monotonic clock is shared by all processes on a machine.
                 await Hub.SendAllAsync("news", [Stopwatch.GetTimestamp(), Text]);
                 return 0;
             default:

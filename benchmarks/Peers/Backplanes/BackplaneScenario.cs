@@ -3,13 +3,13 @@ using System.Diagnostics;
 
 namespace Peers;
 
-/// <summary>Measures a backplane of SignalR on three hosts. Each host sends, and each receives all messages.</summary>
+/// <summary>Measures a SignalR backplane on three hosts. Every host sends messages and receives all of them.</summary>
 internal static class BackplaneScenario
 {
     private const int Burst = 100 * BackplaneHost.Callers;
     private const int Probes = 1_500;
 
-    // With two CPUs, the JIT compiler needs about half a minute.
+    // On two CPUs, JIT compilation takes about half a minute.
     private const int WarmUpRounds = 12;
     private const int Rounds = 3;
 

@@ -6,12 +6,12 @@ using Microsoft.Extensions.Hosting;
 
 namespace Peers;
 
-/// <summary>Hangfire with one queue in PostgreSQL, from which all processes take requests.</summary>
+/// <summary>Hangfire with one PostgreSQL queue shared by all processes.</summary>
 internal sealed class HangfirePeer(string connection) : JobHost
 {
     protected override void Configure(HostApplicationBuilder builder)
     {
-        // By default, other processes find a new request only after up to 15 seconds.
+        // By default, other processes take up to 15 seconds to notice a new job.
         var storage = new PostgreSqlStorageOptions { EnableLongPolling = true, QueuePollInterval = TimeSpan.FromSeconds(1) };
         builder.Services.AddHangfire(hangfire =>
             hangfire

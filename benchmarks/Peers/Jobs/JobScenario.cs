@@ -9,7 +9,7 @@ internal static class JobScenario
     private const int Callers = 64;
     private const int MaxProbes = 600;
 
-    // The first rounds let the JIT compiler optimize the code, and find the size of a round.
+    // The first rounds warm up the JIT compiler and calibrate the round size.
     private const int WarmUpRounds = 3;
     private const int Rounds = 3;
 
@@ -20,7 +20,7 @@ internal static class JobScenario
         using var hosts = new HostGroup(peer, stop);
         await hosts.StartAsync(_ => [connection]);
 
-        // Wolverine compiles its handler for the first request. Other requests would block the thread pool meanwhile.
+        // Wolverine compiles its handler on the first job. Any other jobs would block the thread pool in the meantime.
         int sent = HostGroup.Size;
         await hosts.CallAllAsync("callers", 1);
         await hosts.CallAllAsync("enqueue", 1);
@@ -41,7 +41,7 @@ internal static class JobScenario
             await hosts.WaitAsync("handled", sent);
             rates.Add(Callers * requestsOfCaller / time.Elapsed.TotalSeconds);
 
-            // Callers can be much faster than handlers. So a timeout for the callers would not limit the time of a round.
+            // Size rounds by job count. Callers can far outpace handlers, so a time limit on the callers would not bound a round.
             requestsOfCaller = (int)Math.Ceiling(rates[^1] * roundTime.TotalSeconds / Callers);
         }
 
@@ -58,7 +58,7 @@ internal static class JobScenario
             await hosts.CallAsync(probes % HostGroup.Size, "probe");
             probes++;
 
-            // The peer stores the end of a job after its handler. Without this pause, it would not be idle for the next one.
+            // The peer records a job's completion after the handler returns. Pause so that it is idle for the next job.
             await Task.Delay(10, stop);
             await hosts.WaitAsync("handled", sent + probes, intervalMs: 10);
         }

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Peers;
 
-/// <summary>The empty job. Wolverine finds it by its name, and calls only public types.</summary>
+/// <summary>The empty job handler. Wolverine discovers it by name, and requires it to be public.</summary>
 public static class MailHandler
 {
-    /// <summary>Counts the request.</summary>
     public static void Handle(Mail request) => JobHost.Record(request);
 }

@@ -6,7 +6,7 @@ using Npgsql;
 
 namespace Peers;
 
-/// <summary>A temporary server of Debian's PostgreSQL, on loopback.</summary>
+/// <summary>A temporary PostgreSQL server on loopback, run from Debian's package.</summary>
 /// <param name="isReplicated">Matches three Swarm hosts: two standbys, commits flushed by two of three servers, and TLS.</param>
 internal sealed class PrivatePostgres(bool isReplicated) : IDisposable
 {
@@ -25,7 +25,7 @@ internal sealed class PrivatePostgres(bool isReplicated) : IDisposable
     /// <summary>Starts the server, and returns its connection string.</summary>
     public string Start()
     {
-        // The hosts inherit the password. Other users could read it in their arguments.
+        // Pass the password to the hosts through the environment, because other users could read it from a command line.
         string password = RandomNumberGenerator.GetHexString(32);
         Environment.SetEnvironmentVariable("PGPASSWORD", password);
         Run("install", "-d", "-m", "700", "-o", Owner, _directory);
@@ -171,7 +171,7 @@ internal sealed class PrivatePostgres(bool isReplicated) : IDisposable
 
     private void RunPostgres(string program, string data, params string[] arguments)
     {
-        // PostgreSQL does not run as root, and its TLS clients fail if they cannot read the home directory.
+        // PostgreSQL refuses to run as root, and its TLS clients fail if they cannot read the home directory.
         string[] user = Environment.IsPrivilegedProcess ? ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] : [];
         Run([.. user, "env", $"HOME={_directory}", Path.Combine(_programs, program), $"--pgdata={data}", .. arguments]);
     }

@@ -3,7 +3,9 @@ using System.Diagnostics;
 
 namespace Peers;
 
-/// <summary>Measures what 50 single jobs per second cost. It counts the whole machine, so that a database counts, too.</summary>
+/// <summary>
+/// Measures the cost of 50 individually enqueued jobs per second. Usage is machine-wide, so that it includes any database.
+/// </summary>
 internal static class QuietScenario
 {
     private const int JobsPerSecond = JobHost.TrickleJobsPerSecond;
@@ -45,7 +47,7 @@ internal static class QuietScenario
         await hosts.WaitAsync("handled", sent);
         Usage first = await TrickleAsync(FirstSeconds);
 
-        // The JIT compiler has not finished after one minute.
+        // JIT compilation is still in progress after the first minute.
         await TrickleAsync(FirstSeconds / 2);
         var warm = new List<Usage>();
         var latencies = new List<double>();
@@ -81,7 +83,7 @@ internal static class QuietScenario
         }
     }
 
-    /// <summary>What all processes and disks have done, in total or in each second.</summary>
+    /// <summary>The resource usage of all processes and disks, either in total or per second.</summary>
     private sealed record Usage(double CpuMs, double Kibibytes, double Writes)
     {
         public static async Task<Usage> MeasureAsync(Func<Task> work)
@@ -110,7 +112,7 @@ internal static class QuietScenario
             return new(Directory.GetDirectories("/proc").Sum(ReadCpuMs), disks.Sum(static d => d[6]) / 2, disks.Sum(static d => d[4]));
         }
 
-        // The fields 14 to 17 of proc_pid_stat(5) include the children that have ended, in hundredths of a second.
+        // Fields 14 to 17 of proc_pid_stat(5) are in hundredths of a second, and include children that have exited.
         private static double ReadCpuMs(string process)
         {
             try

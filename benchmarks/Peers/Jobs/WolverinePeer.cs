@@ -6,7 +6,7 @@ using Wolverine.Postgresql;
 
 namespace Peers;
 
-/// <summary>Wolverine with a durable local queue: PostgreSQL stores each request, and the process of the caller runs it.</summary>
+/// <summary>Wolverine with a durable local queue: PostgreSQL stores each job, and the caller's process runs it.</summary>
 internal sealed class WolverinePeer(string connection, bool isSingleHost = false) : JobHost
 {
     protected override void Configure(HostApplicationBuilder builder) =>

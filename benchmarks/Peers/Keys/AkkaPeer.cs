@@ -9,10 +9,10 @@ using Microsoft.Extensions.Hosting;
 
 namespace Peers;
 
-/// <summary>Akka.NET's cluster sharding with one entity for each key. The hosts replicate the places of the shards in memory.</summary>
+/// <summary>Akka.NET cluster sharding with one entity per key. The hosts replicate shard locations in memory.</summary>
 internal sealed class AkkaPeer(int port, int firstPort) : KeyHost
 {
-    // The documentation recommends ten shards for each node.
+    // The Akka.NET documentation recommends ten shards per node.
     private const int Shards = 10 * HostGroup.Size;
 
     private IActorRef Region => Services.GetRequiredService<ActorRegistry>().Get<Tenant>();

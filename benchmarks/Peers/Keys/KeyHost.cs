@@ -3,10 +3,12 @@ using System.Diagnostics;
 
 namespace Peers;
 
-/// <summary>The commands of <see cref="KeyScenario"/>. An actor starts with its first message, so a host calls each key until it responds.</summary>
+/// <summary>
+/// Handles commands from <see cref="KeyScenario"/>. Actors activate on their first message, so a host calls each key until it responds.
+/// </summary>
 internal abstract class KeyHost : CommandHost
 {
-    // A call to the killed host must not wait for the default timeout of the peer.
+    // Keeps calls to the killed host from waiting for the library's default timeout.
     protected static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
 
     private const int ParallelCalls = 500;
@@ -20,7 +22,7 @@ internal abstract class KeyHost : CommandHost
 
     public static void RecordStop() => Interlocked.Increment(ref _stops);
 
-    /// <summary>Counts the hosts that can get keys, as this host sees them.</summary>
+    /// <summary>Counts the hosts that are eligible for keys, as seen by this host.</summary>
     protected abstract Task<int> CountMembersAsync();
 
     protected abstract Task CallAsync(string key);

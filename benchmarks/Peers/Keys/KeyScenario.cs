@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Peers;
 
-/// <summary>Measures one actor for each key, on three processes.</summary>
+/// <summary>Measures one actor per key on three processes.</summary>
 internal static class KeyScenario
 {
     private const int MaxPasses = 20;
@@ -22,7 +22,7 @@ internal static class KeyScenario
         double memory = (await hosts.CallAllAsync("memory")).Median();
         Console.WriteLine($"| {peer} | memory of a host with a third of these keys | {memory:0} MiB |");
 
-        // The first host has the membership table of Orleans, so it must survive.
+        // The first host holds the Orleans membership table, so it must survive.
         time.Restart();
         hosts.KillLast();
         await StartKeysAsync(hosts, keys);
@@ -30,7 +30,7 @@ internal static class KeyScenario
         Console.WriteLine($"| {peer} | keys that have stopped on the other hosts | {(await hosts.CallAllAsync("stops")).Sum()} |");
     }
 
-    // When Orleans removes a silo, it also stops grains on the other silos. Some of them have already responded.
+    // When Orleans evicts a silo, it also deactivates grains on the other silos, including some that have already responded.
     private static async Task StartKeysAsync(HostGroup hosts, int keys)
     {
         for (int pass = 0; pass < MaxPasses; pass++)

@@ -8,10 +8,10 @@ using Orleans.Placement;
 
 namespace Peers;
 
-/// <summary>Orleans with one grain for each key. The first silo keeps the membership table in memory.</summary>
+/// <summary>Orleans with one grain per key. The first silo keeps the membership table in memory.</summary>
 internal sealed class OrleansPeer(int port, int firstPort) : KeyHost
 {
-    /// <summary>Runs the application SmallHost with one silo, and with a grain for each work.</summary>
+    /// <summary>Runs the Orleans equivalent of SmallHost: one silo, with a grain for each background service.</summary>
     public static async Task RunSmallHostAsync(int port, string[] args)
     {
         WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
@@ -32,7 +32,7 @@ internal sealed class OrleansPeer(int port, int firstPort) : KeyHost
 
     protected override void Configure(HostApplicationBuilder builder)
     {
-        // These would log a stack trace for each failed call after the kill, which needs CPU time.
+        // These categories would waste CPU time logging a stack trace for every call that fails after the kill.
         builder.Logging.AddFilter("Polly", LogLevel.Critical).AddFilter("Orleans.Messaging", LogLevel.Critical);
         builder.UseOrleans(silo => silo.UseLocalhostClustering(port, gatewayPort: 0, new IPEndPoint(IPAddress.Loopback, firstPort)));
     }
@@ -52,7 +52,7 @@ internal interface ITenantGrain : IGrainWithStringKey
     Task StartAsync();
 }
 
-// The default placement prefers the silo of the caller, but each host must get a third of the keys.
+// Default placement prefers the caller's silo, but each host must get a third of the keys.
 [RandomPlacement]
 internal sealed class TenantGrain : Grain, ITenantGrain
 {
