@@ -23,7 +23,7 @@ public static partial class DocumentedPage
           local end=$((SECONDS + LIMIT))
           until (set +o pipefail; eval "$1") >/dev/null 2>&1; do
             if [ $SECONDS -ge $end ]; then
-              echo "this did not succeed in time: $1" >&2
+              echo "timed out waiting for: $1" >&2
               (eval "$1") >&2 || true
               swarmctl task ls --all >&2
               exit 99

@@ -84,7 +84,7 @@ public sealed partial class NodeProcess : IAsyncDisposable
         catch (OperationCanceledException)
         {
             throw new TimeoutException(
-                $"{_process.StartInfo.FileName} did not end within {TestLimits.HangSeconds} s. It printed:\n{Output}"
+                $"{_process.StartInfo.FileName} did not exit within {TestLimits.HangSeconds} s. Output:\n{Output}"
             );
         }
 

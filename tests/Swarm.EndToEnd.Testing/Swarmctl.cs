@@ -27,6 +27,6 @@ public static class Swarmctl
         int exit = await App.RunAsync(cli, args, limit.Token);
         return !limit.IsCancellationRequested
             ? new ToolResult(exit, output.ToString(), error.ToString())
-            : throw new TimeoutException($"swarmctl {string.Join(' ', args)} did not end within {TestLimits.HangSeconds} s.");
+            : throw new TimeoutException($"swarmctl {string.Join(' ', args)} did not exit within {TestLimits.HangSeconds} s.");
     }
 }

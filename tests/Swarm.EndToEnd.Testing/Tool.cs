@@ -64,7 +64,7 @@ public static class Tool
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"{program} {string.Join(' ', args)} did not end within {timeout.TotalSeconds:0} s.");
+            throw new TimeoutException($"{program} {string.Join(' ', args)} did not exit within {timeout.TotalSeconds:0} s.");
         }
 
         return new ToolResult(process.ExitCode, await stdout, await stderr);

@@ -31,7 +31,7 @@ public sealed class VolumePluginProcesses(string directory) : IAsyncDisposable
             );
             _processes.Add(plugin);
             await Eventually.TrueAsync(
-                $"the plugin of {node} listens",
+                $"the plugin on {node} is listening",
                 () => Task.FromResult(UnixSockets.IsListening(SocketOf(node))),
                 () => Task.FromResult(plugin.Output)
             );

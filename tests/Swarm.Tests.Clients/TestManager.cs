@@ -136,7 +136,7 @@ internal sealed class TestManager : IAsyncDisposable
         var watch = Stopwatch.StartNew();
         for (int i = 0; !condition(); i++)
         {
-            Assert.True(watch.Elapsed < TestLimits.Hang, $"{i} services were created, but this did not happen: {text}");
+            Assert.True(watch.Elapsed < TestLimits.Hang, $"Timed out after creating {i} services: {text}");
             await Client.Services.CreateAsync(TestObjects.Spec($"next-{i}"), TestContext.Current.CancellationToken);
             await timer.WaitForNextTickAsync(TestContext.Current.CancellationToken);
         }

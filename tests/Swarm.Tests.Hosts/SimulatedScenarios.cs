@@ -100,10 +100,10 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
                 Report($"seed {scenario.Seed}: {error}");
             }
 
-            int ended = Interlocked.Increment(ref _finished);
-            if (ended * Reports / count > (ended - 1) * Reports / count && count > Reports)
+            int finished = Interlocked.Increment(ref _finished);
+            if (finished * Reports / count > (finished - 1) * Reports / count && count > Reports)
             {
-                Report($"{ended} of {count} seeds after {_time.Elapsed:hh\\:mm\\:ss}, {_failed.Count} failed");
+                Report($"{finished} of {count} seeds after {_time.Elapsed:hh\\:mm\\:ss}, {_failed.Count} failed");
             }
         }
     }
@@ -112,7 +112,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     {
         SimulatedResult result = scenario.Run(keepsLogs: true);
         return $"seed {scenario.Seed}: {result.Error}\n{string.Join('\n', result.History.Split('\n').TakeLast(MaxLines))}\n"
-            + $"repeat: eng/checks/simulate.sh {scenario.Name} {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
+            + $"to reproduce: eng/checks/simulate.sh {scenario.Name} {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
     }
 
     private void AddEffects(IReadOnlyDictionary<string, int> effects)

@@ -15,7 +15,7 @@ namespace Swarm.Tests;
 /// <param name="applyTime">How long the node takes to apply a message.</param>
 internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) : INodeNetworks
 {
-    private readonly NetworkStateWatcher _follower = new(time, TimeSpan.FromSeconds(1));
+    private readonly NetworkStateWatcher _watcher = new(time, TimeSpan.FromSeconds(1));
     private readonly Dictionary<string, TaskCompletionSource> _drains = new(StringComparer.Ordinal);
     private SortedDictionary<string, NetworkTaskState> _tasks = new(StringComparer.Ordinal);
     private SortedDictionary<string, NetworkTaskState>? _newState;
@@ -56,7 +56,7 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
         Task.CompletedTask;
 
     public Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed) =>
-        _follower.RunAsync(manager, sessionId, ApplyAsync, closed);
+        _watcher.RunAsync(manager, sessionId, ApplyAsync, closed);
 
     private bool IsDrained(string taskId) => _tasks.GetValueOrDefault(taskId, NetworkTaskState.Drained) == NetworkTaskState.Drained;
 

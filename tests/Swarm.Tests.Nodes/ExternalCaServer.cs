@@ -100,11 +100,11 @@ internal sealed class ExternalCaServer : IAsyncDisposable
             request.GetProperty("certificate_request").GetString()!,
             HashAlgorithmName.SHA256
         );
-        bool isAuthority = request.GetProperty("profile").GetString() == "CA";
+        bool isCa = request.GetProperty("profile").GetString() == "CA";
         X500DistinguishedName subject = request.TryGetProperty("subject", out JsonElement names) ? ReadSubject(names) : csr.SubjectName;
         var certificate = new CertificateRequest(subject, csr.PublicKey, HashAlgorithmName.SHA256);
-        certificate.CertificateExtensions.Add(new X509BasicConstraintsExtension(isAuthority, false, 0, critical: true));
-        if (!isAuthority)
+        certificate.CertificateExtensions.Add(new X509BasicConstraintsExtension(isCa, false, 0, critical: true));
+        if (!isCa)
         {
             var usages = new OidCollection { new Oid("1.3.6.1.5.5.7.3.1"), new Oid("1.3.6.1.5.5.7.3.2") };
             certificate.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(usages, critical: false));

@@ -38,7 +38,7 @@ internal static class Eventually
         {
             if (watch.Elapsed > TestLimits.Hang)
             {
-                throw new TimeoutException($"This did not happen within {TestLimits.HangSeconds} s: {what}.\n{await state()}");
+                throw new TimeoutException($"Condition not met within {TestLimits.HangSeconds} s: {what}.\n{await state()}");
             }
 
             await timer.WaitForNextTickAsync();

@@ -17,11 +17,11 @@ internal sealed class ShopJournal
     private readonly HashSet<int> _mailed = [];
     private readonly Dictionary<string, bool> _isBillingComplete = [];
     private readonly Queue<string> _lastLines = new();
-    private int _repeated;
+    private int _duplicateMails;
 
     public int Starts => Read(() => _terms.Count);
 
-    public int RepeatedMails => Read(() => _repeated);
+    public int DuplicateMails => Read(() => _duplicateMails);
 
     public int Billings => Read(() => _isBillingComplete.Count);
 
@@ -62,7 +62,7 @@ internal sealed class ShopJournal
                     End((host, long.Parse(token, null)), long.Parse(time, null));
                     break;
                 case ["mail", string order]:
-                    _repeated += _mailed.Add(int.Parse(order, null)) ? 0 : 1;
+                    _duplicateMails += _mailed.Add(int.Parse(order, null)) ? 0 : 1;
                     break;
                 case ["billing", string id]:
                     _isBillingComplete.TryAdd(id, false);

@@ -64,11 +64,11 @@ internal static class TestMachine
 
     /// <summary>Describes the first unmet prerequisite, or returns null if all are met.</summary>
     public static string? FindMissingPrerequisite(IEnumerable<string> needs) =>
-        needs.Select(FindMissingPrerequisite).FirstOrDefault(static lack => lack is not null);
+        needs.Select(FindMissingPrerequisite).FirstOrDefault(static missing => missing is not null);
 
     private static string? FindMissingPrerequisite(string need)
     {
-        const string Install = "As root, ./test.sh --smoke and --all install what eng/lib/need.sh lists for their level.";
+        const string Install = "As root, ./test.sh --smoke and --all install what eng/lib/need.sh lists for their suite.";
         switch (need)
         {
             case Linux:

@@ -63,7 +63,7 @@ internal static class TestSeeds
             }
             catch (Exception e)
             {
-                throw new InvalidOperationException($"Seed {seed} failed. To repeat it, set SWARM_SEEDS={seed}. {e.Message}", e);
+                throw new InvalidOperationException($"Seed {seed} failed. To reproduce it, set SWARM_SEEDS={seed}. {e.Message}", e);
             }
         }
     }

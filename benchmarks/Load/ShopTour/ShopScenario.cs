@@ -25,7 +25,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
     private readonly ConcurrentDictionary<int, Process> _processes = new();
     private readonly string _secret = RandomNumberGenerator.GetHexString(64);
 
-    // Each old and each new host has a node and a web server.
+    // Every host, original or replacement, needs one address for its node and one for its web server.
     private readonly string[] _addresses = Loopback.FindStableAddresses(4 * Hosts);
 
     public async Task RunAsync(bool stays)
@@ -119,7 +119,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
         Console.WriteLine($"The rollout needed {(double)(_journal.Starts - starts) / Tenants:0.00} starts for each tenant.");
     }
 
-    // A platform such as Kubernetes does no more than this.
+    // A platform such as Kubernetes does nothing more than this.
     private async Task ReplaceAsync(int old)
     {
         int next = old + Hosts;
@@ -140,7 +140,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         int lost = _journal.CountLost(Enumerable.Range(1, orders));
         int overlaps = _journal.CountOverlaps();
-        Console.WriteLine($"{orders:N0} orders: lost {lost}, overlaps {overlaps}, mails sent twice {_journal.RepeatedMails}");
+        Console.WriteLine($"{orders:N0} orders: lost {lost}, overlaps {overlaps}, mails sent twice {_journal.DuplicateMails}");
         if (lost + overlaps > 0)
         {
             throw new InvalidDataException($"a mail was lost, or a tenant had two owners.\nRecent output:\n{_journal.LastLines}");
@@ -171,7 +171,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             }
             catch (Exception e) when (e is HttpRequestException or SocketException)
             {
-                // The customer repeats the order on the next host.
+                // The customer retries the order on the next host.
             }
         }
 
@@ -243,7 +243,7 @@ internal sealed class ShopScenario(string program, string directory, Cancellatio
             }
             catch (Exception e) when (e is HttpRequestException or SocketException)
             {
-                // A host is starting, or the managers elect a leader.
+                // A host is starting, or the managers are electing a leader.
             }
 
             await Task.Delay(CheckInterval, stop);

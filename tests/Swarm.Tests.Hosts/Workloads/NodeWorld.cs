@@ -101,7 +101,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
             nodes.Add(await JoinAsync(machine, nodes[0], machines[0], NodeRole.Manager));
         }
 
-        await WaitUntilAsync("all know all managers", () => nodes.All(n => n.Manager!.ManagerStatuses.Members.Count == machines.Length));
+        await WaitUntilAsync("all managers are known", () => nodes.All(n => n.Manager!.ManagerStatuses.Members.Count == machines.Length));
         return [.. nodes];
     }
 
@@ -127,7 +127,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
         {
             if (Loop.Now > limit)
             {
-                Assert.Fail($"This did not happen: {what}.\n{string.Join('\n', managers.Select(Describe).Concat(Log.TakeLast(60)))}");
+                Assert.Fail($"Timed out waiting until {what}.\n{string.Join('\n', managers.Select(Describe).Concat(Log.TakeLast(60)))}");
             }
 
             await Task.Delay(CheckInterval, Time);

@@ -89,7 +89,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         bool isUnknowable = !sender.Runs && (received.Count == 0 || receiver.LastGap >= sender.Published[received.Max]);
         return isUnknowable
             ? null
-            : $"{receiver.Host.Name} has missed the message {missed} of {sender.Host.Name} from {sender.Published[missed]:HH:mm:ss.fff} without a notice";
+            : $"{receiver.Host.Name} silently missed message {missed}, which {sender.Host.Name} published at {sender.Published[missed]:HH:mm:ss.fff}";
     }
 
     private sealed record News(int Sender, int Number);
@@ -103,7 +103,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         private static readonly TimeSpan GapDetectionTime = TimeSpan.FromSeconds(10);
 
         private readonly DateTimeOffset _created = all.Now;
-        private DateTimeOffset _mayGetGapUntil;
+        private DateTimeOffset _gapAllowedUntil;
         private bool _hasStopped;
 
         public SimulatedHost Host => host;
@@ -137,7 +137,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         public Task StartedAsync(CancellationToken cancellationToken)
         {
             Started = all.Now;
-            _mayGetGapUntil = all.Now - _created > SlowStart ? all.Now + GapDetectionTime : default;
+            _gapAllowedUntil = all.Now - _created > SlowStart ? all.Now + GapDetectionTime : default;
             return Task.CompletedTask;
         }
 
@@ -181,7 +181,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
             SortedSet<int> numbers = From[news.Sender];
             if (numbers.Count > 0 && numbers.Max >= news.Number)
             {
-                all.Violation ??= $"{all.Now:HH:mm:ss.fff} {host.Name} has received {news} after the message {numbers.Max}";
+                all.Violation ??= $"{all.Now:HH:mm:ss.fff} {host.Name} received {news} after message {numbers.Max}";
             }
 
             numbers.Add(news.Number);
@@ -191,7 +191,7 @@ internal sealed class SimulatedBroadcast(SimulationLoop loop, Func<bool> isBusy)
         private Task OnGapAsync()
         {
             LastGap = all.Now;
-            all.FirstGap ??= all.Now <= _mayGetGapUntil ? null : $"{host.Name} was told of a gap at {all.Now:HH:mm:ss.fff}";
+            all.FirstGap ??= all.Now <= _gapAllowedUntil ? null : $"{host.Name} was notified of a gap at {all.Now:HH:mm:ss.fff}";
             return Task.CompletedTask;
         }
     }

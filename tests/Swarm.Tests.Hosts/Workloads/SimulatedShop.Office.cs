@@ -50,7 +50,7 @@ internal sealed partial class SimulatedShop
         ParentMember,
         EndOfBatch,
         First,
-        Follower,
+        Continuation,
         Sync,
         Scheduled,
         Low,
@@ -108,7 +108,7 @@ internal sealed partial class SimulatedShop
             return $"the job {missing} has not run: {ListClaims("job/").FirstOrDefault(job => GetJobId(job) == missing)}";
         }
 
-        return _syncRequested > _syncedSince ? $"no sync has begun after the request at {_syncRequested:HH:mm:ss.fff}" : null;
+        return _syncRequested > _syncedSince ? $"no sync has started since the request at {_syncRequested:HH:mm:ss.fff}" : null;
 
         IEnumerable<Claim> ListClaims(string prefix) =>
             state.ResourcesByKind(ClaimRecords.ClaimKind, prefix).Select(ClaimRecords.ReadClaim).OfType<Claim>();
@@ -130,20 +130,20 @@ internal sealed partial class SimulatedShop
         _runningCalls.Add((attempt, branch));
 
         // Unlike the cluster limits, this includes handlers that are still winding down after losing their claims.
-        Require(_runningCalls.Count(other => other.Branch.Host == branch.Host) <= MaxCallsPerHost, "a host exceeds its concurrency");
+        Require(_runningCalls.Count(other => other.Branch.Host == branch.Host) <= MaxCallsPerHost, "a host exceeded its concurrency limit");
         List<JobAttempt> holders = [.. _runningCalls.Select(static other => other.Attempt).Where(static other => other.IsHeld)];
-        Require(holders.Count <= MaxCalls, $"{holders.Count} calls run");
+        Require(holders.Count <= MaxCalls, $"{holders.Count} calls are running");
         Require(
             holders.Count(other => other.Partition == attempt.Partition) <= MaxCallsPerPartition,
-            $"too many calls of {attempt.Partition} run"
+            $"too many calls are running for {attempt.Partition}"
         );
 
         _callStarts.RemoveAll(start => start.Time <= loop.Now - CallPeriod);
         _callStarts.Add((loop.Now, attempt.Partition));
-        Require(_callStarts.Count <= CallRate, $"{_callStarts.Count} calls have started in one period");
+        Require(_callStarts.Count <= CallRate, $"{_callStarts.Count} calls started in one period");
         Require(
             _callStarts.Count(start => start.Partition == attempt.Partition) <= CallRatePerPartition,
-            $"{attempt.Partition} has exceeded its rate: {string.Join(", ", _callStarts.Select(static start => $"{start.Partition} {start.Time:ss.fff}"))}"
+            $"{attempt.Partition} exceeded its rate limit: {string.Join(", ", _callStarts.Select(static start => $"{start.Partition} {start.Time:ss.fff}"))}"
         );
 
         // Positions and fencing tokens are comparable because the leader draws both from one counter.
@@ -155,7 +155,7 @@ internal sealed partial class SimulatedShop
         {
             long enqueuedAt = ((HostedAttempt)attempt).Run!.Claim.Position;
             int turns = _bigTenantTokens.Count(token => enqueuedAt < token && token < attempt.FencingToken);
-            Require(turns <= MaxOtherPartitionTurns, $"{attempt.Partition} has waited for {turns} jobs of the big tenant");
+            Require(turns <= MaxOtherPartitionTurns, $"{attempt.Partition} waited behind {turns} of the big tenant's jobs");
         }
     }
 
@@ -163,7 +163,7 @@ internal sealed partial class SimulatedShop
     private void RequireOneJob(string name, JobAttempt attempt)
     {
         long position = ((HostedAttempt)attempt).Run!.Claim.Position;
-        Require(_positions.GetValueOrDefault(name, position) == position, $"{name} has added two jobs");
+        Require(_positions.GetValueOrDefault(name, position) == position, $"{name} produced two jobs");
         _positions[name] = position;
     }
 
@@ -171,26 +171,26 @@ internal sealed partial class SimulatedShop
     {
         switch (step.Kind)
         {
-            case StepKind.Follower:
-                Require(_done.Contains(step.Other), $"{attempt.JobId} has started before the end of {step.Other}");
+            case StepKind.Continuation:
+                Require(_done.Contains(step.Other), $"{attempt.JobId} started before {step.Other} completed");
                 break;
             case StepKind.Low or StepKind.High:
                 OnRaceStarted(step, attempt);
                 break;
             case StepKind.Canceled or StepKind.RolledBack:
-                Require(false, $"{attempt.JobId} has started, although it was {step.Kind}");
+                Require(false, $"{attempt.JobId} started even though it was {step.Kind}");
                 break;
             case StepKind.Committed:
                 OnCommittedJobStarted(attempt);
                 break;
             case StepKind.Scheduled:
-                RequireOneJob($"the time {attempt.ScheduledAt:O} of {attempt.ScheduleId}", attempt);
+                RequireOneJob($"occurrence {attempt.ScheduledAt:O} of {attempt.ScheduleId}", attempt);
                 break;
             case StepKind.EndOfBatch:
                 RequireOneJob(attempt.JobId, attempt);
                 HashSet<string> members = _batchMembers[attempt.JobId];
                 JobBatchResult result = attempt.BatchResult!;
-                Require(result.Failed > 0 || members.IsSubsetOf(_done), $"{attempt.JobId} has ended before its jobs");
+                Require(result.Failed > 0 || members.IsSubsetOf(_done), $"{attempt.JobId} completed before its jobs");
                 Require(
                     result.Failed > 0 || result.Succeeded == members.Count,
                     $"{attempt.JobId} counts {result.Succeeded} of {members.Count} jobs"
@@ -206,7 +206,7 @@ internal sealed partial class SimulatedShop
     private void OnRaceStarted(Step step, JobAttempt attempt)
     {
         Claim claim = ((HostedAttempt)attempt).Run!.Claim;
-        Require(WasClockSet || claim.SinceMs >= step.RunAtMs, $"{attempt.JobId} has started before its time");
+        Require(WasClockSet || claim.SinceMs >= step.RunAtMs, $"{attempt.JobId} started before its scheduled time");
         if (!_races.TryGetValue(step.Other, out (DateTimeOffset Enqueued, long? LowToken) race))
         {
             return;
@@ -222,7 +222,7 @@ internal sealed partial class SimulatedShop
         bool isFirstGrant = IsStableSince(race.Enqueued) && attempt.Number == 1 && claim.Crashes is null or { LostLeaseIds: [] };
         Require(
             WasClockSet || !isFirstGrant || !(race.LowToken < attempt.FencingToken),
-            $"{attempt.JobId} has started after a lower priority"
+            $"{attempt.JobId} started after a lower-priority job"
         );
     }
 
@@ -385,7 +385,7 @@ internal sealed partial class SimulatedShop
             IReadOnlyList<EnqueueResult> called = await jobs.EnqueueManyAsync(calls, _ => CreateOptions());
             foreach (EnqueueResult result in faxed.Concat(called))
             {
-                _shop.Require(result.Outcome == EnqueueOutcome.Added, $"a repeated call has changed the outcome of {key}");
+                _shop.Require(result.Outcome == EnqueueOutcome.Added, $"a retry changed the outcome of {key}");
                 _shop._expected.Add(result.Id);
             }
 
@@ -445,7 +445,7 @@ internal sealed partial class SimulatedShop
             bool isRetried = branch.OneIn(2);
             var options = new EnqueueOptions { UniqueKey = $"{key}-first", RunAt = branch.Host.Loop.Now + Never };
             EnqueueResult first = await jobs.EnqueueAsync(new Step(isRetried ? StepKind.First : StepKind.Canceled), options);
-            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { UniqueKey = key, After = first.Id });
+            await jobs.EnqueueAsync(new Step(StepKind.Continuation, first.Id), new() { UniqueKey = key, After = first.Id });
             await manager.CancelAsync(first.Id);
             await Task.Delay(branch.UpTo(2), branch.Host.Time);
             if (isRetried)
@@ -485,7 +485,7 @@ internal sealed partial class SimulatedShop
             var options = new EnqueueOptions { UniqueKey = branch.OneIn(2) ? $"{key}-first" : null };
             EnqueueResult first = await jobs.EnqueueAsync(new Step(StepKind.First), options);
             await Task.Delay(branch.UpTo(2), branch.Host.Time);
-            await jobs.EnqueueAsync(new Step(StepKind.Follower, first.Id), new() { UniqueKey = key, After = first.Id });
+            await jobs.EnqueueAsync(new Step(StepKind.Continuation, first.Id), new() { UniqueKey = key, After = first.Id });
             _shop._expected.Add(GetStepId(key));
         }
 

@@ -47,7 +47,7 @@ internal sealed partial class SimulatedShop
     {
         if (!WasClockSet && loop.Now - _commitTimes[attempt.JobId] < OutboxRetention)
         {
-            RequireOneJob($"the row of {attempt.JobId}", attempt);
+            RequireOneJob($"the outbox row for {attempt.JobId}", attempt);
         }
     }
 

@@ -31,7 +31,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private readonly Dictionary<string, int> _lastByGroup = [];
     private readonly Dictionary<string, int> _checkpoints = [];
     private readonly Dictionary<string, bool> _tenants = [];
-    private readonly Dictionary<string, DateTimeOffset> _shardEnds = [];
+    private readonly Dictionary<string, DateTimeOffset> _shardStopTimes = [];
     private readonly HashSet<string> _accepted = [];
     private readonly HashSet<string> _completed = [];
     private readonly List<(SimulatedHost Host, ClaimRunner Runner)> _runners = [];
@@ -42,7 +42,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private readonly HashSet<string> _explainedCrashes = [];
     private readonly Dictionary<string, SimulatedHost> _processes = [];
     private readonly List<(SimulatedHost Host, string JobId)> _waits = [];
-    private StoreView? _noted;
+    private StoreView? _lastRecorded;
     private DateTimeOffset _openUntil;
     private int _lastNumber;
 
@@ -155,14 +155,14 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     /// </summary>
     public void RecordHolders(StoreView state)
     {
-        if (state == _noted)
+        if (state == _lastRecorded)
         {
             return;
         }
 
-        _noted = state;
-        string[] endless = ["key/shard/", "leader/"];
-        foreach (Api.Objects.Resource resource in endless.SelectMany(prefix => state.ResourcesByKind(ClaimRecords.ClaimKind, prefix)))
+        _lastRecorded = state;
+        string[] longRunning = ["key/shard/", "leader/"];
+        foreach (Api.Objects.Resource resource in longRunning.SelectMany(prefix => state.ResourcesByKind(ClaimRecords.ClaimKind, prefix)))
         {
             if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxCrashes)
             {
@@ -191,11 +191,11 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         Claim[] failed = Array.FindAll(claims, static c => c is { Work: "job/order", State: Claim.Types.State.Failed });
         if (Array.Find(failed, c => _hostsByJob.GetValueOrDefault(c.Key, []).Count(WasKilled) < ClaimLimits.MaxCrashes) is { } innocent)
         {
-            return $"this healthy job has failed, although fewer than three processes died while they had it: {innocent}";
+            return $"a healthy job failed even though fewer than three processes crashed while running it: {innocent}";
         }
 
-        IEnumerable<string> givenUp = failed.Select(GetJobId);
-        if (_accepted.Except(_completed).Except(givenUp).FirstOrDefault() is { } lost)
+        IEnumerable<string> abandoned = failed.Select(GetJobId);
+        if (_accepted.Except(_completed).Except(abandoned).FirstOrDefault() is { } lost)
         {
             return $"the accepted job {lost} has not run: {Array.Find(claims, c => GetJobId(c) == lost)}";
         }
@@ -207,7 +207,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             { } open
         )
         {
-            return $"this claim does not end: {open}";
+            return $"a claim is still open: {open}";
         }
 
         if ((FindOfficeProblem(state) ?? FindHistoryProblem(state, claims)) is { } problem)
@@ -215,25 +215,25 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             return problem;
         }
 
-        if (_waits.Find(static wait => !wait.Host.Crashed) is { Host: not null } endless)
+        if (_waits.Find(static wait => !wait.Host.Crashed) is { Host: not null } stuck)
         {
-            return $"a caller on {endless.Host.Name} still waits for the job {endless.JobId}, which has ended";
+            return $"a caller on {stuck.Host.Name} is still waiting for job {stuck.JobId}, which has finished";
         }
 
         string[] stored = [.. claims.Where(static c => ClaimIds.GetKind(c.Work) == WorkKind.Keyed).Select(ClaimIds.Of)];
         string[] running = [.. _holders.Where(static h => !h.Host.Crashed).Select(static h => h.Name).Order(StringComparer.Ordinal)];
         if (stored.Length < Shards || !stored.SequenceEqual(running))
         {
-            return $"the keys are {string.Join(", ", stored)}, but these run: {string.Join(", ", running)}";
+            return $"the keys are {string.Join(", ", stored)}, but these are running: {string.Join(", ", running)}";
         }
 
         if (claims.Where(static c => ClaimIds.GetKind(c.Work) == WorkKind.Keyed).FirstOrDefault(key => !IsFoundByAll(key)) is { } hidden)
         {
-            return $"a host would send or accept requests for this key at the wrong place: {hidden}";
+            return $"a host would send or accept requests for this key on the wrong node: {hidden}";
         }
 
         string? wrong = _tenants.Keys.FirstOrDefault(tenant => _tenants[tenant] != stored.Contains($"key/tenant/{tenant}"));
-        return wrong is null ? null : $"the last confirmed change of the tenant {wrong} is lost";
+        return wrong is null ? null : $"the last acknowledged change to tenant {wrong} was lost";
     }
 
     private static string GetJobId(Claim claim) => $"{ClaimIds.GetName(claim.Work)}:{claim.Key}";
@@ -256,16 +256,16 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             { } unknown
         )
         {
-            return $"this job does not know its last attempt: {unknown}";
+            return $"a job has no record of its last attempt: {unknown}";
         }
 
         // Call jobs are retained for an hour, so during the first hour the history count must match exactly.
         var sums = new PeriodSums(byHour: true, ClaimLimits.MaxHistoryHours, loop.Now.ToUnixTimeMilliseconds());
         long start = sums.KnownSinceMs;
         (JobPeriod total, long knownSince) = sums.Add(state, ClaimRecords.FindWork(state, "job/call") ?? new() { Work = "job/call" });
-        bool isRight =
+        bool isCorrect =
             loop.Now - _created < TimeSpan.FromHours(1) ? total.Succeeded == succeeded.Length : total.Succeeded >= succeeded.Length;
-        return isRight || WasClockSet || knownSince > start ? null : $"the history counts {total.Succeeded} of {succeeded.Length} calls";
+        return isCorrect || WasClockSet || knownSince > start ? null : $"the history counts {total.Succeeded} of {succeeded.Length} calls";
     }
 
     private bool IsFoundByAll(Claim key)
@@ -286,7 +286,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         CrashRecord crashes = run.Claim.Crashes ?? new();
         Require(
             !NeverRemovesLiveNodes || crashes.CrashCount <= _stops.Keys.Count(WasKilled),
-            $"{run.Id} is blamed for more deaths than there were"
+            $"{run.Id} is blamed for more crashes than occurred"
         );
         if (crashes.CrashedLeaseIds.Count > 0)
         {
@@ -298,7 +298,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
                 && Math.Max(other.Run.Claim.Crashes.CrashedLeaseIds.Count, crashes.CrashedLeaseIds.Count) > 1
                 && !MayShare(other.Run.Claim.Crashes, other.StartedAt)
             );
-            Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two deaths");
+            Require(isAlone || !run.IsHeld, $"{run.Id} shares {host.Name} with another suspect after two crashes");
             _suspects.Add((host, run, loop.Now));
         }
 
@@ -325,22 +325,22 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     private Holder Enter(string name, long token, SimulatedHost host, Func<bool> isHeld, CancellationToken stop)
     {
         _tokens.TryAdd(name, []);
-        Require(_tokens[name].Add(token), $"{name} has started twice with the token {token}");
+        Require(_tokens[name].Add(token), $"{name} started twice with token {token}");
         var holder = new Holder(this, name, host, IsNewest: token == _tokens[name].Max, isHeld, stop);
-        Require(holder.IsNewest || !isHeld(), $"{name} is held on {host.Name} with the old token {token}");
+        Require(holder.IsNewest || !isHeld(), $"{name} is held on {host.Name} with stale token {token}");
         Require(
             holder.IsNewest || WasPaused(host) || stop.IsCancellationRequested,
-            $"{name} has started on {host.Name} with the old token {token}"
+            $"{name} started on {host.Name} with stale token {token}"
         );
         foreach (Holder other in _holders.Where(h => holder.IsNewest && h.Name == name && !h.Host.Crashed))
         {
-            string started = $"{name} has started on {host.Name}, but {other.Host.Name}";
+            string started = $"{name} started on {host.Name}, but {other.Host.Name}";
             Require(!other.IsHeld(), $"{started} believes that it still holds it");
-            Require(other.Stop.IsCancellationRequested || WasPaused(other.Host), $"{started} has not cancelled its token");
-            Require(WasPaused(other.Host) || WasBusy(other.Host), $"{started} still runs it");
+            Require(other.Stop.IsCancellationRequested || WasPaused(other.Host), $"{started} has not canceled its token");
+            Require(WasPaused(other.Host) || WasBusy(other.Host), $"{started} is still running it");
         }
 
-        if (_shardEnds.Remove(name, out DateTimeOffset end) && loop.Now - end > LongestGap)
+        if (_shardStopTimes.Remove(name, out DateTimeOffset end) && loop.Now - end > LongestGap)
         {
             LongestGap = loop.Now - end;
         }
@@ -354,7 +354,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         _holders.Remove(holder);
         if (holder.Name.StartsWith("key/shard/", StringComparison.Ordinal))
         {
-            _shardEnds[holder.Name] = loop.Now;
+            _shardStopTimes[holder.Name] = loop.Now;
         }
     }
 
@@ -559,14 +559,14 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             try
             {
                 await manager.WaitAsync(id, lifetime.ApplicationStopping);
-                _shop.Require(_shop._completed.Contains(id), $"the wait for {id} has ended before the job");
+                _shop.Require(_shop._completed.Contains(id), $"the wait for {id} returned before the job completed");
             }
             catch (Exception e)
             {
                 // FindProblem checks whether a job failure was justified.
                 bool isExpected =
                     e is SwarmException { Code: SwarmErrorCode.Unavailable } or OperationCanceledException or JobFailedException;
-                _shop.Require(isExpected || (_shop.IsForgottenEarly(e) && _shop._completed.Contains(id)), $"a customer who waited got {e}");
+                _shop.Require(isExpected || (_shop.IsForgottenEarly(e) && _shop._completed.Contains(id)), $"a waiting customer got {e}");
             }
             finally
             {

@@ -123,11 +123,11 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
         Now = until;
     }
 
-    public void RunUntil(Func<bool> so, TimeSpan limit)
+    public void RunUntil(Func<bool> condition, TimeSpan limit)
     {
-        for (TimeSpan passed = TimeSpan.Zero; !so(); passed += TimeSpan.FromMilliseconds(100))
+        for (TimeSpan elapsed = TimeSpan.Zero; !condition(); elapsed += TimeSpan.FromMilliseconds(100))
         {
-            if (passed >= limit)
+            if (elapsed >= limit)
             {
                 Assert.Fail($"The condition is still false after {limit}:\n{this}");
             }
@@ -166,7 +166,7 @@ internal sealed class SimulatedGroup(int seed, Action<GossipOptions>? configure 
                 if (!known.SequenceEqual(content))
                 {
                     return $"{member.Name} has in {network}: missing [{string.Join(' ', content.Except(known))}], "
-                        + $"too many [{string.Join(' ', known.Except(content))}]";
+                        + $"unexpected [{string.Join(' ', known.Except(content))}]";
                 }
             }
         }

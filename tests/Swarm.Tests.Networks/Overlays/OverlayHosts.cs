@@ -144,9 +144,9 @@ internal sealed class OverlayHosts : IAsyncDisposable
         }
 
         await socket.SendAsync("who\n"u8.ToArray(), limit.Token);
-        byte[] answer = new byte[200];
-        int length = await socket.ReceiveAsync(answer, limit.Token);
-        string[] words = Encoding.ASCII.GetString(answer, 0, length).Trim().Split(' ');
+        byte[] response = new byte[200];
+        int length = await socket.ReceiveAsync(response, limit.Token);
+        string[] words = Encoding.ASCII.GetString(response, 0, length).Trim().Split(' ');
         return words.Length == 2 ? (words[0], words[1]) : throw new IOException("the connection was closed without a response");
     }
 

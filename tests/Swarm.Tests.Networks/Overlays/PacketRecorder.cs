@@ -30,8 +30,8 @@ internal sealed class PacketRecorder(IPAddress one, IPAddress other) : IDisposab
             var destination = new IPAddress(isV6 ? packet[24..40] : packet[16..20]);
             if (destination.Equals(one) || destination.Equals(other))
             {
-                bool isPart = !isV6 && ((packet[6] & 0x3f) | packet[7]) != 0;
-                protocols.Add(isPart ? Fragment : packet[isV6 ? 6 : 9]);
+                bool isFragment = !isV6 && ((packet[6] & 0x3f) | packet[7]) != 0;
+                protocols.Add(isFragment ? Fragment : packet[isV6 ? 6 : 9]);
             }
         }
 

@@ -56,10 +56,10 @@ internal sealed class RequestClient
     /// </remarks>
     public Task CheckAsync()
     {
-        long answers = ResponseCount;
-        if (answers != _seenResponses || !Volatile.Read(ref _isRequestPending))
+        long responses = ResponseCount;
+        if (responses != _seenResponses || !Volatile.Read(ref _isRequestPending))
         {
-            _seenResponses = answers;
+            _seenResponses = responses;
             _seenAt = Stopwatch.GetTimestamp();
         }
         else if (Stopwatch.GetElapsedTime(_seenAt) > TestLimits.Hang)

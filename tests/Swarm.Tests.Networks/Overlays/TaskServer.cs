@@ -92,12 +92,12 @@ internal sealed class TaskServer : IDisposable
     {
         try
         {
-            byte[] answer = Encoding.ASCII.GetBytes($"{Name} {Plain(client.RemoteEndPoint)}\n");
+            byte[] response = Encoding.ASCII.GetBytes($"{Name} {Plain(client.RemoteEndPoint)}\n");
             byte[] line = new byte[100];
             while (client.Receive(line) > 0)
             {
                 Interlocked.Increment(ref _responseCount);
-                client.Send(answer);
+                client.Send(response);
             }
         }
         catch (SocketException)
@@ -113,14 +113,14 @@ internal sealed class TaskServer : IDisposable
             byte[] datagram = new byte[2000];
             while (true)
             {
-                SocketReceiveFromResult got = await _udp.ReceiveFromAsync(
+                SocketReceiveFromResult received = await _udp.ReceiveFromAsync(
                     datagram,
                     SocketFlags.None,
                     new IPEndPoint(IPAddress.IPv6Any, 0),
                     _stop.Token
                 );
                 Interlocked.Increment(ref _responseCount);
-                await _udp.SendToAsync(Encoding.ASCII.GetBytes($"{Name} {Plain(got.RemoteEndPoint)}\n"), got.RemoteEndPoint);
+                await _udp.SendToAsync(Encoding.ASCII.GetBytes($"{Name} {Plain(received.RemoteEndPoint)}\n"), received.RemoteEndPoint);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or SocketException or ObjectDisposedException)

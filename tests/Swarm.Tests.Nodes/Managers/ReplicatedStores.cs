@@ -98,8 +98,8 @@ internal sealed class ReplicatedStores
         return LeaderOrNone!;
     }
 
-    public void Until(Func<bool> so) =>
-        Assert.True(Loop.RunUntil(so, Long), $"The condition is still false after {Long} of simulated time.");
+    public void Until(Func<bool> condition) =>
+        Assert.True(Loop.RunUntil(condition, Long), $"The condition is still false after {Long} of simulated time.");
 
     public Task Create(Member on, string name) => on.Work.RunAsync(() => on.Writer.SubmitAsync("create", tx => tx.Create(
                     new Secret

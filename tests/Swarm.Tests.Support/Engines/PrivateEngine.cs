@@ -18,11 +18,11 @@ public sealed class PrivateEngine : IAsyncDisposable
 
     private readonly Process _script;
     private readonly Task<string> _errors;
-    private readonly bool _ownDisk;
+    private readonly bool _hasDedicatedDisk;
 
-    private PrivateEngine(Process script, Task<string> errors, string root, bool ownDisk)
+    private PrivateEngine(Process script, Task<string> errors, string root, bool hasDedicatedDisk)
     {
-        _ownDisk = ownDisk;
+        _hasDedicatedDisk = hasDedicatedDisk;
         _script = script;
         _errors = errors;
         Root = root;
@@ -47,13 +47,13 @@ public sealed class PrivateEngine : IAsyncDisposable
         start.RedirectStandardInput = true;
         var script = Process.Start(start)!;
         var errors = script.StandardError.ReadToEndAsync(CancellationToken.None);
-        var said = new List<string>();
+        var messages = new List<string>();
         string? line;
         while ((line = await script.StandardOutput.ReadLineAsync(cancellationToken)) is not null)
         {
             if (!line.StartsWith("root ", StringComparison.Ordinal))
             {
-                said.Add(line);
+                messages.Add(line);
                 continue;
             }
 
@@ -70,9 +70,9 @@ public sealed class PrivateEngine : IAsyncDisposable
             }
         }
 
-        said.Add(await errors);
+        messages.Add(await errors);
         script.Dispose();
-        throw new PrivateEngineException("cannot start a private Docker Engine on this machine: " + string.Join(' ', said).Trim());
+        throw new PrivateEngineException("cannot start a private Docker Engine on this machine: " + string.Join(' ', messages).Trim());
     }
 
     /// <summary>Restarts the engine after it has been stopped or killed.</summary>
@@ -127,7 +127,7 @@ public sealed class PrivateEngine : IAsyncDisposable
             CommandResult result = await engine.InNetworkAsync(cancellationToken, ["ip", .. arguments]);
             if (result.ExitCode != 0)
             {
-                throw new PrivateEngineException($"cannot connect the engine with another one: {result.Error.Trim()}");
+                throw new PrivateEngineException($"cannot connect the two engines: {result.Error.Trim()}");
             }
         }
     }
@@ -179,7 +179,7 @@ public sealed class PrivateEngine : IAsyncDisposable
 
     // The disk is mounted only in the engine's mount namespace, so reach it through /proc.
     private string Ballast =>
-        _ownDisk
+        _hasDedicatedDisk
             ? $"/proc/{Holder}/root{Root}/data/ballast"
             : throw new PrivateEngineException("the engine has no separate disk. Start it with a DataSize");
 
@@ -189,11 +189,11 @@ public sealed class PrivateEngine : IAsyncDisposable
     {
         await _script.StandardInput.WriteLineAsync(command.AsMemory(), cancellationToken);
         await _script.StandardInput.FlushAsync(cancellationToken);
-        var answer = await _script.StandardOutput.ReadLineAsync(cancellationToken)
-            ?? throw new PrivateEngineException("the private Docker Engine ended unexpectedly: " + await _errors);
-        if (answer != "ok")
+        var response = await _script.StandardOutput.ReadLineAsync(cancellationToken)
+            ?? throw new PrivateEngineException("the private Docker Engine exited unexpectedly: " + await _errors);
+        if (response != "ok")
         {
-            throw new PrivateEngineException($"the command '{command}' of the private Docker Engine failed: {answer}");
+            throw new PrivateEngineException($"the private Docker Engine command '{command}' failed: {response}");
         }
     }
 

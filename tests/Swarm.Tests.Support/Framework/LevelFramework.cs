@@ -34,7 +34,7 @@ public sealed class LevelFramework : XunitTestFramework
             if (named is null && needs.Any(static need => need != TestMachine.Linux))
             {
                 throw new InvalidOperationException(
-                    "A test of the fast level can only need Linux. Add [Level(TestLevel.Long)], or remove [Needs]."
+                    "A test in the fast suite cannot have prerequisites other than Linux. Add [Level(TestLevel.Long)], or remove [Needs]."
                 );
             }
 
@@ -54,8 +54,8 @@ public sealed class LevelFramework : XunitTestFramework
                 needs = [TestMachine.Linux, .. needs];
             }
 
-            string? lack = TestMachine.FindMissingPrerequisite(needs);
-            lack ??= TestSkipList.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
+            string? skipReason = TestMachine.FindMissingPrerequisite(needs);
+            skipReason ??= TestSkipList.FindReason(testMethod.TestClass.Class, testMethod.MethodName);
             SlowAttribute? slow = TestSeeds.IsQuickRun ? AttributesOf<SlowAttribute>(testMethod).FirstOrDefault() : null;
             int rows = 0;
             return base.FindTestsForMethod(testMethod, discoveryOptions, found =>
@@ -68,9 +68,9 @@ public sealed class LevelFramework : XunitTestFramework
 
                 var test = (XunitTestCase)found;
                 test.Traits[Trait] = [level.ToString()];
-                if (lack is not null)
+                if (skipReason is not null)
                 {
-                    Set(test, nameof(test.SkipReason), lack);
+                    Set(test, nameof(test.SkipReason), skipReason);
                 }
 
                 // Set a timeout so that a hung test is reported by name. Explicitly selected suites and seeds can take arbitrarily long.

@@ -66,7 +66,7 @@ internal sealed class HistoryRecorder<TInput, TOutput>
     private (int Client, TInput Input) Take(long call) =>
         _open.Remove(call, out var found)
             ? found
-            : throw new ArgumentException($"Call {call} does not exist, or has already ended.", nameof(call));
+            : throw new ArgumentException($"Call {call} does not exist or has already completed.", nameof(call));
 }
 
 /// <summary>An operation in a history. Rejected operations are omitted because they had no effect.</summary>

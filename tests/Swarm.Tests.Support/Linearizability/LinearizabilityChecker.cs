@@ -96,7 +96,7 @@ internal sealed class LinearizabilityOptions
     {
         if (MaxStates < 1 || Budget <= TimeSpan.Zero)
         {
-            throw new ArgumentException("MaxStates and Budget of a linearizability check must be more than zero.");
+            throw new ArgumentException("MaxStates and Budget must be greater than zero.");
         }
     }
 }

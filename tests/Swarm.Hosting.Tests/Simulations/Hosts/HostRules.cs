@@ -38,12 +38,12 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     {
         ObserveManagers();
         string? problem = FindFailedStart()
-            ?? FindFalseHealth()
-            ?? FindUnwantedVote()
-            ?? FindRepeatedToken()
+            ?? FindWrongHealthStatus()
+            ?? FindPromotedNonVoter()
+            ?? FindDuplicateToken()
             ?? ObserveSchedule()
             ?? FindStorageViolation()
-            ?? FindLackOfMemory()
+            ?? FindMemoryShortage()
             ?? hosts.Shop.Violation
             ?? hosts.Sharing.Violation;
         if (problem is not null)
@@ -58,10 +58,10 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     {
         if (
             hosts.Machines.FirstOrDefault(static m => !m.Responds || !m.Started.IsCompleted || m.Health.Status != HealthStatus.Healthy) is
-            { } sick
+            { } unhealthy
         )
         {
-            return $"{sick.Name} is not healthy: {sick.Health.Description}";
+            return $"{unhealthy.Name} is not healthy: {unhealthy.Health.Description}";
         }
 
         if (hosts.FindLeader()?.Node.Manager is not { } leader)
@@ -76,7 +76,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             ?? hosts.Sharing.FindProblem(state)
             ?? FindWrongCertificate(state)
             ?? (faultsEnded is { } end ? _service.FindLostRun(end, Now) ?? _queue.FindLostRun(end, Now) : null)
-            ?? FindOtherState(state);
+            ?? FindDivergedState(state);
     }
 
     private static bool AreEqual<T>(StoreView a, StoreView b)
@@ -84,17 +84,17 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
     private string? FindFailedStart() =>
         hosts.Machines.FirstOrDefault(static m => m.Started.IsFaulted || m.Started.IsCanceled) is { } failed
-            ? $"the start of {failed.Name} has thrown: {failed.Started.Exception}"
+            ? $"{failed.Name} failed to start: {failed.Started.Exception}"
             : null;
 
-    private string? FindUnwantedVote() =>
+    private string? FindPromotedNonVoter() =>
         hosts.NonVoter is { IsOff: false } machine
         && hosts.FindLeader()?.Node.Manager!.Writer.Committed is { } state
         && state.All<Node>().Any(node => node.Description?.Hostname == machine.Name && node.Spec.DesiredRole == NodeRole.Manager)
             ? $"{machine.Name} was promoted, although it cannot vote"
             : null;
 
-    private string? FindLackOfMemory() =>
+    private string? FindMemoryShortage() =>
         hosts.Machines.FirstOrDefault(static m =>
             !m.IsOff
             && m.Node.Manager?.Writer.Committed is { } state
@@ -102,15 +102,15 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             && !new MemoryBudget(m.MemoryLimit).CanHold(used.JobBytes + used.OtherBytes)
         )
             is { } small
-            ? $"the claims do not fit into the memory of {small.Name}"
+            ? $"the claims exceed the memory budget of {small.Name}"
             : null;
 
     // The leader removes an ephemeral node after a short silence, and then detaches its cluster volumes.
     private string? FindStorageViolation() => hosts is { HasVolumes: true, Storage.Violations: [var first, ..] } ? first : null;
 
-    private string? FindRepeatedToken() =>
+    private string? FindDuplicateToken() =>
         hosts.Application.Terms.Distinct().Count() < hosts.Application.Terms.Count
-            ? $"two copies of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
+            ? $"two instances of leader-only work had the same fencing token: {string.Join(", ", hosts.Application.Terms)}"
             : null;
 
     /// <summary>
@@ -135,13 +135,13 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         }
     }
 
-    private string? FindFalseHealth()
+    private string? FindWrongHealthStatus()
     {
         int working = _voters.Count(id => Now - _lastWorked.GetValueOrDefault(id, Now) <= DetectionTime);
         _fewVotersSince = _voters.Count < 3 ? _fewVotersSince ?? Now : null;
         bool lacksSpare = _voters.Count < 3 ? Now - _fewVotersSince > DetectionTime : working - 1 <= _voters.Count / 2;
         return lacksSpare && FindHealthy() is { } wrong
-            ? $"{wrong.Name} says Healthy, but only {working} of {_voters.Count} managers work"
+            ? $"{wrong.Name} reports Healthy, but only {working} of {_voters.Count} managers are working"
             : null;
     }
 
@@ -165,7 +165,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
     {
         if (hosts.Machines.DistinctBy(static m => m.Node.NodeId).Count() < hosts.Machines.Count)
         {
-            return "two machines are the same node";
+            return "two machines have the same node ID";
         }
 
         foreach (HostMachine machine in hosts.Machines)
@@ -189,15 +189,15 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
                 .Where(static lease => !lease.IsExpired)
                 .Select(static lease => lease.NodeId),
         ];
-        if (hosts.Machines.FirstOrDefault(m => !leased.Contains(m.Node.NodeId)) is { } disguised)
+        if (hosts.Machines.FirstOrDefault(m => !leased.Contains(m.Node.NodeId)) is { } unleased)
         {
-            return $"{disguised.Name} has no lease with the identity of its node";
+            return $"{unleased.Name} has no lease under its node ID";
         }
 
         int running = hosts.Machines.Count(m => m.Node.Manager is not null && _voters.Contains(m.Node.Lifecycle.Consensus!.RaftId));
         return running == managers && leader.ManagerStatuses.Members.Count == managers
             ? null
-            : $"{running} of {managers} managers run: {string.Join(", ", leader.ManagerStatuses.Members)}";
+            : $"{running} of {managers} managers are running: {string.Join(", ", leader.ManagerStatuses.Members)}";
     }
 
     private string? FindWrongTasks(StoreView state)
@@ -212,7 +212,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         ];
         if (services.Length < 3 || services.Any(s => tasks.Count(t => t.ServiceId == s.Id) != (int)s.Spec.Replicated.Replicas))
         {
-            return $"the services lack tasks: {string.Join("; ", state.All<ClusterTask>().Where(t => !t.ObservedState().IsTerminal() && !tasks.Contains(t)).Select(static t => $"{ObjectNaming.GetName(t)} must be {t.DesiredState}, is {t.Status}"))}";
+            return $"services are missing tasks: {string.Join("; ", state.All<ClusterTask>().Where(t => !t.ObservedState().IsTerminal() && !tasks.Contains(t)).Select(static t => $"{ObjectNaming.GetName(t)} should be {t.DesiredState}, is {t.Status}"))}";
         }
 
         if (
@@ -225,7 +225,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             IEnumerable<string> extra = application
                 .Tasks.Where(r => tasks.All(t => t.Id != r.TaskId))
                 .Select(r => $"{r} {state.Get<ClusterTask>(r.TaskId)?.DesiredState} {state.Get<ClusterTask>(r.TaskId)?.Status}");
-            return $"{tasks.Length} tasks must run, but {application.Tasks.Count} do. These must not: {string.Join(", ", extra)}";
+            return $"{tasks.Length} tasks should be running, but {application.Tasks.Count} are. Unexpected: {string.Join(", ", extra)}";
         }
 
         ClusterTask[] connected = Array.FindAll(tasks, static t => t.Networks.Count > 0);
@@ -234,27 +234,27 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             < application.Load
         )
         {
-            return $"the service has not grown for the load {application.Load}";
+            return $"the service has not scaled out for a load of {application.Load}";
         }
 
         if (application.Leaders is not [var only] || only.Term != application.Terms.Max())
         {
-            return $"the leader-only work runs as: {string.Join(", ", application.Leaders)}";
+            return $"expected one leader-only instance in the latest term, but found: {string.Join(", ", application.Leaders)}";
         }
 
         if (connected.Length == 0 || connected.DistinctBy(static t => t.Networks[0].Addresses[0]).Count() < connected.Length)
         {
-            return "the tasks in the network do not have their own addresses";
+            return "the tasks on the network do not have unique addresses";
         }
 
         if (
             hosts.Machines.FirstOrDefault(m =>
                 connected.Any(t => t.NodeId == m.Node.NodeId) && !connected.All(t => m.Networks.SendsConnectionsTo(t.Id))
             ) is
-            { } blind
+            { } stale
         )
         {
-            return $"{blind.Name} does not know all tasks of its network";
+            return $"{stale.Name} does not route to every task on its network";
         }
 
         if (hosts.Storage.NodesOf(SimulatedApplication.Volume).Count == 0)
@@ -284,7 +284,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         return $"the host name has no valid certificate: {host}";
     }
 
-    private string? FindOtherState(StoreView state) =>
+    private string? FindDivergedState(StoreView state) =>
         hosts.Machines.FirstOrDefault(m =>
             m.Node.Manager?.Writer.Committed is { } other
             && !(
@@ -302,6 +302,6 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             )
         )
             is { } different
-            ? $"{different.Name} has another state than the leader"
+            ? $"{different.Name} has diverged from the leader's state"
             : null;
 }

@@ -11,7 +11,7 @@ internal sealed class ScheduleRules(Func<ScheduleOccurrence, bool> hasCompleted)
     // The occurrences that started a run, and everything reported about occurrences.
     private readonly Dictionary<DateTimeOffset, ScheduleOccurrence> _runs = [];
     private readonly HashSet<(DateTimeOffset First, DateTimeOffset Last)> _reported = [];
-    private DateTimeOffset? _firstPlanned;
+    private DateTimeOffset? _firstOccurrence;
     private ScheduleStatus? _schedule;
 
     public string? Observe(ScheduleStatus stored)
@@ -22,12 +22,12 @@ internal sealed class ScheduleRules(Func<ScheduleOccurrence, bool> hasCompleted)
             DateTimeOffset first = entry.Times.First.ToDateTimeOffset();
             DateTimeOffset last = entry.Times.Last.ToDateTimeOffset();
             _reported.Add((first, last));
-            _firstPlanned ??= first;
+            _firstOccurrence ??= first;
             if (entry.Outcome is Outcome.Running or Outcome.Ran or Outcome.Failed)
             {
                 if (_runs.TryGetValue(first, out ScheduleOccurrence? known) && known.Run != entry.Run)
                 {
-                    return $"the planned time {first:u} has started the runs {known.Run} and {entry.Run}";
+                    return $"occurrence {first:u} started both runs {known.Run} and {entry.Run}";
                 }
 
                 _runs[first] = entry;
@@ -35,7 +35,7 @@ internal sealed class ScheduleRules(Func<ScheduleOccurrence, bool> hasCompleted)
 
             if (entry.Outcome == Outcome.Ran && !hasCompleted(entry))
             {
-                return $"the history says that {first:u} ran, but run {entry.Run} has never completed";
+                return $"the history says that {first:u} ran, but run {entry.Run} never completed";
             }
         }
 
@@ -47,14 +47,14 @@ internal sealed class ScheduleRules(Func<ScheduleOccurrence, bool> hasCompleted)
         DateTimeOffset last = now.AddTicks(-(now.Ticks % TimeSpan.TicksPerMinute));
         if (last <= faultsEnded || _runs.GetValueOrDefault(last)?.Outcome != Outcome.Ran)
         {
-            return $"the planned time {last:u} has not run: {_schedule}";
+            return $"occurrence {last:u} has not run: {_schedule}";
         }
 
-        for (DateTimeOffset planned = last; planned >= _firstPlanned && planned >= last.Date; planned = planned.AddMinutes(-1))
+        for (DateTimeOffset due = last; due >= _firstOccurrence && due >= last.Date; due = due.AddMinutes(-1))
         {
-            if (!_reported.Any(range => range.First <= planned && planned <= range.Last))
+            if (!_reported.Any(range => range.First <= due && due <= range.Last))
             {
-                return $"the planned time {planned:u} has neither run, nor was it reported: {_schedule}";
+                return $"occurrence {due:u} was neither run nor reported: {_schedule}";
             }
         }
 

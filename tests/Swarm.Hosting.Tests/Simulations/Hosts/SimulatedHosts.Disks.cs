@@ -15,10 +15,10 @@ internal sealed partial class SimulatedHosts
         [
             .. Machines.Skip(fault.Host).Concat(Machines.Take(fault.Host)).Where(static m => m.Node.Manager is not null),
         ];
-        HostMachine damaged = managers[0];
+        HostMachine victim = managers[0];
         HostMachine[] behind = HasVolumes && Pick(true, true, false) ? managers[^(managers.Length / 2)..] : [];
         HostMachine[] intact = managers[1..^behind.Length];
-        SimulatedDisk earlier = damaged.Directory.Disk.Copy(seed: 1);
+        SimulatedDisk earlier = victim.Directory.Disk.Copy(seed: 1);
 
         // The leader must not replace the lagging managers.
         Array.ForEach(behind, machine => TurnOff(machine));
@@ -26,19 +26,19 @@ internal sealed partial class SimulatedHosts
         RunFor(TimeSpan.FromSeconds(behind.Length == 0 ? 3 : 15));
 
         bool cutsPower = Pick(true, false, false);
-        TurnOff(damaged, cutsPower: cutsPower);
-        DiskCorruption damage = DiskCorruption.Inject(damaged.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, Random);
-        Note($"{damaged.Name}: {damage}");
-        if (behind.Length > 0 && !damage.MayBeUndetectable)
+        TurnOff(victim, cutsPower: cutsPower);
+        DiskCorruption corruption = DiskCorruption.Inject(victim.Directory.Disk, ["/state", "/state/raft"], earlier, cutsPower, Random);
+        Note($"{victim.Name}: {corruption}");
+        if (behind.Length > 0 && !corruption.MayBeUndetectable)
         {
             Array.ForEach(intact, machine => TurnOff(machine));
         }
 
         Array.ForEach(behind, StartAgain);
-        RunFor(damage.MayBeUndetectable ? 2 * FailoverTime : TimeSpan.Zero);
-        StartAgain(damaged);
+        RunFor(corruption.MayBeUndetectable ? 2 * FailoverTime : TimeSpan.Zero);
+        StartAgain(victim);
         RunFor(fault.Length);
         Settle(withSchedule: false);
-        Require(Machines.All(m => m.Node.ClusterId == cluster), "one damaged file has cost the state of the cluster");
+        Require(Machines.All(m => m.Node.ClusterId == cluster), "a single corrupt file destroyed the cluster's state");
     }
 }

@@ -26,7 +26,7 @@ internal sealed partial class SimulatedHosts
     /// <summary>Gets or sets whether a host crashed by a job always returns late and without its directory.</summary>
     public bool AreRestartsHard { get; set; }
 
-    private void BurdenWithJobs(HostMachine machine, HostFault fault)
+    private void InjectJobFault(HostMachine machine, HostFault fault)
     {
         SettleCompletely();
         Shop.Open();
@@ -66,7 +66,7 @@ internal sealed partial class SimulatedHosts
         // The job can crash its caller's process before the response arrives.
         Require(
             Loop.RunUntil(() => enqueue.IsCompletedSuccessfully || caller.Crashed, Limit),
-            $"the job was not added: {enqueue.Exception}"
+            $"the job was not enqueued: {enqueue.Exception}"
         );
         if (HasVolumes && Pick(true, false))
         {
@@ -75,7 +75,7 @@ internal sealed partial class SimulatedHosts
 
         for (DateTimeOffset start = Loop.Now; Find() is not { State: Claim.Types.State.Failed }; RunFor(CheckInterval))
         {
-            Require(Loop.Now - start < Limit, $"the job does not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}");
+            Require(Loop.Now - start < Limit, $"the job did not fail after {_crashes} crashes: {(object?)Find() ?? "there is no leader"}");
             Shop.Open();
         }
 
@@ -85,7 +85,7 @@ internal sealed partial class SimulatedHosts
         // Without volumes, suspect jobs may share a host, and up to two crashes there blame nobody.
         int maxCrashes = ClaimLimits.MaxCrashes + Math.Min(_crashesDuringTrials, 1) + (HasVolumes ? 0 : 2);
         Require(_crashes >= ClaimLimits.MaxCrashes && _crashes <= maxCrashes, $"the job has crashed {_crashes} processes");
-        Require(Machines.All(m => m.Node.ClusterId == cluster), "one job has cost the state of the cluster");
+        Require(Machines.All(m => m.Node.ClusterId == cluster), "a single job destroyed the cluster's state");
 
         Claim? Find() =>
             FindLeader() is { } leader ? ClaimRecords.FindClaim(leader.Node.Manager!.Writer.Committed, $"job/report/{id}") : null;
@@ -99,7 +99,7 @@ internal sealed partial class SimulatedHosts
         Shop.Close();
         for (DateTimeOffset start = Loop.Now; Claims().Any(IsOnProbation) || HasSuspectReplicas(); RunFor(CheckInterval))
         {
-            Require(Loop.Now - start < Limit, $"a probation does not end: {Claims().FirstOrDefault(IsOnProbation)}");
+            Require(Loop.Now - start < Limit, $"a claim is stuck on probation: {Claims().FirstOrDefault(IsOnProbation)}");
         }
 
         // Each further factor of eight in the number of suspects costs one more crash.
@@ -125,7 +125,7 @@ internal sealed partial class SimulatedHosts
         string[] blamed = [.. Claims().Where(IsQuarantined).Select(ClaimIds.Of)];
         Require(blamed.SequenceEqual([$"{work}/0"]), $"{work}/0 crashed its hosts, but these are quarantined: {string.Join(", ", blamed)}");
         Require(findHolder() is null, $"{work}/0 is running despite its quarantine");
-        Require(Machines.All(m => m.Node.ClusterId == cluster), $"{work} has cost the state of the cluster");
+        Require(Machines.All(m => m.Node.ClusterId == cluster), $"{work} destroyed the cluster's state");
         Call(FindLeader()!, services => services.GetRequiredService<SwarmNode>().Client.Work.RetryAsync(work, "0"));
         Settle(withSchedule: false);
 
@@ -170,7 +170,7 @@ internal sealed partial class SimulatedHosts
 
         RunFor(length);
         Settle(withSchedule: false);
-        Require(Shop.Reports == starts + 1 || _longLease < Outage, $"the long job has started {Shop.Reports - starts} times");
+        Require(Shop.Reports == starts + 1 || _longLease < Outage, $"the long job started {Shop.Reports - starts} times");
     }
 
     private void FillQueue(HostMachine machine)
@@ -180,18 +180,18 @@ internal sealed partial class SimulatedHosts
         {
             Require(
                 stored.Count * BallastBytes < new MemoryBudget(Machines.Max(static m => m.MemoryLimit)).Bytes,
-                "the queue is never full"
+                "the queue never filled up"
             );
         }
 
         int completed = Shop.Completed;
         RunFor(Minute / 2);
-        Require(Shop.Completed > completed, "no job of another job has completed beside the full queue");
+        Require(Shop.Completed > completed, "no other job completed while the queue was full");
         Require(
             Machines.All(static m =>
                 m.Health is { Status: HealthStatus.Degraded } health && health.Description!.Contains("is full", StringComparison.Ordinal)
             ),
-            "a host does not say that the queue is full"
+            "a host does not report that the queue is full"
         );
         stored.ForEach(id => Call(machine, services => SimulatedShop.DeleteReportAsync(services, id)));
 

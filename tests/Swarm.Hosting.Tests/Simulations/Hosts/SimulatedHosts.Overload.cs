@@ -7,7 +7,7 @@ namespace Swarm.Hosting.Tests.Hosts;
 internal sealed partial class SimulatedHosts
 {
     // On five hosts, these keys use 75 % of their quota under SmallMemory. Health warns at 80 %, which is why their work has a short name.
-    private const int DevicesOfHost = 150;
+    private const int DevicesPerHost = 150;
     private const double FewCpus = 0.25;
 
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
@@ -38,10 +38,10 @@ internal sealed partial class SimulatedHosts
         switch (fault.Kind)
         {
             case HostFaultKind.BlockAllPools:
-                RequireCalm(static m => m.Host.Load.BlockPool(Minute), "application code is blocking its threads");
+                RequireStableUnder(static m => m.Host.Load.BlockPool(Minute), "application code is blocking its threads");
                 break;
             case HostFaultKind.SlowAllDisks:
-                RequireCalm(static m => m.Host.Load.DiskDelay = SlowWrite, problem: null);
+                RequireStableUnder(static m => m.Host.Load.DiskDelay = SlowWrite, problem: null);
                 break;
             case HostFaultKind.KillLeaderOfBlockedPools:
                 KillLeaderOfBlockedPools();
@@ -57,7 +57,7 @@ internal sealed partial class SimulatedHosts
         Heal();
     }
 
-    private void RequireCalm(Action<HostMachine> overload, string? problem)
+    private void RequireStableUnder(Action<HostMachine> overload, string? problem)
     {
         ulong term = Term;
         int[] lost = CountLostLeases();
@@ -65,12 +65,12 @@ internal sealed partial class SimulatedHosts
         RunFor(Minute / 2);
         Require(
             problem is null || Machines.All(static m => m.Node.Lifecycle.Load.Current.Cause == Api.Ext.Overload.ThreadPool),
-            $"a host does not notice that {problem}"
+            $"a host did not detect that {problem}"
         );
         RunFor(Minute / 2);
         Heal();
         RunFor(Outage);
-        Require(Term == term, "the overload has caused an election");
+        Require(Term == term, "the overload caused an election");
         RequireLeases(lost, Machines, permitted: 0);
     }
 
@@ -101,11 +101,11 @@ internal sealed partial class SimulatedHosts
         // A leader stays leader as long as its writes take less than an election timeout.
         leader.Host.Load.DiskDelay = delay + (20 * _tick);
         RunFor(Minute / 2);
-        Require(FindLeader() is not null && FindLeader() != leader, "the leader with the slow disk still leads");
+        Require(FindLeader() is not null && FindLeader() != leader, "the leader with the slow disk was not replaced");
         int completed = Shop.Completed;
         Shop.Open();
         RunFor(Minute);
-        Require(Shop.Completed > completed, "no job has completed beside the slow disk");
+        Require(Shop.Completed > completed, "no job completed while the disk was slow");
 
         // The election may need a dead connection between the followers. With longer ticks, replacing it exceeds the failover budget.
         int permitted = _mayHaveDeadConnections && !CanElectWithinALease ? 1 : 0;
@@ -114,7 +114,7 @@ internal sealed partial class SimulatedHosts
 
     private void OutageWithLittleCpu()
     {
-        int devices = DevicesOfHost * Machines.Count;
+        int devices = DevicesPerHost * Machines.Count;
         SetDevices(devices);
         int[] lost = CountLostLeases();
         foreach (HostMachine machine in Machines)
@@ -124,10 +124,10 @@ internal sealed partial class SimulatedHosts
         }
 
         RunFor(Outage + CheckInterval);
-        Require(CountLostLeases().Zip(lost).All(static count => count.First > count.Second), "a lease has survived the outage");
+        Require(CountLostLeases().Zip(lost).All(static count => count.First > count.Second), "a lease survived the outage");
         for (TimeSpan waited = TimeSpan.Zero; Shop.Devices < devices; waited += CheckInterval)
         {
-            Require(waited < 2 * Minute, $"only {Shop.Devices} of {devices} keys run two minutes after the outage");
+            Require(waited < 2 * Minute, $"only {Shop.Devices} of {devices} keys are running two minutes after the outage");
             RunFor(CheckInterval);
         }
 
@@ -153,7 +153,7 @@ internal sealed partial class SimulatedHosts
         foreach (HostMachine machine in machines)
         {
             int lost = machine.LostLeases - before[Machines.IndexOf(machine)];
-            Require(lost <= permitted, $"{machine.Name} has lost {lost} leases");
+            Require(lost <= permitted, $"{machine.Name} lost {lost} leases");
         }
     }
 }

@@ -81,7 +81,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
     public void StartMachines()
     {
         PowerOnAll();
-        Require(Loop.RunUntil(() => FindLeader() is not null, Limit), "the cluster starts");
+        Require(Loop.RunUntil(() => FindLeader() is not null, Limit), "the cluster did not start");
     }
 
     /// <summary>Starts all machines, and waits until all invariants hold.</summary>
@@ -128,7 +128,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
                 CorruptFile(fault);
                 break;
             case >= HostFaultKind.PoisonJob:
-                BurdenWithJobs(machine, fault);
+                InjectJobFault(machine, fault);
                 break;
             case < HostFaultKind.Heal and not HostFaultKind.SetClock when !HasVolumes:
                 FailWithoutVolume(machine, fault);
@@ -402,8 +402,8 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             bool isSlow = machine.Host.Load.PoolDelay > TimeSpan.Zero || Machines.Any(static m => m.Host.Load.DiskDelay > TimeSpan.Zero);
             TimeSpan limit = TimeSpan.FromMinutes(isSlow ? 60 : 2);
             // A job can crash the process in the meantime.
-            Require(Loop.RunUntil(() => stopped.IsCompleted || machine.IsOff, limit), $"{machine.Name} does not stop");
-            Require(!stopped.IsFaulted, $"the stop of {machine.Name} has thrown: {stopped.Exception}");
+            Require(Loop.RunUntil(() => stopped.IsCompleted || machine.IsOff, limit), $"{machine.Name} did not stop");
+            Require(!stopped.IsFaulted, $"{machine.Name} threw while stopping: {stopped.Exception}");
         }
 
         TurnOff(machine);

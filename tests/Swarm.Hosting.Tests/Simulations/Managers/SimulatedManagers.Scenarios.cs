@@ -62,7 +62,7 @@ internal sealed partial class SimulatedManagers
         while (!condition())
         {
             Loop.RunFor(
-                Loop.Now - start < Limit ? CheckInterval / 10 : throw new TimeoutException($"the condition stays false\n{History}")
+                Loop.Now - start < Limit ? CheckInterval / 10 : throw new TimeoutException($"the condition was never met\n{History}")
             );
         }
 
@@ -117,7 +117,7 @@ internal sealed partial class SimulatedManagers
         {
             if (Loop.Now >= end)
             {
-                throw new TimeoutException($"{moved.Name} does not become the leader\n{History}");
+                throw new TimeoutException($"{moved.Name} did not become the leader\n{History}");
             }
 
             // The restart triggers an election, which either of the two running managers can win.

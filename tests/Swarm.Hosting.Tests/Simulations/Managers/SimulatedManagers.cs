@@ -159,7 +159,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
             since = problem is null ? since ?? Loop.Now : null;
             if (Loop.Now >= end)
             {
-                throw new TimeoutException(problem ?? "the nodes do not stay in the commanded state");
+                throw new TimeoutException(problem ?? "the nodes did not stay in the requested state");
             }
 
             Loop.RunFor(CheckInterval);

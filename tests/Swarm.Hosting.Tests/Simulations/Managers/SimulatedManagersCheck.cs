@@ -24,7 +24,7 @@ internal static class SimulatedManagersCheck
             if (!node.Started.IsCompleted || !node.Command.IsCompleted)
             {
                 string what = node.Started.IsCompleted ? "a command for" : "the start of";
-                return $"{what} {node.Name} has not ended. {Describe(node)}";
+                return $"{what} {node.Name} has not completed. {Describe(node)}";
             }
 
             // Startup and commands must never fail.
@@ -48,7 +48,7 @@ internal static class SimulatedManagersCheck
         int managers = nodes.Count(static n => !n.IsRemoved && n.Role == NodeRole.Manager);
         return members == managers && group.Voters.Count == managers && group.Learners.Count == 0
             ? null
-            : $"{managers} managers were commanded, but there are {members}, with the Raft group {group}";
+            : $"{managers} managers were requested, but there are {members}, with the Raft group {group}";
     }
 
     /// <summary>Finds an acknowledged write that a manager is missing, or a difference between two managers.</summary>
@@ -58,7 +58,7 @@ internal static class SimulatedManagersCheck
     {
         if (!writer.Writing.IsCompleted)
         {
-            return "the managers do not acknowledge a write";
+            return "the managers did not acknowledge a write";
         }
 
         writer.Writing.GetAwaiter().GetResult();
@@ -75,7 +75,7 @@ internal static class SimulatedManagersCheck
             string lost = string.Join(", ", writer.Written.Except(state.All<Config>().Select(static c => c.Spec.Annotations.Name)));
             if (lost.Length > 0)
             {
-                return $"a manager does not have these acknowledged writes: {lost}";
+                return $"a manager is missing these acknowledged writes: {lost}";
             }
         }
 
@@ -89,16 +89,16 @@ internal static class SimulatedManagersCheck
         SwarmManager manager = leader.Node.Manager!;
         Node? stored = manager.Writer.Committed.Get<Node>(node.Id);
         ManagerMember? member = manager.ManagerStatuses.Members.FirstOrDefault(m => m.NodeId == node.Id);
-        bool isRight = node.IsRemoved
+        bool isExpected = node.IsRemoved
             ? stored is null && member is null && IsRemoved(node)
             : stored is not null
                 && IsStoredAs(stored, node.Role)
                 && IsRunning(node)
                 && (node.Role == NodeRole.Manager ? IsMember(node, member, leader) : member is null && IsWorker(node));
-        string commanded = node.IsRemoved ? "removed" : $"a {node.Role}";
-        return isRight
+        string requested = node.IsRemoved ? "removed" : $"a {node.Role}";
+        return isExpected
             ? null
-            : $"{node.Name} must be {commanded}, but the cluster has {member?.ToString() ?? "no member"} "
+            : $"{node.Name} must be {requested}, but the cluster has {member?.ToString() ?? "no member"} "
                 + $"and {stored?.ToString() ?? "no node"}. {Describe(node)}"
                 + (leader == node ? "" : $"\nThe leader {leader.Name}: {Describe(leader)}");
     }
@@ -141,6 +141,6 @@ internal static class SimulatedManagersCheck
     {
         ManagerConsensus? raft = node.Node.Lifecycle.Consensus;
         string group = raft is null ? "" : $". Raft id {raft.RaftId}, leader {raft.Node.Leader}, group {raft.Node.Members}";
-        return $"The node says {node.Node.Status}{group}";
+        return $"The node reports {node.Node.Status}{group}";
     }
 }

@@ -151,7 +151,7 @@ internal sealed partial class SimulatedYear
                 t.ServiceId == web.Id && State.Get<ClusterTask>(t.TaskId)?.Spec.ForceUpdate == version && _workload.Fail(t.TaskId)
             )
                 ? null
-                : "no new task runs"
+                : "no new task is running"
         );
         RequireVersion(web.Spec.Task.ForceUpdate);
         return true;
@@ -265,7 +265,7 @@ internal sealed partial class SimulatedYear
             Task stopped = node.Node.StopAsync();
             for (DateTimeOffset end = Now + ConvergeTimeout; !stopped.IsCompleted; RunFor(IdleTime))
             {
-                Require(Now < end, $"{node.Name} does not stop");
+                Require(Now < end, $"{node.Name} did not stop");
             }
 
             stopped.GetAwaiter().GetResult();

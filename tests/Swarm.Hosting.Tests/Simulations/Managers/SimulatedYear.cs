@@ -201,7 +201,7 @@ internal sealed partial class SimulatedYear : IDisposable
         {
             throw new InvalidOperationException(
                 $"seed {_cluster.Loop.Seed}, day {Day}, \"{name}\" after step {_steps} (\"{_step}\"): {e.Message}\n{_cluster.History}\n"
-                    + $"repeat: SWARM_YEAR_LOGS=1 eng/checks/soak.sh year {_cluster.Loop.Seed} {Day + 1}",
+                    + $"to reproduce: SWARM_YEAR_LOGS=1 eng/checks/soak.sh year {_cluster.Loop.Seed} {Day + 1}",
                 e
             );
         }
@@ -249,7 +249,7 @@ internal sealed partial class SimulatedYear : IDisposable
         DateTimeOffset end = Now + ConvergeTimeout;
         while ((_cluster.FindLeader() is null ? "there is no leader" : findProblem()) is { } problem)
         {
-            Require(Now < end, $"after {ConvergeTimeout}, {problem}\nThe last error of the operator: {_cluster.Operator.LastError}");
+            Require(Now < end, $"after {ConvergeTimeout}, {problem}\nLast operator error: {_cluster.Operator.LastError}");
             RunFor(CheckInterval);
         }
     }
@@ -271,7 +271,7 @@ internal sealed partial class SimulatedYear : IDisposable
 
         if (Settings.RootCa.RootRotation is not null)
         {
-            return "the new root has not replaced the former root";
+            return "the new root has not replaced the old root";
         }
 
         if (_cluster.Machines.FirstOrDefault(n => n.IsOff && State.Get<Node>(n.Id)!.Status.State != NodeStatus.Types.State.Down) is { } off)
@@ -288,7 +288,7 @@ internal sealed partial class SimulatedYear : IDisposable
             { } updated
         )
         {
-            return $"the update of {updated.Spec.Annotations.Name} has not ended: {updated.UpdateStatus}";
+            return $"the update of {updated.Spec.Annotations.Name} has not completed: {updated.UpdateStatus}";
         }
 
         return null;
@@ -314,7 +314,7 @@ internal sealed partial class SimulatedYear : IDisposable
             DateTimeOffset hour = Now.AddTicks(TimeSpan.TicksPerHour - (Now.Ticks % TimeSpan.TicksPerHour));
             _cluster.Skip(hour);
             RunFor(IdleTime);
-            Require(_cluster.FindLeader() == leader, "the leader changed in a quiet time");
+            Require(_cluster.FindLeader() == leader, "the leader changed during an idle period");
             if (Now >= hour && hour.Hour == JobHour)
             {
                 Count("scheduled runs");
@@ -326,7 +326,7 @@ internal sealed partial class SimulatedYear : IDisposable
             ", ",
             tasks.Except(_workload.Running).Select(t => State.Get<Service>(t.ServiceId)?.Spec.Annotations.Name)
         );
-        Require(ended.Length == 0, $"tasks of these services ended in a quiet time: {ended}");
+        Require(ended.Length == 0, $"tasks of these services stopped during an idle period: {ended}");
         return false;
     }
 

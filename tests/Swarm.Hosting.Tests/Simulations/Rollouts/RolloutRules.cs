@@ -25,14 +25,14 @@ internal sealed class RolloutRules
     private const int Managers = 3;
     private const int Replicas = 2;
 
-    private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan StepInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(12);
 
     // Less than an election or a lease.
     private static readonly TimeSpan MaxHandoverGap = TimeSpan.FromSeconds(2.5);
 
     // An operator steps in if the cluster has had no leader for this long while the platform is healthy.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(45);
+    private static readonly TimeSpan LeaderlessTimeout = TimeSpan.FromSeconds(45);
 
     private readonly List<(SimulatedHost Host, int Version)> _workers = [];
     private readonly List<(SimulatedHost Host, long Token)> _leaders = [];
@@ -85,10 +85,10 @@ internal sealed class RolloutRules
     /// <summary>Advances time, and checks the invariants that must always hold.</summary>
     public void RunFor(TimeSpan time)
     {
-        for (TimeSpan left = time; left > TimeSpan.Zero; left -= Turn)
+        for (TimeSpan left = time; left > TimeSpan.Zero; left -= StepInterval)
         {
             Platform.Reconcile();
-            Loop.RunFor(left < Turn ? left : Turn);
+            Loop.RunFor(left < StepInterval ? left : StepInterval);
             Observe();
         }
     }
@@ -99,8 +99,8 @@ internal sealed class RolloutRules
         DateTimeOffset start = Loop.Now;
         while (!condition())
         {
-            Require(Loop.Now - start < Limit, $"this does not happen: {what}");
-            RunFor(Turn);
+            Require(Loop.Now - start < Limit, $"timed out waiting until {what}");
+            RunFor(StepInterval);
         }
 
         return Loop.Now - start;
@@ -118,12 +118,12 @@ internal sealed class RolloutRules
         while (FindProblem() is { } problem)
         {
             Require(Loop.Now - start < Limit, problem);
-            RunFor(Turn);
+            RunFor(StepInterval);
 
             // A pause can outlast the other faults, and the host then needs time to find out what happened.
             bool isPaused = Platform.Pods.Exists(static pod => pod is { Runs: true, Works: false });
             led = Leader is null && !isPaused ? led : Loop.Now;
-            if (Loop.Now - led > Patience)
+            if (Loop.Now - led > LeaderlessTimeout)
             {
                 Recover();
                 led = Loop.Now;
@@ -168,7 +168,7 @@ internal sealed class RolloutRules
         {
             if (pod.Started.IsFaulted && !pod.IsDeleted)
             {
-                throw new InvariantViolationException($"the start of {pod.Name} has thrown: {pod.Started.Exception}");
+                throw new InvariantViolationException($"{pod.Name} failed to start: {pod.Started.Exception}");
             }
 
             SwarmNodeStatus status = pod.Node.Status;
@@ -214,7 +214,7 @@ internal sealed class RolloutRules
     // Follows the health checks' advice.
     private void Recover()
     {
-        Require(_wasAtRisk, "the cluster has lost its leader, although a majority has lived until each handover had ended");
+        Require(_wasAtRisk, "the cluster lost its leader even though a majority survived every handover");
         SimulatedPod[] pods = [.. Platform.Active.Where(static pod => pod.Runs)];
         SimulatedPod? survivor = pods.FirstOrDefault(static pod =>
             pod.Health.Description?.Contains("cluster recover", StringComparison.Ordinal) == true && pod.Node.Manager is not null
@@ -240,7 +240,7 @@ internal sealed class RolloutRules
             bool explains =
                 advice.Contains(PeerMembership.AllManagersLostAdvice, StringComparison.Ordinal)
                 || advice.Contains("a new cluster needs", StringComparison.Ordinal);
-            Require(pod.Health.Status == HealthStatus.Unhealthy && explains, $"all managers are lost, but {pod.Name} says: {advice}");
+            Require(pod.Health.Status == HealthStatus.Unhealthy && explains, $"all managers are lost, but {pod.Name} reports: {advice}");
         }
 
         Platform.Note("- an operator starts all hosts again");
@@ -257,7 +257,7 @@ internal sealed class RolloutRules
 
         if (!Platform.IsRolledOut)
         {
-            return $"the rollout does not end: {string.Join("; ", Platform.Pods.Select(static pod => $"{pod.Name} {(pod.Probe.IsCompleted ? pod.Probe.Result : "?")}"))}";
+            return $"the rollout has not completed: {string.Join("; ", Platform.Pods.Select(static pod => $"{pod.Name} {(pod.Probe.IsCompleted ? pod.Probe.Result : "?")}"))}";
         }
 
         return FindWrongNodes(leader) ?? FindWrongWork(leader.Writer.Committed) ?? Broadcast.FindProblem();
@@ -278,16 +278,16 @@ internal sealed class RolloutRules
         // A host with a volume may return, so its node is kept for a day. A node that never had a session is kept for a few minutes.
         if (WaitsForRemovals && !Platform.HasVolumes && nodes.Count(static node => node.Description is not null) > pods.Count)
         {
-            return $"former pods stay as nodes: {string.Join("; ", nodes.Select(static n => $"{n.Description?.Hostname} {n.Role} {n.Status}"))}";
+            return $"old pods are still nodes: {string.Join("; ", nodes.Select(static n => $"{n.Description?.Hostname} {n.Role} {n.Status}"))}";
         }
 
         if (Voters.Length < _voters.Count || _voters.Count < HandoverRules.GetTarget(Managers, pods.Count))
         {
-            return $"{Voters.Length} of the managers run: {string.Join(", ", leader.ManagerStatuses.Members)}";
+            return $"{Voters.Length} of the managers are running: {string.Join(", ", leader.ManagerStatuses.Members)}";
         }
 
-        return pods.Count >= Managers && pods.Find(static pod => pod.Health.Status != HealthStatus.Healthy) is { } sick
-            ? $"{sick.Name} is not healthy: {sick.Health.Description}"
+        return pods.Count >= Managers && pods.Find(static pod => pod.Health.Status != HealthStatus.Healthy) is { } unhealthy
+            ? $"{unhealthy.Name} is not healthy: {unhealthy.Health.Description}"
             : null;
     }
 
@@ -302,13 +302,13 @@ internal sealed class RolloutRules
                 && state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label][0] > '0' + Platform.Template.Version;
             if (!isRolledBack)
             {
-                return $"{_workers.Count} replicas run: {string.Join("; ", state.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running).Select(static t => t.Status))}";
+                return $"{_workers.Count} replicas are running: {string.Join("; ", state.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running).Select(static t => t.Status))}";
             }
         }
 
         if (_leaders.Count(static work => !work.Host.Crashed) != 1)
         {
-            return "the leader-only work does not run once";
+            return "the leader-only work is not running on exactly one host";
         }
 
         // A recovery can lose the most recent changes.

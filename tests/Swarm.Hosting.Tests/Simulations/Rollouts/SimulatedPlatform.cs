@@ -166,10 +166,10 @@ internal sealed class SimulatedPlatform(ulong seed, bool keepsLogs) : SimulatedW
     {
         if (pod.IsDeleted)
         {
-            bool hasEnded = !pod.Runs || pod.Stopped!.IsCompleted;
-            if (hasEnded || Loop.Now >= pod.KilledAt)
+            bool hasExited = !pod.Runs || pod.Stopped!.IsCompleted;
+            if (hasExited || Loop.Now >= pod.KilledAt)
             {
-                Overdue += hasEnded ? 0 : 1;
+                Overdue += hasExited ? 0 : 1;
                 Assert.Null(pod.Stopped?.Exception);
                 Destroy(pod, silently: false);
             }

@@ -59,7 +59,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
     public void Create(ServiceSpec spec)
     {
         Loop.Run(_operator, () => Machines[0].Node.Client.Services.CreateAsync(spec), Limit);
-        RunForSomeSeconds();
+        RunForAFewSeconds();
     }
 
     /// <summary>Creates a client on another machine. It calls the given manager first.</summary>
@@ -89,7 +89,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
             Until(() => Terms == 1);
         }
 
-        RunForSomeSeconds();
+        RunForAFewSeconds();
     }
 
     protected override void Configure(ISwarmBuilder node, SimulatedMachine machine)
@@ -104,7 +104,7 @@ internal sealed class FailoverWorld : SimulatedWorld<SimulatedMachine>
     protected override void OnKilled(SimulatedMachine machine) => Workload.Crash(machine.Name);
 
     // Varies by seed where the fault strikes between two heartbeats.
-    private void RunForSomeSeconds() => Loop.RunFor(Random.NextTimeSpan(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5)));
+    private void RunForAFewSeconds() => Loop.RunFor(Random.NextTimeSpan(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(5)));
 
     // Every three lines share a timestamp.
     private static async Task CountAsync(InProcessTaskContext task, CancellationToken stop)

@@ -60,7 +60,7 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
     {
         if (_stored.Count(static key => key.Span.StartsWith("first"u8)) != 1)
         {
-            return "the hosts have not created exactly one first key";
+            return "the hosts did not create exactly one initial key";
         }
 
         if (DataVersion.Sort(state.All<Config>()) is not [.., var latest])
@@ -72,12 +72,12 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
         {
             if (!_stored.SetEquals(Get<Keys>(machine).Copy!.Items.Values))
             {
-                return $"{machine.Name} lacks some of the {_stored.Count} stored keys";
+                return $"{machine.Name} is missing some of the {_stored.Count} stored keys";
             }
 
             if (Json(Get<ConfigurationManager>(machine)["Number"]) != latest.Spec.Data.ToStringUtf8())
             {
-                return $"{machine.Name} does not use the config {latest.Spec.Annotations.Name}";
+                return $"{machine.Name} is not using config {latest.Spec.Annotations.Name}";
             }
         }
 
@@ -129,7 +129,7 @@ internal sealed class SimulatedSharing(SimulatedHosts hosts)
             sharing.Require(_own.IsSubsetOf(copy.Items.Values), "a host has lost a key");
             if (copy.Items.Count == 0)
             {
-                sharing.Require(!_clusterHadKeys, "a host has received an empty key ring, although the cluster has keys");
+                sharing.Require(!_clusterHadKeys, "a host received an empty key ring even though the cluster has keys");
                 return TryAsync(() => AddKeyAsync(ByteString.CopyFromUtf8($"first {++sharing._number}"), copy.Version));
             }
 
