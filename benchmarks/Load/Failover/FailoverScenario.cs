@@ -14,7 +14,7 @@ namespace Load.Failover;
 internal sealed class FailoverScenario(string program, string directory, CancellationToken stop)
 {
     private const int Hosts = 3;
-    private const int Copies = 6;
+    private const int Replicas = 6;
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan CallInterval = TimeSpan.FromMilliseconds(20);
@@ -26,7 +26,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private readonly string[] _addresses = Loopback.FindStableAddresses(2 * Hosts);
     private readonly Process?[] _processes = new Process?[Hosts];
     private readonly string[] _roles = ["", "", ""];
-    private readonly Dictionary<string, int> _copies = [];
+    private readonly Dictionary<string, int> _replicas = [];
     private readonly Queue<string> _lastLines = new();
     private int _holder = -1;
     private int _failures;
@@ -64,14 +64,14 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         {
             string role = round % 2 == 0 ? "leader" : "follower";
             all.Add(
-                await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountCopies))
+                await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountReplicas))
             );
         }
 
         foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
         {
             Console.WriteLine(
-                $"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
+                $"{rounds.Key}, {rounds.Count()} kills, median (max) in s: replicas {Summarize(rounds, r => r.Replicas)}, "
                     + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
                     + $"last failed call {Summarize(rounds, r => r.LastFailure)}"
             );
@@ -80,25 +80,25 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
 
     private async Task<Round> RunRoundAsync(Func<int> select)
     {
-        await WaitForQuietAsync(() => CountCopies(select()) is > 0 and < Copies);
+        await WaitForQuietAsync(() => CountReplicas(select()) is > 0 and < Replicas);
         int killed = select();
-        int lost = CountCopies(killed);
+        int lost = CountReplicas(killed);
         string role = _roles[killed];
         bool wasHolder = _holder == killed;
         TimeSpan start = _clock.Elapsed;
         _failures = 0;
         _lastFailure = start;
         await KillAsync(killed);
-        await ReadUntilAsync("the copies run elsewhere", () => _now > start && !_copies.ContainsValue(killed));
-        TimeSpan copies = _now - start;
+        await ReadUntilAsync("the replicas run elsewhere", () => _now > start && !_replicas.ContainsValue(killed));
+        TimeSpan replicas = _now - start;
         await ReadUntilAsync("the leader-only work runs elsewhere", () => _holder != killed);
         TimeSpan leaderOnly = wasHolder ? _now - start : TimeSpan.Zero;
         await ReadUntilAsync("no call fails", () => _now - _lastFailure > QuietTime);
-        var round = new Round(role, copies.TotalSeconds, leaderOnly.TotalSeconds, (_lastFailure - start).TotalSeconds);
+        var round = new Round(role, replicas.TotalSeconds, leaderOnly.TotalSeconds, (_lastFailure - start).TotalSeconds);
         Console.WriteLine(
             string.Create(
                 CultureInfo.InvariantCulture,
-                $"kill -9 of host-{killed + 1} ({role}): {lost} copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
+                $"kill -9 of host-{killed + 1} ({role}): {lost} replicas ran again after {round.Replicas:0.00} s; leader-only work was interrupted for "
                     + $"{round.LeaderOnly:0.00} s; {_failures} calls failed, the last after {round.LastFailure:0.00} s"
             )
         );
@@ -107,13 +107,13 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         return round;
     }
 
-    private int CountCopies(int host) => _copies.Values.Count(h => h == host);
+    private int CountReplicas(int host) => _replicas.Values.Count(h => h == host);
 
     private Task WaitForQuietAsync(Func<bool> condition) =>
         ReadUntilAsync("three managers run all work", () =>
             !_roles.Contains("")
             && _holder >= 0
-            && _copies.Count == Copies
+            && _replicas.Count == Replicas
             && _now - _lastStart > QuietTime
             && _now - _lastFailure > QuietTime
             && condition()
@@ -196,8 +196,8 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     {
         switch (words)
         {
-            case ["copy", string slot, ..]:
-                _copies[slot] = host;
+            case ["replica", string slot, ..]:
+                _replicas[slot] = host;
                 _lastStart = _now;
                 break;
             case ["term", ..]:
@@ -216,5 +216,5 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         }
     }
 
-    private sealed record Round(string Role, double Copies, double LeaderOnly, double LastFailure);
+    private sealed record Round(string Role, double Replicas, double LeaderOnly, double LastFailure);
 }
