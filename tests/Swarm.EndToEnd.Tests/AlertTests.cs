@@ -56,7 +56,7 @@ public sealed partial class AlertTests
         await third.KillAsync();
         await ExpectAsync("SwarmManagerUnreachable", "node-5");
         await second.KillAsync();
-        await ExpectAsync("SwarmWithoutLeader", "No manager");
+        await ExpectAsync("SwarmWithoutLeader", "no leader");
         await cluster.ManagerProcess.KillAsync();
 
         // A crash loop alert keeps firing for a few minutes, because its tasks do run between failures.
