@@ -83,9 +83,7 @@ public sealed partial class NodeProcess : IAsyncDisposable
         }
         catch (OperationCanceledException)
         {
-            throw new TimeoutException(
-                $"{_process.StartInfo.FileName} did not exit within {TestLimits.HangSeconds} s. Output:\n{Output}"
-            );
+            throw new TimeoutException($"{_process.StartInfo.FileName} did not exit within {TestLimits.HangSeconds} s. Output:\n{Output}");
         }
 
         return Output;
