@@ -30,15 +30,31 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
 
         await on.RestartExecutorAsync();
         var adopted = (ITaskAttachSource)on.Controller(run);
-        Assert.Equal(expected, await TextAsync(await adopted.AttachAsync(default, MaxOutput, Cancel)));
+        Task<string> replayed = TextAsync(await adopted.AttachAsync(default, MaxOutput, Cancel));
+        if (Version.Parse((await on.Others.System.GetVersionAsync(Cancel)).APIVersion) >= new Version(1, 42))
+        {
+            Assert.Equal(expected, await replayed);
+        }
+        else
+        {
+            // This engine's log loses the line break, so the replay must fail instead of returning different bytes.
+            Assert.Contains(
+                "Docker 23",
+                (await Assert.ThrowsAsync<TaskControllerException>(() => replayed)).Message,
+                StringComparison.Ordinal
+            );
+        }
+
         Assert.NotNull(adopted.RunTime);
     }
 
-    [Fact]
-    public async Task Attach_RotatedLog_IsNotReplayedAndHasANotice()
+    [Theory]
+    [InlineData("echo")]
+    [InlineData("true")] // The output has no final line break.
+    public async Task Attach_RotatedLog_IsNotReplayedAndHasANotice(string lastCommand)
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ClusterTask run = Run("head -c 40000000 /dev/zero; echo");
+        ClusterTask run = Run($"head -c 40000000 /dev/zero; {lastCommand}");
         Assert.Equal(MaxOutput + 1, (await TextAsync(await StartRunAsync(on.Controller(run), []))).Length);
 
         ITaskController adopted = on.Controller(run);

@@ -15,7 +15,8 @@ namespace Swarm.Runtime.Docker.Logs;
 internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
 {
     /// <summary>The number of bytes after which the engine starts a new timestamped chunk.</summary>
-    private const int ChunkBytes = 16 * 1024;
+    public const int ChunkBytes = 16 * 1024;
+
     private const int MinTimeBytes = 20;
     private const int MaxTimeBytes = 40;
     private const int MaxDetailBytes = 16 * 1024;

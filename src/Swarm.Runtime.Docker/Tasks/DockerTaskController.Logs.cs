@@ -85,6 +85,13 @@ internal sealed partial class DockerTaskController
             ContainerInspectResponse? now = options.Follow ? await _container.WaitUntilAsync(static _ => true, cancellationToken) : null;
             if (now is null || ContainerExitStatus.HasExited(now))
             {
+                // The log ended in the middle of a line, so the notice is still pending.
+                if (rotation is { MayHaveDropped: true })
+                {
+                    (LogStream stream, DateTimeOffset timestamp) = last.MaxBy(static line => line.Value);
+                    yield return new TaskLogLine(timestamp, stream, RotationNotice);
+                }
+
                 yield break;
             }
 

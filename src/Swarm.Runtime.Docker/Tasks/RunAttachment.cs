@@ -8,6 +8,7 @@ using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Docker.Logs;
+using Version = System.Version;
 
 namespace Swarm.Runtime.Docker;
 
@@ -207,6 +208,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         using MultiplexedStream log = await session.Client.Containers.GetContainerLogsAsync(state.ID, parameters, stop);
         var rotation = new LogRotation(state.HostConfig?.LogConfig);
         byte[] buffer = new byte[ExecConnection.ChunkBytes];
+        Dictionary<LogStream, int> lineLengths = [];
         while (await ExecConnection.ReadChunkAsync(log, buffer, stop) is { } chunk)
         {
             rotation.Add(chunk.Data.Span, chunk.Data.Span.Count((byte)'\n'));
@@ -215,7 +217,29 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                 throw new TaskControllerException("the output cannot be replayed: the engine has rotated its log");
             }
 
+            // Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.
+            if (session.Version < new Version(1, 42) && HasLongLine(chunk, lineLengths))
+            {
+                throw new TaskControllerException("the output cannot be replayed: lines of 16 KiB or more require Docker 23 or later");
+            }
+
             yield return chunk;
         }
+    }
+
+    private static bool HasLongLine(ExecChunk chunk, Dictionary<LogStream, int> lineLengths)
+    {
+        int length = lineLengths.GetValueOrDefault(chunk.Stream);
+        foreach (byte b in chunk.Data.Span)
+        {
+            length = b == (byte)'\n' ? 0 : length + 1;
+            if (length >= LineSplitter.ChunkBytes)
+            {
+                return true;
+            }
+        }
+
+        lineLengths[chunk.Stream] = length;
+        return false;
     }
 }
