@@ -167,9 +167,8 @@ internal sealed partial class ClaimTransaction
             runs.RemoveAll(static run => run.Outcome == Outcome.Released);
             WriteRuns(work, HistorySeries.Successes, runs.FindAll(static run => run.Outcome == Outcome.Succeeded));
             WriteRuns(work, HistorySeries.Failures, runs.FindAll(static run => run.Outcome != Outcome.Succeeded));
-            foreach (
-                JobRun run in runs.Where(static run => run is { Occurrence: not null, Outcome: not (Outcome.Retried or Outcome.Lost) })
-            )
+            IEnumerable<JobRun> finalRuns = runs.Where(static run => run.Outcome is not (Outcome.Retried or Outcome.Lost));
+            foreach (JobRun run in finalRuns.Where(static run => run.Occurrence is not null))
             {
                 AddToSchedule(work, run);
             }
