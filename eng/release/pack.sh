@@ -126,8 +126,8 @@ for package in $expected; do
 done
 
 grep -q '<projectUrl>' <<<"${spec:-}" || cat <<'TEXT'
-RepositoryUrl is empty, so the packages have no project page, and their READMEs do not link to the documentation.
-Set it in Directory.Build.props before you publish packages, or run: RepositoryUrl=https://github.com/OWNER/NAME eng/release/pack.sh
+These packages are ready for local use. RepositoryUrl is empty, so they have no project page or links to the documentation.
+To publish them, first set it in Directory.Build.props, or run: RepositoryUrl=https://github.com/OWNER/NAME eng/release/pack.sh
 TEXT
 [ $bad = 0 ] && echo "$(wc -l <<<"$made") packages in $out are correct."
 exit $bad

@@ -176,8 +176,8 @@ public sealed class SwarmNodeOptions
             );
             Require(
                 Secret?.Trim().Length >= MinSecretLength,
-                $"SwarmNodeOptions.Peers requires a Secret of at least {MinSecretLength} characters, identical on all machines. "
-                    + "To generate one, run 'openssl rand -hex 32'."
+                $"SwarmNodeOptions.Peers requires a Secret of at least {MinSecretLength} characters, identical on all machines, "
+                    + $"but Secret is {(string.IsNullOrWhiteSpace(Secret) ? "not set" : "too short")}. To generate one, run 'openssl rand -hex 32'."
             );
             Require(
                 string.IsNullOrWhiteSpace(Cluster.PreviousSecret) || Cluster.PreviousSecret.Trim().Length >= MinSecretLength,

@@ -151,8 +151,9 @@ public static class SwarmNodeServiceCollectionExtensions
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "the node has no executor and no work. Call UseDockerExecutor() or UseProcessExecutor() on the result of AddSwarmNode(…), "
-                    + "or add a queue, other work or broadcast."
+                "the node has no executor and no work. On the result of AddSwarmNode(…), call UseDockerExecutor() (package "
+                    + "Swarm.Runtime.Docker) or UseProcessExecutor() (package Swarm.Runtime.Process), or register work, such as with "
+                    + "AddJob, AddSchedule or AddLocks."
             );
         }
 

@@ -111,7 +111,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         Assert.Equal(TaskState.Preparing, waits.Status.State);
         Assert.Equal(
             $"the Docker Engine at {Cluster.Engines[0].Endpoint.OriginalString} cannot be reached: the socket does not exist. Start the engine. "
-                + "To use another address, start swarmd with --engine-addr (or, in code, set DockerExecutorOptions.Endpoint)",
+                + "To use another address, set DOCKER_HOST, DockerExecutorOptions.Endpoint or, for swarmd, --engine-addr",
             waits.Status.Err
         );
         await Cluster.Ctl.ShowsAsync("waits", waits.Status.Err);

@@ -8,7 +8,7 @@ namespace Swarm.Runtime.Docker.Engine;
 internal static class ConnectionErrors
 {
     private const string AddressHint =
-        "To use another address, start swarmd with --engine-addr (or, in code, set DockerExecutorOptions.Endpoint)";
+        "To use another address, set DOCKER_HOST, DockerExecutorOptions.Endpoint or, for swarmd, --engine-addr";
 
     public static string Describe(EngineAddress address, Exception error)
     {

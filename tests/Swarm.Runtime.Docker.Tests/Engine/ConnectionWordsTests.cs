@@ -24,7 +24,7 @@ public sealed class ConnectionWordsTests : IDisposable
             text,
             StringComparison.Ordinal
         );
-        Assert.Contains("start swarmd with --engine-addr", text, StringComparison.Ordinal);
+        Assert.Contains("set DOCKER_HOST", text, StringComparison.Ordinal);
         Assert.Contains("DockerExecutorOptions.Endpoint", text, StringComparison.Ordinal);
     }
 
