@@ -14,7 +14,7 @@ public sealed class DockerApiDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/docker-cli.md",
             "AddDockerEngineApi(",
-            ("/var/lib/app/node", $"{_home}/node"),
+            ("swarm-state", $"{_home}/node"),
             ("api => api.SocketGroup = \"docker\"", ""),
             (
                 "await app.RunAsync(\"http://unix:/run/swarm/docker.sock\");",

@@ -33,7 +33,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "class FewerReplicasAtNight",
             (">= 22 or < 6", night),
             ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
-            ("/var/lib/app/node", Path.Combine(_home, "night"))
+            ("swarm-state", Path.Combine(_home, "night"))
         );
 
         Assert.Equal(expected, printed.Trim());
@@ -46,7 +46,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "docs/guides/custom-resources.md",
             "class PagePublisher",
             ("/mnt/www", _home),
-            ("/var/lib/app/node", Path.Combine(_home, "pages"))
+            ("swarm-state", Path.Combine(_home, "pages"))
         );
 
         Assert.Equal("Published 7 characters", printed.Trim());
@@ -58,7 +58,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/extend-managers.md",
             "class SeatFeature",
-            ("/var/lib/app/node", Path.Combine(_home, "seats"))
+            ("swarm-state", Path.Combine(_home, "seats"))
         );
 
         Assert.Equal("held taken", printed.Trim().ReplaceLineEndings(" "));
@@ -69,11 +69,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
     {
         string directory = Path.Combine(_home, "crashes");
 
-        string printed = await DocumentedCode.RunAsync(
-            "docs/guides/extend-managers.md",
-            "class CrashDetector",
-            ("/var/lib/app/node", directory)
-        );
+        string printed = await DocumentedCode.RunAsync("docs/guides/extend-managers.md", "class CrashDetector", ("swarm-state", directory));
 
         Assert.Equal("False", printed.Trim());
         Assert.Equal("stopped\n", await File.ReadAllTextAsync(Path.Combine(directory, "feature-crash-detector")));
@@ -85,7 +81,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "docs/guides/embedding.md",
             "AddReplicated<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
-            ("/var/lib/app/node", Path.Combine(_home, "node"))
+            ("swarm-state", Path.Combine(_home, "node"))
         );
         return printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }

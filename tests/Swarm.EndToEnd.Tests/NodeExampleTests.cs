@@ -18,9 +18,9 @@ public sealed class NodeExampleTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("docs/guides/extend-managers.md", "ReadMode.Lease", "/var/lib/app/node")]
-    [InlineData("docs/guides/extend-managers.md", "class NodeAlert", "/var/lib/app/node")]
-    [InlineData("docs/guides/placement.md", "AddPlacementPlugin<CheapNodes>", "/var/lib/app/node")]
+    [InlineData("docs/guides/extend-managers.md", "ReadMode.Lease", "swarm-state")]
+    [InlineData("docs/guides/extend-managers.md", "class NodeAlert", "swarm-state")]
+    [InlineData("docs/guides/placement.md", "AddPlacementPlugin<CheapNodes>", "swarm-state")]
     public async Task Node_WithItsOwnSettings_IsAManager(string document, string words, string directory)
     {
         string printed = await DocumentedCode.RunAsync(

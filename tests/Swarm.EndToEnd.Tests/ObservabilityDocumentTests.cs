@@ -15,7 +15,7 @@ public sealed class ObservabilityDocumentTests : IDisposable
             "docs/guides/monitoring.md",
             "AddPrometheusExporter",
             (
-                "node => node.StateDirectory = \"/var/lib/app/node\"",
+                "node => node.StateDirectory = \"swarm-state\"",
                 $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
             ),
             (

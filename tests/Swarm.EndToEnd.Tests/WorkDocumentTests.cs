@@ -21,7 +21,7 @@ public sealed class WorkDocumentTests : IDisposable
             document,
             words,
             (
-                "node => node.StateDirectory = \"/var/lib/app/node\"",
+                "node => node.StateDirectory = \"swarm-state\"",
                 $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
             ),
             ("await builder.Build().RunAsync();", RunUntil(expected))
@@ -46,7 +46,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/background-services.md",
             "work.Secret(",
-            ("/var/lib/app/node", $"{_home}/node"),
+            ("swarm-state", $"{_home}/node"),
             (
                 "await builder.Build().RunAsync();",
                 RunUntil(Expected).Replace("await host.StartAsync();", CreateSecret, StringComparison.Ordinal)
@@ -63,7 +63,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/keyed-work.md",
             "AddKeyedWork<Device>",
-            ("/var/lib/app/node", $"{_home}/node"),
+            ("swarm-state", $"{_home}/node"),
             ("await app.StartAsync();", "app.Urls.Add(\"http://127.0.0.1:0\"); await app.StartAsync();")
         );
 
@@ -83,7 +83,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/schedules.md",
             "AddSchedule<Invoices>",
-            ("/var/lib/app/node", $"{_home}/node"),
+            ("swarm-state", $"{_home}/node"),
             ("await builder.Build().RunAsync();", Run)
         );
 
@@ -100,7 +100,7 @@ public sealed class WorkDocumentTests : IDisposable
     [InlineData("docs/guides/locks-and-leader-election.md", "AddLocks()", "imports with the fencing token ")]
     public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
-        string printed = await DocumentedCode.RunAsync(page, words, ("/var/lib/app/node", $"{_home}/node"));
+        string printed = await DocumentedCode.RunAsync(page, words, ("swarm-state", $"{_home}/node"));
 
         Assert.StartsWith(expected, printed, StringComparison.Ordinal);
     }
@@ -112,7 +112,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/job-retries-and-monitoring.md",
             "IJobManager",
-            ("/var/lib/app/node", $"{_home}/node")
+            ("swarm-state", $"{_home}/node")
         );
 
         Assert.Matches(@"^backup:\w+ took \d+ ms on .+\n1 succeeded in 24 hours", printed);
@@ -129,14 +129,14 @@ public sealed class WorkDocumentTests : IDisposable
         string hub = await DocumentedCode.RunAsync(
             Page,
             "AddSwarmBackplane",
-            ("/var/lib/app", $"{_home}/1"),
+            ("swarm-state", $"{_home}/1"),
             ("await app.RunAsync();", StartAndStop)
         );
-        string cache = await DocumentedCode.RunAsync(Page, "WithSwarmBackplane", ("/var/lib/app", $"{_home}/2"));
+        string cache = await DocumentedCode.RunAsync(Page, "WithSwarmBackplane", ("swarm-state", $"{_home}/2"));
         string own = await DocumentedCode.RunAsync(
             Page,
             "AddBroadcast",
-            ("/var/lib/app", $"{_home}/3"),
+            ("swarm-state", $"{_home}/3"),
             ("await host.WaitForShutdownAsync();", StopAfter("reloads"))
         );
 
@@ -150,7 +150,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/job-retries-and-monitoring.md",
             "AddJobFailureHandler<Import, ImportFailed>",
-            ("/var/lib/app/node", $"{_home}/node"),
+            ("swarm-state", $"{_home}/node"),
             ("await host.WaitForShutdownAsync();", StopAfter("tells the user"))
         );
 
@@ -260,7 +260,7 @@ public sealed class WorkDocumentTests : IDisposable
             DocumentedCode.RunAsync(
                 "docs/guides/keyed-work.md",
                 "AddKeyedWork<TenantSync>",
-                ("/var/lib/app/node", $"{_home}/node"),
+                ("swarm-state", $"{_home}/node"),
                 ("await host.WaitForShutdownAsync();", StopAfter(until))
             );
 
@@ -274,7 +274,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/scale-out-aspnet-core.md",
             "AddSharedConfig",
-            ("/var/lib/app/node", $"{_home}/node"),
+            ("swarm-state", $"{_home}/node"),
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\"])"),
             ("await host.WaitForShutdownAsync();", StopAfter("sale: True"))
         );
