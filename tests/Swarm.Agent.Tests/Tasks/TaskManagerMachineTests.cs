@@ -294,6 +294,25 @@ public sealed class TaskManagerMachineTests
             });
     }
 
+    [Theory]
+    [InlineData("", TaskOperation.Prepare, TaskState.Shutdown)]
+    [InlineData("", TaskOperation.Start, TaskState.Starting)]
+    [InlineData("service-1", TaskOperation.Prepare, TaskState.Preparing)]
+    public void Stop_ExecutorUnreachable_CompletesOnlyForARunThatNeverStarted(string serviceId, TaskOperation stuck, TaskState expected)
+    {
+        ClusterTask task = Samples.Task("t1", serviceId: serviceId);
+        task.ServiceAnnotations = new Annotations();
+        TaskManagerMachine machine = Make(task);
+        RunTo(machine, stuck);
+        EndAs(machine, stuck, TaskOutcomeKind.Temporary, interrupted: false);
+        machine.Assign(task.WithDesiredState(TaskState.Shutdown));
+        RunTo(machine, TaskOperation.Shutdown);
+
+        EndAs(machine, TaskOperation.Shutdown, TaskOutcomeKind.Temporary, interrupted: false);
+
+        Assert.Equal(expected, machine.Status.State);
+    }
+
     private static StoredTask Stored(TaskState state) => new(Samples.Task("t1"), new ClusterTaskStatus { State = state }, true);
 
     private static TaskManagerMachine Make(ClusterTask task, bool controller = true)
