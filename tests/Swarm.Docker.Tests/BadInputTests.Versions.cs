@@ -54,7 +54,14 @@ public sealed partial class BadInputTests
     {
         await on.Client.Services.CreateAsync(BadInputCluster.Spec("refused", BadInputCluster.Rejected), Cancel);
 
-        await on.FailsAsync("refused", TaskState.Rejected, "Docker Engine", "supports API 1.", " to 1.", "the ApiVersion option requires 1.99");
+        await on.FailsAsync(
+            "refused",
+            TaskState.Rejected,
+            "Docker Engine",
+            "supports API 1.",
+            " to 1.",
+            "the ApiVersion option requires 1.99"
+        );
     }
 
     [Fact]

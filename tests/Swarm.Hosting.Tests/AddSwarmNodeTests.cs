@@ -49,7 +49,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
         Assert.Contains("the node has no executor", e.Message, StringComparison.Ordinal);
-        Assert.Contains("UseDockerExecutor() or UseProcessExecutor()", e.Message, StringComparison.Ordinal);
+        Assert.Contains("UseDockerExecutor() (package Swarm.Runtime.Docker)", e.Message, StringComparison.Ordinal);
         Assert.False(Directory.Exists(_temporary.At("state")), "a directory was made for a node that cannot be");
     }
 
