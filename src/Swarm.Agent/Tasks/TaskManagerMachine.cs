@@ -296,15 +296,20 @@ internal sealed class TaskManagerMachine
     {
         ApplyRuntimeStatus(runtimeStatus);
         bool isUnreachable = outcome is { Kind: TaskOutcomeKind.Temporary, Operation: TaskOperation.Shutdown or TaskOperation.Terminate };
-
-        // A run that never started has nothing to stop, so its caller need not wait for the executor to return. Removal is still retried.
-        bool isStopped = isUnreachable && _status.State < TaskState.Starting && TaskSettings.IsStandalone(_task);
         _unreachableSince = isUnreachable && IsDraining ? _unreachableSince ?? now : null;
         _isAbandoned |= now - _unreachableSince >= MaxStopRetryTime;
+
+        // A run that never started has nothing to stop, so its caller need not wait for the executor to return. Removal is still retried.
+        TaskOutcome effectiveOutcome = outcome;
+        if (isUnreachable && _status.State < TaskState.Starting && TaskSettings.IsStandalone(_task))
+        {
+            effectiveOutcome = new TaskOutcome(outcome.Operation, TaskOutcomeKind.Succeeded);
+        }
+
         bool wasCanceled = interrupted && outcome.Kind == TaskOutcomeKind.Canceled;
         TaskDecision decision = wasCanceled
             ? TaskStateMachine.Next(_status.State, Desired)
-            : TaskStateMachine.After(_status.State, Desired, isStopped ? outcome with { Kind = TaskOutcomeKind.Succeeded } : outcome);
+            : TaskStateMachine.After(_status.State, Desired, effectiveOutcome);
         if (decision.State == TaskState.Failed && exit is not null)
         {
             decision = decision with { Message = decision.Message + TaskExits.CreateTag(exit) };
