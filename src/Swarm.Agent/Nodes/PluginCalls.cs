@@ -15,6 +15,7 @@ namespace Swarm.Agent.Nodes;
 internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvider time, Action<string, string> logFailure)
 {
     private readonly SortedDictionary<string, (string Reason, Action Retry)> _failed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, string> _loggedReasons = new(StringComparer.Ordinal);
 
     /// <summary>Gets a description of a change whose latest attempt failed, or an empty string if there is none.</summary>
     internal string Problem => _failed.Select(static failed => $"could not {failed.Key}: {failed.Value.Reason}").FirstOrDefault("");
@@ -44,6 +45,7 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
         try
         {
             await pluginMailbox.RunAsync(() => call(plugin, guard.Token));
+            _loggedReasons.Remove(what);
             return "";
         }
         catch (Exception e)
@@ -53,7 +55,14 @@ internal sealed class PluginCalls<T>(T plugin, Mailbox pluginMailbox, TimeProvid
                     ? $"no response within {timeout.TotalSeconds:0.###} s"
                     : e.Message.ReplaceLineEndings(" ");
             reason = reason.Length > 0 ? reason : e.GetType().Name;
-            logFailure(what, reason);
+
+            // Failed calls are retried for as long as an outage lasts, so log each reason once until the call succeeds.
+            if (_loggedReasons.GetValueOrDefault(what) != reason)
+            {
+                _loggedReasons[what] = reason;
+                logFailure(what, reason);
+            }
+
             return reason;
         }
     }

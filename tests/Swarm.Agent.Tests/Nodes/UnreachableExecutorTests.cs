@@ -82,6 +82,28 @@ public sealed class UnreachableExecutorTests
     }
 
     [Fact]
+    public void Describe_KeepsFailing_LogsEachReasonOncePerOutage()
+    {
+        var down = new SwarmException(SwarmErrorCode.Unavailable, "no engine");
+        var denied = new SwarmException(SwarmErrorCode.PermissionDenied, "access denied");
+        _world.Executor.Failures["describe fake"] = new([down, down, down, denied, denied]);
+        _world.Start();
+        WaitForDescribeCalls(6);
+        Assert.Equal(2, _log.Events.Count(static name => name == "ExecutorFailed"));
+
+        _world.Executor.Failures["describe fake"] = new([denied, denied]);
+        WaitForDescribeCalls(9);
+        Assert.Equal(3, _log.Events.Count(static name => name == "ExecutorFailed"));
+
+        void WaitForDescribeCalls(int count) =>
+            _world.Until(
+                () => _world.Executor.Calls.Count(static call => call == "describe fake") >= count,
+                $"{count} describe calls",
+                TimeSpan.FromMinutes(5)
+            );
+    }
+
+    [Fact]
     public void Start_FailsAgainAndAgain_TheUnreadableStatusIsLoggedOnce()
     {
         _world.Executor.StatusFailure = new SwarmException(SwarmErrorCode.Unavailable, "no engine");
