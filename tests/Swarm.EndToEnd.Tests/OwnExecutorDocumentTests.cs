@@ -18,8 +18,8 @@ public sealed class OwnExecutorDocumentTests : IDisposable
             Document,
             "CreateApplicationBuilder",
             ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
-            ("/var/lib/app/node", Path.Combine(_home, "node")),
-            ("/var/lib/app/folders", Path.Combine(_home, "folders")),
+            ("swarm-state", Path.Combine(_home, "node")),
+            ("task-folders", Path.Combine(_home, "folders")),
             ("/srv/site", source)
         );
 

@@ -164,7 +164,8 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/outbox.md",
             "AddJobOutbox<ShopDb>",
-            ("/var/lib/app", _home),
+            ("shop.db", $"{_home}/shop.db"),
+            ("swarm-state", $"{_home}/node"),
             ("await host.RunAsync();", "await host.StartAsync();" + StopAfter("sends the mail"))
         );
 
