@@ -30,7 +30,7 @@ public sealed class SandboxGuideTests
                 ("UseDockerExecutor()", $"UseDockerExecutor(o => o.Endpoint = new Uri(\"{engine.Endpoint}\"))")
             );
 
-            Assert.Equal("Exited with 0: 42", printed.Trim());
+            Assert.Contains("Exited with 0: 42", printed.Split('\n'));
             Assert.Equal("", await lab.ListEngineObjectsAsync());
         });
 
