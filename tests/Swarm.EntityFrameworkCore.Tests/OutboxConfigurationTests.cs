@@ -319,7 +319,7 @@ public sealed class OutboxConfigurationTests : IAsyncDisposable
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         configure(builder.Services.AddSingleton(_sent).AddSwarmNode(static _ => { }).AddJob<Mail, MailHandler>());
-        builder.Services.UseSwarmTestNode();
+        builder.Services.AddSingleton(TestIssuer.Instance).UseSwarmTestNode();
         _host = builder.Build();
         _request = _host.Services.CreateScope();
     }

@@ -41,7 +41,7 @@ internal sealed class FakeEngine : IAsyncDisposable
     public Uri Endpoint => new(_isTcp ? $"tcp://{_host}:{_port}" : "unix://" + SocketPath);
 
     /// <summary>Gets the failure reason that a client reports while this engine is closed.</summary>
-    public string ClosedReason => _isTcp ? "no program listens on this port" : "the socket does not exist";
+    public string ClosedReason => _isTcp ? "nothing is listening on this port" : "the socket does not exist";
 
     public ConcurrentQueue<FakeCall> Calls { get; } = new();
 
