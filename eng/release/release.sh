@@ -12,7 +12,7 @@ set -uo pipefail
 cd "$(dirname "$0")/../.." || exit 1
 . eng/lib/need.sh
 umask 022
-export SwarmStampVersion=true
+export SwarmStampVersion=true SwarmSkipAnalysis=true
 parts=() portable=() architectures=() out=artifacts/release base=()
 while [ $# -gt 0 ]; do
   case "$1" in
