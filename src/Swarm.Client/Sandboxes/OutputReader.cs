@@ -53,6 +53,9 @@ internal sealed class OutputReader(ApiCalls calls, string taskId, string command
         };
     }
 
+    /// <summary>Replaces the node's explanation of the exit, keeping the rest of the result.</summary>
+    public void SetMessage(string message) => _exit!.Message = message;
+
     public RunResult ToResult(FileCollector? files = null) =>
         new()
         {

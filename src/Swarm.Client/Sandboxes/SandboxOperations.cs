@@ -219,6 +219,10 @@ public class SandboxOperations
             {
                 await session.WaitForExitAsync(cancellationToken);
                 session.ThrowIfGone();
+                if (session.Info.Exit is { Outcome: TaskExit.Types.Outcome.Canceled } exit)
+                {
+                    output.SetMessage(exit.Message);
+                }
             }
 
             if (output.HasStarted)

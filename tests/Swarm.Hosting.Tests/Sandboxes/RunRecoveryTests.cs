@@ -169,7 +169,9 @@ public sealed class RunRecoveryTests
         world.Call(c =>
             c.Nodes.UpdateAsync(world.Worker.Node.NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Drain)
         );
-        RunAssert.Is(RunOutcome.Canceled, world.Await(drained), "before");
+        RunResult result = world.Await(drained);
+        RunAssert.Is(RunOutcome.Canceled, result, "before");
+        Assert.Equal("its node was drained", result.Message);
 
         world.AssertCleansUp();
     }
