@@ -16,7 +16,9 @@ public enum RunOutcome
     /// <summary>The program could not be started, for example because its image is missing or no node had room for it.</summary>
     FailedToStart,
 
-    /// <summary>The program was canceled or removed, it expired, or its node was drained.</summary>
+    /// <summary>
+    /// The program was canceled or removed, it expired, its node was drained, or its node did not confirm the start in time.
+    /// </summary>
     Canceled,
 
     /// <summary>The node rebooted, was removed or stayed down. The program may have run in part or in full.</summary>
