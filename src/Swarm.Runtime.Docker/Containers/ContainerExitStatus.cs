@@ -10,8 +10,9 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <summary>Interprets a container's state to determine its task's outcome.</summary>
 internal static class ContainerExitStatus
 {
-    // The exit code after SIGKILL: 128 plus the signal number.
+    // The exit codes after SIGKILL and SIGTERM: 128 plus the signal number.
     internal const int Killed = 137;
+    private const int Terminated = 143;
     private const int MaxProbeOutputLength = 200;
 
     /// <summary>Returns whether a container's labels identify it as belonging to the task.</summary>
@@ -29,6 +30,10 @@ internal static class ContainerExitStatus
 
     public static bool HasExited(ContainerInspectResponse container) =>
         WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
+
+    /// <summary>Returns whether the exit code is what <c>docker stop</c> leaves if the program does not handle SIGTERM.</summary>
+    public static bool HasStopSignalCode(ContainerInspectResponse? container) =>
+        container?.State is { ExitCode: Killed or Terminated, OOMKilled: false };
 
     /// <summary>Gets how long an exited container ran, or null if unknown, such as after a power failure.</summary>
     public static TimeSpan? GetRunTime(ContainerInspectResponse container) =>

@@ -215,13 +215,21 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 // A program that handles SIGTERM may exit with 0, although its work is incomplete.
                 if (IsStandalone && end is not null && _container.WasInterrupted)
                 {
-                    throw new TaskExitException("the Docker Engine restarted, or the container was stopped externally");
+                    throw Interrupted();
                 }
 
                 bool outOfMemory =
                     end is not null
                     && !_container.IsStopped
                     && await OutOfMemory.WasKilledAsync(await services.Access.ConnectAsync(stop), end, stop);
+
+                // If the node was down at the time, the exit code is the only sign that the engine stopped the container.
+                bool wasUnobserved = !_hasStartedContainer && _container.WasFoundExited;
+                if (IsStandalone && wasUnobserved && !outOfMemory && ContainerExitStatus.HasStopSignalCode(end))
+                {
+                    throw Interrupted();
+                }
+
                 RecordExit(end);
                 ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
                 if (IsFromEarlierBoot(end!))
@@ -474,6 +482,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             throw TaskControllerException.Closed(_task.Id);
         }
     }
+
+    private static TaskExitException Interrupted() => new("the Docker Engine restarted, or the container was stopped externally");
 
     private TaskControllerException Fatal(string what) => new(string.Create(CultureInfo.InvariantCulture, $"task {_task.Id} {what}"));
 }

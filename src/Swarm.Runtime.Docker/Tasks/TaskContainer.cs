@@ -23,7 +23,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private static readonly TimeSpan MaxUnreadableTime = TimeSpan.FromMinutes(5);
     private readonly TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isStopped;
-    private volatile bool _wasInterrupted;
+    private volatile bool _wasKilled;
+    private volatile bool _exitedDuringOutage;
     private int? _outagesWhenAlive;
     private readonly Lock _lock = new();
     private volatile ContainerInspectResponse? _lastState;
@@ -55,7 +56,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     public bool HasExited => _lastState is { } state && ContainerExitStatus.HasExited(state);
 
     /// <summary>Gets whether something other than this node or the program itself stopped the container.</summary>
-    public bool WasInterrupted => _wasInterrupted && !_isStopped;
+    public bool WasInterrupted => _exitedDuringOutage || (_wasKilled && !_isStopped);
+
+    /// <summary>Gets whether the program had already exited when the container was first inspected.</summary>
+    public bool WasFoundExited { get; private set; }
 
     /// <summary>Finds the container.</summary>
     /// <returns>The container's state, or null if it does not exist or does not belong to this task.</returns>
@@ -149,7 +153,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             {
                 ContainerInspectResponse? now = await InspectAsync(Id!, stop);
                 unreadableSince = null;
-                _wasInterrupted |= watch.WasKilled;
+                _wasKilled |= watch.WasKilled;
                 if (isDone(now))
                 {
                     return now;
@@ -310,9 +314,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 if (found is null || (!HasExited && ContainerExitStatus.BelongsTo(found.Config?.Labels, task)))
                 {
                     _lastState = found;
+                    WasFoundExited |= HasExited && _outagesWhenAlive is null;
 
                     // Without live restore, an engine stops its containers when it restarts.
-                    _wasInterrupted |=
+                    _exitedDuringOutage |=
                         HasExited && _outagesWhenAlive < services.Events.Outages && services.Info?.LiveRestoreEnabled != true;
                     _outagesWhenAlive = outages;
                 }
