@@ -310,6 +310,17 @@ internal sealed class TaskManagerMachine
         TaskDecision decision = wasCanceled
             ? TaskStateMachine.Next(_status.State, Desired)
             : TaskStateMachine.After(_status.State, Desired, effectiveOutcome);
+
+        // An unconfirmed run can turn out to have exited before it was told to stop.
+        bool isUnconfirmedRun = _status.State == TaskState.Starting && MayHaveBeenUsed;
+        if (decision.State == TaskState.Shutdown && isUnconfirmedRun && exit is { Outcome: TaskExit.Types.Outcome.Exited })
+        {
+            decision =
+                exit.ExitCode == 0
+                    ? new TaskDecision(TaskState.Complete, "finished", "", TaskOperation.None)
+                    : new TaskDecision(TaskState.Failed, "failed", exit.Message, TaskOperation.None);
+        }
+
         if (decision.State == TaskState.Failed && exit is not null)
         {
             decision = decision with { Message = decision.Message + TaskExits.CreateTag(exit) };

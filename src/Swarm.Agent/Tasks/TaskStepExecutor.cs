@@ -273,12 +273,10 @@ internal sealed class TaskStepExecutor(
 
     private async Task StopAsync(Func<CancellationToken, Task> stop, CancellationToken cancellationToken)
     {
-        if (Supervisor is not null)
+        if (Supervisor is not { } supervisor || !await mailbox.RunAsync(() => supervisor.TryStopAsync(cancellationToken)))
         {
-            await mailbox.RunAsync(Supervisor.PrepareToStopAsync);
+            await stop(cancellationToken);
         }
-
-        await stop(cancellationToken);
     }
 
     // Calls executor code and returns any exception so that it affects only this task. Named calls count toward the executor's health.

@@ -130,6 +130,47 @@ public sealed class SandboxOnEngineTests
         });
 
     [Fact]
+    public Task EngineRestart_WhileTheNodeIsDown_IsReportedAsLost() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            SandboxBuilder program = lab.Shell("printf before; echo >>/shared/run; sleep 200");
+            using var detach = new CancellationTokenSource();
+            Task<RunResult> run = app.Client.RunAsync(program, new RunOptions { Id = "run" }, detach.Token);
+            await Eventually.TrueAsync(() => lab.CountMarks("run") > 0);
+            await detach.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run);
+
+            await app.StopAsync();
+            await engine.StopAsync();
+            await engine.RestartAsync();
+            await app.StartAsync();
+
+            RunResult result = await app.Client.RunAsync(program, new RunOptions { Id = "run" });
+            result.Expect(static r => r is { Outcome: RunOutcome.NodeLost, StandardOutput.Text: "before" });
+            Assert.Equal(1, lab.CountMarks("run"));
+        });
+
+    [Fact]
+    public Task StartIsNeverConfirmed_OnlyAnUnfinishedRunIsCanceled() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            await using var filter = new StartResponseFilter(engine);
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+
+            Task<RunResult> finished = RunScriptAsync("printf before");
+            Task<RunResult> unfinished = RunScriptAsync("trap 'exit 0' TERM; printf before; sleep 200 & wait");
+
+            (await finished).ExpectExit(0, "before");
+            (await unfinished).Expect(static r => r is { Outcome: RunOutcome.Canceled, StandardOutput.Text: "before" });
+            await lab.WaitForNoLeftoversAsync(app.Client);
+
+            Task<RunResult> RunScriptAsync(string script) => app.Client.RunAsync(lab.Shell(script).StartTimeout(TimeSpan.FromSeconds(20)));
+        });
+
+    [Fact]
     public Task GVisor_RunsCopiesExecutesAndConnects() =>
         RunAsync(static async lab =>
         {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
@@ -154,6 +155,38 @@ public sealed class RunRecoveryTests
 
         RunAssert.Slept(world.Await(run));
         Assert.Equal("before after"u8.ToArray(), streamed.ToArray());
+        Assert.Single(world.Started);
+    }
+
+    [Theory]
+    [InlineData(0, 20)]
+    [InlineData(3, 20)]
+    [InlineData(3, 500)]
+    public void StartIsNotConfirmedInTime_OnlyAnUnfinishedProgramIsCanceled(int exitCode, int runTime)
+    {
+        using var world = Create();
+        string program = world.Install(async process =>
+        {
+            process.Write("before");
+            await Task.Delay(Seconds(runTime), process.Time, process.Stopping);
+            return exitCode;
+        });
+        world.Worker.Engine.Latency = Seconds(0.5);
+        Task<RunResult> run = world.Begin(c => c.RunAsync(Box.Command(program).StartTimeout(Seconds(10))));
+        world.Until(() => world.Started.Count > 0);
+
+        // The engine stays unresponsive until the node has received the order to stop.
+        world.Crash(world.Worker);
+        world.Worker.Engine.Latency = Seconds(60);
+        world.PowerOnAll();
+        world.RunFor(5);
+        world.Until(() => world.State.All<ClusterTask>().Any(static task => task.DesiredState > TaskState.Complete));
+
+        RunResult result = world.Await(run);
+        bool hasFinished = runTime < 60;
+        RunAssert.Is(hasFinished ? RunOutcome.Exited : RunOutcome.Canceled, result, "before");
+        Assert.Equal(hasFinished ? exitCode : -1, result.ExitCode);
+        Assert.Equal(hasFinished ? "" : "it was stopped because its node did not confirm its start in time", result.Message);
         Assert.Single(world.Started);
     }
 

@@ -49,10 +49,13 @@ internal sealed class MainProgram(
     /// <summary>Gets the captured output, or null if the task is not a run.</summary>
     public ProgramOutput? Output { get; } = TaskSettings.GetMaxOutput(task) is null ? null : new ProgramOutput(scope, blobs, record);
 
-    /// <summary>Gets how the program finished, unless it was told to stop first.</summary>
+    /// <summary>Gets how the program finished, unless it was stopped.</summary>
     public TaskExit? Exit { get; private set; }
 
     public bool IsStopping { get; private set; }
+
+    /// <summary>Gets whether this is a run that may have started, although the executor never confirmed it.</summary>
+    public bool IsUnconfirmed => Output is not null && _mayHaveRun && _watchdog is null && Exit is null;
 
     private bool IsOver => Exit is not null || IsStopping || scope.IsStopped;
 
@@ -137,6 +140,30 @@ internal sealed class MainProgram(
         IsStopping = true;
         scope.Notify();
         return _watching;
+    }
+
+    /// <summary>
+    /// Kills an unconfirmed run. If it turns out to have exited on its own, sets <see cref="Exit"/> so that the result is not lost.
+    /// </summary>
+    public async Task StopUnconfirmedAsync(CancellationToken cancellationToken)
+    {
+        using CancellationTokenRegistration registration = scope.NotifyOn(cancellationToken);
+
+        // No grace period, because a program that handles SIGTERM would look like one that had finished its work.
+        if (await scope.CallAsync(controller!.TerminateAsync, () => cancellationToken.IsCancellationRequested) is { } error)
+        {
+            throw error;
+        }
+
+        if (_capturing.IsCompleted)
+        {
+            Capture(default);
+        }
+
+        // Treating the kill as graceful makes the watchdog trust an exit code only if the executor also reports a run time.
+        record.KillReason ??= Outcome.Canceled;
+        TaskExit? exit = await CreateWatchdog(isGraceful: true).RunAsync(() => cancellationToken.IsCancellationRequested);
+        Exit = exit is { Outcome: Outcome.Exited } ? exit : null;
     }
 
     /// <summary>Collects the remaining output, and completes the record. Returns false if the agent stopped first.</summary>
@@ -274,18 +301,21 @@ internal sealed class MainProgram(
 
     private void Watch()
     {
-        _watchdog = new ProgramWatchdog(scope, record, retryDelay)
+        _watchdog = CreateWatchdog(isGraceful: !TaskSettings.IsStandalone(task) || RuntimePlugins.NameOf(task) == RuntimePlugins.InProcess);
+        _watching = WatchAsync(_watchdog);
+        scope.Track(_watching);
+        scope.Notify();
+    }
+
+    private ProgramWatchdog CreateWatchdog(bool isGraceful) =>
+        new(scope, record, retryDelay)
         {
             Wait = controller!.WaitAsync,
             Kill = KillAsync,
             GetRunTime = GetRunTime,
             Save = Save,
-            IsGraceful = !TaskSettings.IsStandalone(task) || RuntimePlugins.NameOf(task) == RuntimePlugins.InProcess,
+            IsGraceful = isGraceful,
         };
-        _watching = WatchAsync(_watchdog);
-        scope.Track(_watching);
-        scope.Notify();
-    }
 
     private async Task WatchAsync(ProgramWatchdog watchdog)
     {

@@ -101,11 +101,19 @@ internal sealed class TaskSupervisor(
         }
     }
 
-    /// <summary>Call before stopping the task.</summary>
-    public Task PrepareToStopAsync()
+    /// <summary>Stops the task's commands, and the task itself if it is an unconfirmed run.</summary>
+    /// <returns>False if the caller still has to stop the task through its controller.</returns>
+    public async Task<bool> TryStopAsync(CancellationToken cancellationToken)
     {
         _commands!.KillAll(Outcome.Canceled);
-        return Program.StopWatchingAsync();
+        await Program.StopWatchingAsync();
+        if (!Program.IsUnconfirmed)
+        {
+            return false;
+        }
+
+        await Program.StopUnconfirmedAsync(cancellationToken);
+        return true;
     }
 
     /// <summary>Saves a status. Returns false if the agent stopped first.</summary>
