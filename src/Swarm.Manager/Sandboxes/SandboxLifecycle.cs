@@ -136,7 +136,9 @@ internal static class SandboxLifecycle
         {
             bool neverStarted = TaskExits.WasStoppedBeforeStart(task.Status);
             exit.Outcome = neverStarted ? Outcome.FailedToStart : Outcome.Canceled;
-            exit.Message = neverStarted ? record.StartFailure : "it was stopped because its node did not confirm its start in time";
+            exit.Message = neverStarted
+                ? record.StartFailure
+                : "it was stopped because its node did not confirm its start within the start timeout";
         }
         else if (exit.Outcome == Outcome.Canceled && node?.Spec?.Availability == NodeSpec.Types.Availability.Drain)
         {

@@ -186,7 +186,10 @@ public sealed class RunRecoveryTests
         bool hasFinished = runTime < 60;
         RunAssert.Is(hasFinished ? RunOutcome.Exited : RunOutcome.Canceled, result, "before");
         Assert.Equal(hasFinished ? exitCode : -1, result.ExitCode);
-        Assert.Equal(hasFinished ? "" : "it was stopped because its node did not confirm its start in time", result.Message);
+        Assert.Equal(
+            hasFinished ? "" : "it was stopped because its node did not confirm its start within the start timeout",
+            result.Message
+        );
         Assert.Single(world.Started);
     }
 
