@@ -13,6 +13,9 @@ internal static class ContainerExitStatus
     // The exit codes after SIGKILL and SIGTERM: 128 plus the signal number.
     internal const int Killed = 137;
     private const int Terminated = 143;
+
+    // What a restarting engine records for a container whose exit status it has lost.
+    private const int StatusLost = 255;
     private const int MaxProbeOutputLength = 200;
 
     /// <summary>Returns whether a container's labels identify it as belonging to the task.</summary>
@@ -31,9 +34,9 @@ internal static class ContainerExitStatus
     public static bool HasExited(ContainerInspectResponse container) =>
         WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
 
-    /// <summary>Returns whether the exit code is what <c>docker stop</c> leaves if the program does not handle SIGTERM.</summary>
-    public static bool HasStopSignalCode(ContainerInspectResponse? container) =>
-        container?.State is { ExitCode: Killed or Terminated, OOMKilled: false };
+    /// <summary>Returns whether the exit code is one that an engine shutdown or crash leaves behind.</summary>
+    public static bool HasEngineRestartCode(ContainerInspectResponse? container) =>
+        container?.State is { ExitCode: Killed or Terminated or StatusLost, OOMKilled: false };
 
     /// <summary>Gets how long an exited container ran, or null if unknown, such as after a power failure.</summary>
     public static TimeSpan? GetRunTime(ContainerInspectResponse container) =>

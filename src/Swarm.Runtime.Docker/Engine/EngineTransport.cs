@@ -39,7 +39,7 @@ internal static class EngineTransport
         DockerClientBuilder builder = new DockerClientBuilder().WithEndpoint(address.Http).WithTimeout(Timeout.InfiniteTimeSpan);
         builder = tls is null ? builder : builder.WithAuthProvider(EngineTls.Instance);
         builder = version is null ? builder : builder.WithApiVersion(version);
-        return builder.WithTransportOptions(LogDetailsHandlerFactory.Instance, transport).Build();
+        return builder.WithTransportOptions(EngineRequestHandlerFactory.Instance, transport).Build();
     }
 
     public static Socket TcpSocket()
@@ -122,36 +122,41 @@ internal static class EngineTransport
     }
 }
 
-/// <summary>
-/// Adds <c>details=1</c> to log requests, which the client library does not support. Each line then includes the labels and environment
-/// variables selected by the container's log options.
-/// </summary>
-internal sealed class LogDetailsHandlerFactory : IDockerHandlerFactory<NativeHttpTransportOptions>
+/// <summary>Adjusts requests in ways that the client library does not support.</summary>
+internal sealed class EngineRequestHandlerFactory : IDockerHandlerFactory<NativeHttpTransportOptions>
 {
-    public static LogDetailsHandlerFactory Instance { get; } = new();
+    public static EngineRequestHandlerFactory Instance { get; } = new();
 
     public ResolvedTransport CreateHandler(ResolvedClientOptions clientOptions, ILogger logger) =>
-        AddDetails(DockerHandlerFactory.Instance.CreateHandler(clientOptions, logger));
+        Wrap(DockerHandlerFactory.Instance.CreateHandler(clientOptions, logger));
 
     public ResolvedTransport CreateHandler(
         NativeHttpTransportOptions transportOptions,
         ResolvedClientOptions clientOptions,
         ILogger logger
-    ) => AddDetails(DockerHandlerFactory.Instance.CreateHandler(transportOptions, clientOptions, logger));
+    ) => Wrap(DockerHandlerFactory.Instance.CreateHandler(transportOptions, clientOptions, logger));
 
     public Task<WriteClosableStream> HijackStreamAsync(HttpContent content) => DockerHandlerFactory.Instance.HijackStreamAsync(content);
 
-    private static ResolvedTransport AddDetails(ResolvedTransport transport) =>
+    private static ResolvedTransport Wrap(ResolvedTransport transport) =>
         transport with
         {
-            Handler = new LogDetailsHandler { InnerHandler = transport.Handler },
+            Handler = new EngineRequestHandler { InnerHandler = transport.Handler },
         };
 
-    private sealed class LogDetailsHandler : DelegatingHandler
+    private sealed class EngineRequestHandler : DelegatingHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            // Requests without timestamps want the raw output, so leave them alone.
+            // .NET resends a request without content if the connection closes before the response. The engine may have acted on it
+            // already, and a second start request would run a finished program again.
+            if (request.Method == HttpMethod.Post)
+            {
+                request.Content ??= new ByteArrayContent([]);
+            }
+
+            // Details are the labels and environment variables that the container's log options select. Requests without timestamps want
+            // the raw output, so leave them alone.
             if (
                 request.RequestUri is { } uri
                 && uri.AbsolutePath.EndsWith("/logs", StringComparison.Ordinal)

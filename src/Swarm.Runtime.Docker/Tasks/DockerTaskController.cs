@@ -223,9 +223,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     && !_container.IsStopped
                     && await OutOfMemory.WasKilledAsync(await services.Access.ConnectAsync(stop), end, stop);
 
-                // If the node was down at the time, the exit code is the only sign that the engine stopped the container.
-                bool wasUnobserved = !_hasStartedContainer && _container.WasFoundExited;
-                if (IsStandalone && wasUnobserved && !outOfMemory && ContainerExitStatus.HasStopSignalCode(end))
+                // If no one was watching, the exit code is the only sign that the engine stopped the container or lost track of it.
+                if (IsStandalone && _container.ExitedUnobserved && !outOfMemory && ContainerExitStatus.HasEngineRestartCode(end))
                 {
                     throw Interrupted();
                 }

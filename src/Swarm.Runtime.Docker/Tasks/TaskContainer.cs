@@ -26,6 +26,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private volatile bool _wasKilled;
     private volatile bool _exitedDuringOutage;
     private int? _outagesWhenAlive;
+    private int? _outagesWhenStarted;
     private readonly Lock _lock = new();
     private volatile ContainerInspectResponse? _lastState;
 
@@ -58,8 +59,8 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether something other than this node or the program itself stopped the container.</summary>
     public bool WasInterrupted => _exitedDuringOutage || (_wasKilled && !_isStopped);
 
-    /// <summary>Gets whether the program had already exited when the container was first inspected.</summary>
-    public bool WasFoundExited { get; private set; }
+    /// <summary>Gets whether the program may have exited while this node was down or could not reach the engine.</summary>
+    public bool ExitedUnobserved { get; private set; }
 
     /// <summary>Finds the container.</summary>
     /// <returns>The container's state, or null if it does not exist or does not belong to this task.</returns>
@@ -212,6 +213,11 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         try
         {
             await (attachment?.ConnectAsync() ?? Task.CompletedTask);
+            lock (_lock)
+            {
+                _outagesWhenStarted = services.Events.Outages;
+            }
+
             await services.Access.CallAsync<bool>((client, token) => client.Containers.StartContainerAsync(Id!, null, token), stop);
         }
         catch (SwarmException)
@@ -314,7 +320,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 if (found is null || (!HasExited && ContainerExitStatus.BelongsTo(found.Config?.Labels, task)))
                 {
                     _lastState = found;
-                    WasFoundExited |= HasExited && _outagesWhenAlive is null;
+                    ExitedUnobserved = HasExited && (_outagesWhenAlive ?? _outagesWhenStarted) != services.Events.Outages;
 
                     // Without live restore, an engine stops its containers when it restarts.
                     _exitedDuringOutage |=
