@@ -57,8 +57,10 @@ build() {
 
   mkdir -p bin
   for name in "${samples[@]}"; do
-    printf '#!/bin/sh\nexec "%s/artifacts/bin/%s/release/%s" "$@"\n' "$root" "$name" "$name" >"bin/$name"
-    chmod +x "bin/$name"
+    # Replace the launcher atomically, because another demo may be running it.
+    printf '#!/bin/sh\nexec "%s/artifacts/bin/%s/release/%s" "$@"\n' "$root" "$name" "$name" >"bin/$name.$$"
+    chmod +x "bin/$name.$$"
+    mv "bin/$name.$$" "bin/$name"
   done
 }
 

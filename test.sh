@@ -53,10 +53,11 @@ for argument in "$@"; do
 done
 quick=false
 [ $((${#levels[@]} + ${#names[@]})) -gt 0 ] || $net11 || quick=true
-passed=0 failed=0 skipped=0 logs=()
+passed=0 failed=0 skipped=0 logs=() phases='' phase_start=0
 declare -A running=() started=()
 
 finish() {
+  [ -z "$phases" ] || echo "Time: ${phases}total $SECONDS s"
   echo "$passed passed, $failed failed, $skipped skipped"
   [ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]
   exit
@@ -65,6 +66,12 @@ finish() {
 fail() {
   echo "Error: $*"
   failed=$((failed + 1))
+}
+
+# end_phase NAME: records the time since the previous phase ended.
+end_phase() {
+  phases+="$1 $((SECONDS - phase_start)) s, "
+  phase_start=$SECONDS
 }
 
 counted() { echo $((passed + failed + skipped)); }
@@ -152,7 +159,7 @@ run_on_net11() {
 projects_for() {
   local folder kind
   kind=$(kind_of "$1")
-  for folder in tests/Swarm.{Hosting,Jobs,Manager,Testing}.Tests tests/*.Tests; do
+  for folder in tests/Swarm.{Hosting,Jobs,Manager,Testing,EndToEnd,Docker,DashboardPage,Install,Kernel}.Tests tests/*.Tests; do
     if [ -z "$1" ]; then
       # Projects that default to the long suite have next to no fast tests.
       ! $quick || ! grep -qsF 'assembly: Level(TestLevel.Long)' "$folder/AssemblyAttributes.cs" || continue
@@ -196,8 +203,10 @@ run_levels() {
     start "Fast-$project${filter:+-$1}" "artifacts/bin/$project/release/$project" "${filter[@]}"
   done
   wait_for_tests
+  end_phase "fast suite"
   if $net11; then
     for project in "${projects[@]}"; do run_on_net11 "$project" "${filter[@]}"; done
+    end_phase ".NET 11"
   fi
 
   # Smoke and long tests start many short-lived .NET programs, which these settings make cheaper.
@@ -210,8 +219,12 @@ run_levels() {
       if [ "$project" = Swarm.Kernel.Tests ] && [ "$(id -u)" = 0 ] && command -v linux.uml >/dev/null; then
         program=(eng/checks/kernel-tests.sh --no-build)
       fi
-      run "$level-$project${filter:+-$1}" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
+      start "$level-$project${filter:+-$1}" "${program[@]}" --filter-trait "Level=$level" --parallel none "${filter[@]}"
+      # Smoke tests assert only on final state, so projects run side by side. Some long tests measure time, and need the whole machine.
+      [ "$level" = Smoke ] || wait_for_tests
     done
+    wait_for_tests
+    end_phase "${level,,} suite"
     [ -n "$1" ] || [ "$(counted)" -gt "$before" ] || fail "the $level suite has no tests."
   done
   # Without root, Swarm.Wine.Tests has already skipped its tests and reported why.
@@ -235,10 +248,12 @@ fi
 if [ "$(id -u)" = 0 ]; then
   for level in "${levels[@]}"; do "need_for_${level,,}_tests"; done
 fi
+end_phase setup
 if ! need_dotnet || ! build; then
   fail "the build failed."
   finish
 fi
+end_phase build
 
 if $net11 && ! need_net11; then
   fail "failed to download .NET 11."
