@@ -10,7 +10,7 @@ public sealed class ReconcilerSimulationTests
     private static readonly string[] Names = ["a", "b", "c", "d", "e", "f"];
 
     [Fact]
-    public void Reconciler_UnderLeaderKillsAndPartitions_KeepsItsGuarantees() => TestSeeds.Of(fast: 4, all: 100).ForEach(Simulate);
+    public void Reconciler_UnderLeaderKillsAndPartitions_KeepsItsGuarantees() => TestSeeds.Of(fast: 2, all: 100).ForEach(Simulate);
 
     private static void Simulate(ulong seed)
     {

@@ -20,7 +20,7 @@ public sealed class RestoreTests : IDisposable
     private readonly ClaimWorld _old = new();
     private readonly ClaimWorld _new = new(seed: 2);
 
-    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 4, all: 100)];
+    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 2, all: 100)];
 
     public void Dispose()
     {

@@ -14,7 +14,7 @@ public sealed class RaftNodeHistoryTests
     [InlineData(false)]
     [InlineData(true)]
     public void RandomHistories_NothingAcknowledgedIsLost_NothingRejectedHappens_ReadsAreLinearisable(bool onDisk) =>
-        TestSeeds.Of(fast: 10, all: 60).ForEach(seed => new History((int)seed, onDisk).Run());
+        TestSeeds.Of(fast: 5, all: 60).ForEach(seed => new History((int)seed, onDisk).Run());
 
     private sealed class History
     {

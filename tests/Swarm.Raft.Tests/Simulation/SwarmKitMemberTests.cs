@@ -48,7 +48,7 @@ public sealed class SwarmKitMemberTests(ITestOutputHelper output)
     public void RandomHistories_AllComeToTheSameMembersAndStates(int members, int swarmKit)
     {
         var reports = new List<RaftSimulationReport>();
-        foreach (ulong seed in TestSeeds.Of(fast: 10, all: 30, failedBefore: 1491268201))
+        foreach (ulong seed in TestSeeds.Of(fast: 5, all: 30, failedBefore: 1491268201))
         {
             try
             {

@@ -6,7 +6,7 @@ public sealed class LeaseSimulationTests
 {
     private static readonly TimeSpan AllowedStopTime = LeaseTimes.Default.EndAfter - LeaseTimes.Default.StopAfter;
 
-    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 4, all: 40)];
+    public static TheoryData<ulong> Seeds => [.. TestSeeds.Of(fast: 2, all: 40)];
 
     [Fact]
     public void HealthyCluster_AllWorkRunsSoon()

@@ -88,7 +88,7 @@ public sealed class ManagerReadTests
     {
         long writes = 0,
             reads = 0;
-        ulong[] seeds = TestSeeds.Of(fast: 10, all: 40);
+        ulong[] seeds = TestSeeds.Of(fast: 5, all: 40);
         seeds.ForEach(seed =>
         {
             var history = new ReadHistory(seed);
