@@ -2,7 +2,8 @@
 # Starts a private Docker Engine with its own data, socket, containerd, cgroups, processes, mounts and network, all of which are removed on
 # exit. If the script is killed, the next run removes the leftover files. The swarm-test:latest image is preloaded. Requires root.
 # If test.sh has downloaded a current engine to artifacts/tools/docker, the script runs that one, with the containerd image store.
-# Otherwise, or with SWARM_ENGINE=installed, it runs the engine installed on this machine.
+# Otherwise, or with SWARM_ENGINE=installed, it runs the engine installed on this machine. The engine's firewall rules are on, as in a
+# default installation, and apply only to its own network.
 #
 #   eng/labs/engine.sh [--name NAME]   starts the engine, prints its DOCKER_HOST, and runs until you press Ctrl-C
 #   --live-restore                containers continue to run while the engine is stopped
@@ -76,10 +77,11 @@ launch() { # DRIVER: starts the engine and waits until it responds
     fi
   fi
   # Each container launches four short-lived Go programs. Collecting garbage less often cuts their run time by a fifth.
-  GOGC=800 dockerd --data-root "$root/data" --exec-root "$root/exec" --pidfile "$root/docker.pid" --host "unix://$root/docker.sock" \
+  # If the engine found firewalld on D-Bus, it would add its rules to this machine's firewall instead of its own network's.
+  GOGC=800 DBUS_SYSTEM_BUS_ADDRESS=unix:path=/dev/null \
+    dockerd --data-root "$root/data" --exec-root "$root/exec" --pidfile "$root/docker.pid" --host "unix://$root/docker.sock" \
     --config-file "$root/daemon.json" --storage-driver "$1" --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "/$cgroup" \
-    --iptables=false --ip6tables=false --ip-masq=false --bip 10.213.0.1/16 --shutdown-timeout 5 \
-    "${options[@]}" </dev/null >>"$root/dockerd.log" 2>&1 &
+    --bip 10.213.0.1/16 --shutdown-timeout 5 "${options[@]}" </dev/null >>"$root/dockerd.log" 2>&1 &
   engine=$!
   until ping_engine; do
     kill -0 "$engine" 2>/dev/null || { engine=; return 1; }

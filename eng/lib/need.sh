@@ -62,7 +62,7 @@ need_engine() {
   local missing=() code
   command -v dockerd >/dev/null 2>&1 && command -v containerd >/dev/null 2>&1 && command -v runc >/dev/null 2>&1 || missing+=(docker.io)
   [ -x /bin/busybox ] || missing+=(busybox-static)
-  need curl curl util-linux unshare util-linux nsenter iproute2 ip procps pgrep || return 1
+  need curl curl util-linux unshare util-linux nsenter iproute2 ip iptables iptables procps pgrep || return 1
   [ ${#missing[@]} -eq 0 ] && return 0
   if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null 2>&1; then
     echo "Error: these packages are missing: ${missing[*]}. Run as root: apt-get install --no-install-recommends ${missing[*]}" >&2
@@ -260,7 +260,7 @@ need_for_smoke_tests() {
 # need_for_long_tests: installs the long suite's additional prerequisites.
 need_for_long_tests() {
   need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
-  need python3 /usr/bin/python3 gcc gcc vde-switch vde_switch vde-wirefilter wirefilter
+  need python3 /usr/bin/python3 gcc gcc vde-switch vde_switch vde-wirefilter wirefilter ufw ufw
   [ -e /usr/include/stdio.h ] || need libc6-dev /usr/include/stdio.h
   need_server prometheus
   need_python_client
