@@ -9,7 +9,7 @@ public sealed record IptablesChain(string Table, string Name, IReadOnlyList<stri
 {
     /// <summary>
     /// Gets the built-in chain, such as <c>PREROUTING</c>, that jumps to this chain ahead of its other rules. The default is empty, meaning
-    /// no jump.
+    /// no jump. In the filter table, a jump from <c>FORWARD</c> goes behind the operator's rules in <c>DOCKER-USER</c> instead.
     /// </summary>
     public string JumpFrom { get; init; } = "";
 
@@ -21,6 +21,15 @@ public sealed record IptablesChain(string Table, string Name, IReadOnlyList<stri
 
     /// <summary>Whether the jump is appended to the built-in chain rather than prepended.</summary>
     internal bool IsLast { get; init; }
+
+    /// <summary>Whether the jump stays behind rules that were inserted ahead of it, rather than moving back to the top.</summary>
+    internal bool KeepsPosition
+    {
+        get => field || FollowsDockerUser;
+        init;
+    }
+
+    internal bool FollowsDockerUser => Table == "filter" && JumpFrom == "FORWARD" && !IsLast;
 
     internal string Jump => Match.Length > 0 ? $"{JumpFrom} {Match} -j {Name}" : $"{JumpFrom} -j {Name}";
 }

@@ -31,23 +31,28 @@ public sealed class IptablesClient
         _tool = $"{(isIPv6 ? "ip6tables" : "iptables")}-{(backend == IptablesBackend.Legacy ? "legacy" : "nft")}";
     }
 
-    /// <summary>Detects which backend a network namespace uses by picking the one with more rules. Ties go to the system default.</summary>
+    /// <summary>
+    /// Detects which backend a network namespace uses: the one with a <c>DOCKER-USER</c> chain, or else the one with more rules. Ties go to
+    /// the system default.
+    /// </summary>
     /// <returns>The backend, or null if neither is available.</returns>
     public static IptablesBackend? Detect(NetworkNamespace ns)
     {
         ArgumentNullException.ThrowIfNull(ns);
-        int? legacy = Count(ns, "iptables-legacy-save");
-        int? nft = Count(ns, "iptables-nft-save");
-        return (legacy, nft) switch
+        string[]? legacy = TryRead(ns, "iptables-legacy-save");
+        string[]? nft = TryRead(ns, "iptables-nft-save");
+        if (legacy is null)
         {
-            (null, null) => null,
-            (null, _) => IptablesBackend.Nft,
-            (_, null) => IptablesBackend.Legacy,
-            _ when legacy == nft => FirewallTool.Run(ns, "iptables", ["--version"]).Contains("legacy", StringComparison.Ordinal)
-                ? IptablesBackend.Legacy
-                : IptablesBackend.Nft,
-            _ => legacy > nft ? IptablesBackend.Legacy : IptablesBackend.Nft,
-        };
+            return nft is null ? null : IptablesBackend.Nft;
+        }
+
+        int order = nft is null ? 1 : Rank(legacy).CompareTo(Rank(nft));
+        bool isLegacy =
+            order == 0 ? FirewallTool.Run(ns, "iptables", ["--version"]).Contains("legacy", StringComparison.Ordinal) : order > 0;
+        return isLegacy ? IptablesBackend.Legacy : IptablesBackend.Nft;
+
+        static (bool, int) Rank(string[] lines) =>
+            (new DockerUserChain(lines).Exists, lines.Count(static l => l.StartsWith("-A", StringComparison.Ordinal)));
     }
 
     /// <summary>Replaces all chains with this prefix, and the jumps to them.</summary>
@@ -87,7 +92,21 @@ public sealed class IptablesClient
     /// <returns>The number of tables updated. Each table is updated atomically.</returns>
     internal int Replace(IReadOnlyList<IptablesChain> chains)
     {
-        string script = CreateScript(chains, Read());
+        List<(string Table, string Line)> present = Read();
+        string script = CreateScript(chains, present);
+        int tables = Restore(script);
+
+        // Our jump should now be behind the engine's. If so, this removes the calls that guarded the move.
+        if (script.Contains(DockerUserChain.Call, StringComparison.Ordinal) && FindDockerUser(present).JumpIndex >= 0)
+        {
+            tables += Restore(CreateScript(chains, Read()));
+        }
+
+        return tables;
+    }
+
+    private int Restore(string script)
+    {
         if (script.Length > 0)
         {
             FirewallTool.Run(_namespace, _tool + "-restore", ["--noflush", "--wait"], script);
@@ -102,6 +121,7 @@ public sealed class IptablesClient
     internal string CreateScript(IReadOnlyList<IptablesChain> chains, IReadOnlyList<(string Table, string Line)> present)
     {
         var script = new StringBuilder();
+        DockerUserChain dockerUser = FindDockerUser(present);
         IEnumerable<string> tables = chains.Select(static c => c.Table).Concat(present.Where(IsOwn).Select(static p => p.Table));
         foreach (string table in tables.Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal))
         {
@@ -122,12 +142,20 @@ public sealed class IptablesClient
                 script.Append(CultureInfo.InvariantCulture, $":{name} - [0:0]\n");
             }
 
-            string[] jumps = [.. desired.Where(static w => w.JumpFrom.Length > 0 && !w.IsLast).Select(static w => w.Jump)];
-            string[] lastJumps = [.. desired.Where(static w => w.JumpFrom.Length > 0 && w.IsLast).Select(static w => w.Jump)];
+            IptablesChain[] hooked = [.. desired.Where(static w => w.JumpFrom.Length > 0)];
+            IptablesChain[] kept = [.. hooked.Where(static w => w.KeepsPosition)];
+            string[] jumps = [.. hooked.Where(static w => !w.KeepsPosition && !w.IsLast).Select(static w => w.Jump)];
+            string[] lastJumps = [.. hooked.Where(static w => w.IsLast).Select(static w => w.Jump)];
             string[] allJumps = [.. lines.Where(IsJumpFromElsewhere).Select(static l => l[3..])];
-            string[] existingJumps = [.. allJumps.Where(j => !lastJumps.Contains(j))];
+            string[] existingJumps = [.. allJumps.Where(j => !lastJumps.Contains(j) && kept.All(w => w.Jump != j))];
 
-            // Each jump must appear exactly once, at the top of its built-in chain. Leave the jumps alone if they already do.
+            // These come first, because they refer to rules by position.
+            foreach (IptablesChain chain in kept)
+            {
+                script.Append(PlaceJump(lines, chain, after: chain.FollowsDockerUser ? dockerUser.JumpIndex : -1));
+            }
+
+            // Each other jump must appear exactly once, at the top of its built-in chain. Leave the jumps alone if they already do.
             bool areInPlace =
                 existingJumps.SequenceEqual(jumps) && jumps.All(j => AreFirst(lines, j[..j.IndexOf(' ', StringComparison.Ordinal)], jumps));
             foreach (string jump in areInPlace ? [] : existingJumps)
@@ -148,7 +176,7 @@ public sealed class IptablesClient
 
             foreach (IptablesChain chain in desired)
             {
-                foreach (string rule in chain.Rules)
+                foreach (string rule in chain.FollowsDockerUser ? dockerUser.Guard(chain) : chain.Rules)
                 {
                     script.Append(CultureInfo.InvariantCulture, $"-A {chain.Name} {rule}\n");
                 }
@@ -165,13 +193,29 @@ public sealed class IptablesClient
         return script.ToString();
     }
 
-    private static int? Count(NetworkNamespace ns, string program)
+    // Leaves a jump alone if it appears once, anywhere behind the rule with the zero-based index "after".
+    private static string PlaceJump(string[] lines, IptablesChain chain, int after)
+    {
+        string[] rules = [.. lines.Where(l => l.StartsWith($"-A {chain.JumpFrom} ", StringComparison.Ordinal))];
+        int copies = rules.Count(r => r == "-A " + chain.Jump);
+        if (copies == 1 && Array.IndexOf(rules, "-A " + chain.Jump) > after)
+        {
+            return "";
+        }
+
+        // Positions start at 1. Each deletion removes the first copy, so the last one remains.
+        string insert = string.Create(CultureInfo.InvariantCulture, $"-I {chain.JumpFrom} {after + 2}{chain.Jump[chain.JumpFrom.Length..]}\n");
+        return insert + string.Concat(Enumerable.Repeat($"-D {chain.Jump}\n", copies));
+    }
+
+    private static DockerUserChain FindDockerUser(IEnumerable<(string Table, string Line)> present) =>
+        new([.. present.Where(static p => p.Table == "filter").Select(static p => p.Line)]);
+
+    private static string[]? TryRead(NetworkNamespace ns, string program)
     {
         try
         {
-            return FirewallTool.TryRun(ns, program, [], "", out string text, out _)
-                ? text.Split('\n').Count(static l => l.StartsWith("-A", StringComparison.Ordinal))
-                : null;
+            return FirewallTool.TryRun(ns, program, [], "", out string text, out _) ? text.Split('\n') : null;
         }
         catch (FirewallException)
         {
@@ -219,14 +263,16 @@ public sealed class IptablesClient
         || item.Line.StartsWith("-A " + _prefix, StringComparison.Ordinal)
         || IsJumpFromElsewhere(item.Line);
 
-    private string FormatOwn(List<(string Table, string Line)> present) =>
-        string.Join(
-            '\n',
-            present
-                .Where(IsOwn)
-                .OrderBy(static p => p.Table, StringComparer.Ordinal)
-                .Select(static p => $"{p.Table} {(p.Line[0] == ':' ? p.Line.Split(' ')[0] : p.Line)}")
-        );
+    // Calls to DOCKER-USER depend on other programs' rules, so the state only says when they are wrong.
+    private string FormatOwn(List<(string Table, string Line)> present)
+    {
+        IEnumerable<string> lines = present
+            .Where(p => IsOwn(p) && !p.Line.EndsWith(DockerUserChain.Call, StringComparison.Ordinal))
+            .OrderBy(static p => p.Table, StringComparer.Ordinal)
+            .Select(static p => $"{p.Table} {(p.Line[0] == ':' ? p.Line.Split(' ')[0] : p.Line)}");
+        bool isInOrder = FindDockerUser(present).RunsOnceBefore(_prefix);
+        return string.Join('\n', isInOrder ? lines : lines.Append("filter # DOCKER-USER is skipped or runs twice"));
+    }
 
     private List<(string Table, string Line)> Read()
     {

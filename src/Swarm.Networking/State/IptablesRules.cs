@@ -31,7 +31,14 @@ internal static class IptablesRules
             string[] rules = [.. entry.Rules.Where(r => r.Hook == hook).SelectMany(Write)];
             if (rules.Length > 0)
             {
-                chains.Add(new IptablesChain(table, prefix + name, rules) { JumpFrom = from, IsLast = hook == PacketHook.ForwardLast });
+                chains.Add(
+                    new IptablesChain(table, prefix + name, rules)
+                    {
+                        JumpFrom = from,
+                        IsLast = hook == PacketHook.ForwardLast,
+                        KeepsPosition = table == "nat" && hook != PacketHook.TranslateLocalFirst,
+                    }
+                );
             }
         }
 

@@ -26,7 +26,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
 {
     public const string Back = "back";
     public const string Web = "web";
-    private const int PublishedPort = 30080;
+    public const int PublishedPort = 30080;
 
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-networks-").FullName;
     private readonly string _manager = $"127.0.0.1:{ProcessCluster.FreePort()}";
@@ -161,7 +161,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
             Containers(node).ExecuteAsync(container, "timeout", "5", "wget", "-q", "-O", "-", $"http://{Web}/")
         );
 
-    private static string AddressOf(int node) => $"10.99.0.{node + 1}";
+    public static string AddressOf(int node) => $"10.99.0.{node + 1}";
 
     private async Task UntilBothRespondAsync(string what, Func<Task<string>> request)
     {

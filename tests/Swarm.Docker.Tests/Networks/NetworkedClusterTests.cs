@@ -23,6 +23,24 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task PublishedPort_ClientRejectedInDockerUser_IsRefused()
+    {
+        const int CouldNotConnect = 7;
+        string url = $"http://{NetworkedCluster.AddressOf(0)}:{NetworkedCluster.PublishedPort}/";
+        string[] rule = $"DOCKER-USER -s {NetworkedCluster.AddressOf(1)} -p tcp --dport {NetworkedCluster.PublishedPort} -j REJECT".Split(' ');
+        async Task<int> RequestAsync() => (await cluster.Engine(1).InNetworkAsync(Cancel, "curl", "-sf", "--max-time", "5", url)).ExitCode;
+        await Eventually.TrueAsync("the port answers the other machine", async () => await RequestAsync() == 0);
+
+        await cluster.Engine(0).InNetworkAsync(Cancel, ["iptables", "-I", .. rule]);
+        int blocked = await RequestAsync();
+        await cluster.Engine(0).InNetworkAsync(Cancel, ["iptables", "-D", .. rule]);
+
+        Assert.Equal(CouldNotConnect, blocked);
+        await Eventually.TrueAsync("the port answers again", async () => await RequestAsync() == 0);
+    }
+
+    [Fact]
     public async Task Run_ManyContainersOnTwoNodesAtOnce_HaveDifferentAddresses()
     {
         await UntilAttachableAsync();
