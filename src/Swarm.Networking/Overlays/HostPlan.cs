@@ -125,8 +125,24 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
             Source = range,
             IsOutNegated = true,
         };
-        yield return new PacketRule(PacketHook.Forward, new PacketAction.AcceptForwarded()) { In = link };
-        yield return new PacketRule(PacketHook.Forward, new PacketAction.AcceptForwarded()) { Out = link };
+
+        var accept = new PacketRule(PacketHook.Forward, new PacketAction.AcceptForwarded());
+        yield return accept with
+        {
+            In = link,
+        };
+        yield return accept with
+        {
+            Out = link,
+            IsTranslated = true,
+        };
+
+        // A neighbor could route packets straight to the uplink, avoiding any rule that names the host's address.
+        yield return new PacketRule(PacketHook.Forward, new PacketAction.Drop()) { Out = link, IsNew = true };
+        yield return accept with
+        {
+            Out = link,
+        };
     }
 
     /// <summary>Gets a network's four-address uplink subnet, along with the addresses of its host end and its sandbox end.</summary>
