@@ -67,6 +67,11 @@ internal static partial class SwarmdCommand
         ""
     );
 
+    private static readonly Option<string> Uplinks = Text(
+        "--uplinks",
+        "Unused private IPv4 range for the links between this machine and its overlay networks",
+        "172.29.240.0/20"
+    );
     private static readonly Option<string> DataPathAddr = Text(
         "--data-path-addr",
         "Address or network interface to use for task-to-task traffic. Default: the address used to reach the managers",
@@ -170,6 +175,7 @@ internal static partial class SwarmdCommand
             ProcessUser,
             Networks,
             DataPathAddr,
+            Uplinks,
             DockerGossip,
             VolumePlugins,
             GenericResources,
@@ -522,9 +528,15 @@ internal static partial class SwarmdCommand
         builder.UseNetworks(networks =>
         {
             networks.StateDirectory = Path.Combine(stateDirectory, "networks");
+            networks.Uplinks = CheckUplinks(parsed.GetValue(Uplinks)!);
             networks.HasDockerPlugin = executors.Contains(RuntimePlugins.Docker);
             networks.DockerGossip.IsEnabled = parsed.GetValue(DockerGossip);
         });
+
+    private static string CheckUplinks(string text) =>
+        IPNetwork.TryParse(text, out IPNetwork range) && range.BaseAddress.GetAddressBytes().Length == 4 && range.PrefixLength <= 24
+            ? text
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"--uplinks '{text}' must be an IPv4 range of size /24 or larger");
 
     private static bool HasNetworks(string text) =>
         text switch

@@ -31,8 +31,9 @@ public sealed class NodeNetworksOptions
     /// The address range for links between the host and its overlay networks, each of which uses four addresses. It must be an otherwise
     /// unused IPv4 network with a prefix length of 24 or less. Nodes on the same machine need different ranges.
     /// </summary>
-    /// <value>The default is 169.254.192.0/20.</value>
-    public string Uplinks { get; set; } = "169.254.192.0/20";
+    /// <remarks>Use a private (RFC 1918) range, because common firewall rules recognize container traffic by those addresses.</remarks>
+    /// <value>The default is 172.29.240.0/20.</value>
+    public string Uplinks { get; set; } = "172.29.240.0/20";
 
     /// <summary>The upstream DNS servers for names outside a task's networks, each as <c>IP:PORT</c>.</summary>
     /// <value>The default is null, which uses the servers in the host's <c>/etc/resolv.conf</c>.</value>
@@ -95,7 +96,7 @@ public sealed class NodeNetworksOptions
                 && uplinks.BaseAddress.AddressFamily == AddressFamily.InterNetwork
                 && uplinks.PrefixLength <= 24,
             nameof(Uplinks),
-            "must be an IPv4 network with at least 256 addresses, for example 169.254.192.0/20"
+            "must be an IPv4 network with at least 256 addresses, for example 172.29.240.0/20"
         );
         Require(
             DnsServers?.All(static text => IPEndPoint.TryParse(text, out IPEndPoint? server) && server.Port > 0) != false,

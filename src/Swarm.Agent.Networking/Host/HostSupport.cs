@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
 
@@ -49,6 +50,15 @@ internal sealed class HostSupport : IDisposable
             return Missing(Explain(e, Environment.IsPrivilegedProcess));
         }
 
+        using var links = new LinkClient();
+        if (FindOverlap(uplinks, links.GetLinks(), links.GetAddresses()) is { } overlap)
+        {
+            return Missing(
+                $"the uplink range {uplinks} overlaps the network of interface {overlap}. Choose an unused private range with "
+                    + "'swarmd --uplinks' or, in your own application, NodeNetworksOptions.Uplinks."
+            );
+        }
+
         // Hold our owner name so that no other node removes our networks while we run, even if it holds the range.
         Socket own = CreateName();
         _ = TryAcquireLock(own, owner);
@@ -73,6 +83,31 @@ internal sealed class HostSupport : IDisposable
             range.Dispose();
             return Missing(e.Message.ReplaceLineEndings(" "), own);
         }
+    }
+
+    /// <summary>Finds an interface on whose network the uplinks could hide other machines.</summary>
+    /// <returns>The interface name, or null if there is none.</returns>
+    internal static string? FindOverlap(IPNetwork uplinks, IReadOnlyList<Link> links, IReadOnlyList<LinkAddress> addresses)
+    {
+        foreach (LinkAddress address in addresses.Where(static a => a.Address.AddressFamily == AddressFamily.InterNetwork))
+        {
+            bool isInside = uplinks.Contains(address.Address);
+            bool overlaps = isInside || new IPNetwork(address.Address, address.PrefixLength).Contains(uplinks.BaseAddress);
+            if (!overlaps || links.FirstOrDefault(l => l.Index == address.Link) is not { } link)
+            {
+                continue;
+            }
+
+            // Docker fills a bridge's subnet from the bottom, and a bridge has at most 1,023 ports, so it never reaches the default range.
+            bool isDockerBridge = link.Name == "docker0" || link.Name.StartsWith("br-", StringComparison.Ordinal);
+            bool isUplink = link.Kind == "veth" && address.PrefixLength == 30;
+            if (!isUplink && (isInside || !isDockerBridge))
+            {
+                return link.Name;
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Creates a socket for <see cref="TryAcquireLock"/> in the calling thread's network namespace.</summary>

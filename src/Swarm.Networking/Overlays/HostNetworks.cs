@@ -37,7 +37,8 @@ public sealed record HostNetworks(IPAddress Address, IReadOnlyList<OverlayNetwor
 
     /// <summary>
     /// Gets the address range for links between the host and its networks, each of which takes four addresses. It must be an otherwise
-    /// unused IPv4 range of size /24 or larger, and cannot be shared between owners on a host. The default is 169.254.192.0/20.
+    /// unused IPv4 range of size /24 or larger, and cannot be shared between owners on a host. The default is 172.29.240.0/20.
     /// </summary>
-    public IPNetwork Uplinks { get; init; } = IPNetwork.Parse("169.254.192.0/20");
+    /// <remarks>Use a private (RFC 1918) range, because common firewall rules recognize container traffic by those addresses.</remarks>
+    public IPNetwork Uplinks { get; init; } = IPNetwork.Parse("172.29.240.0/20");
 }

@@ -35,7 +35,7 @@ internal static class HostNetworksValidator
 
         if (desired.Uplinks.BaseAddress.AddressFamily != AddressFamily.InterNetwork || desired.Uplinks.PrefixLength > 24)
         {
-            yield return $"Uplinks {desired.Uplinks}: use an IPv4 network with at least 256 addresses, for example 169.254.192.0/20.";
+            yield return $"Uplinks {desired.Uplinks}: use an IPv4 network with at least 256 addresses, for example 172.29.240.0/20.";
         }
 
         foreach (string duplicate in FindDuplicates(desired.Networks, static n => $"{n.Id}"))

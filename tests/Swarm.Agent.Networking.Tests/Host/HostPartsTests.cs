@@ -182,6 +182,30 @@ public sealed class HostPartsTests
         Assert.DoesNotContain('\n', text);
     }
 
+    [Theory]
+    [InlineData("eth0", "", "172.29.0.5", 16, true)]
+    [InlineData("eth0", "veth", "172.29.250.5", 24, true)]
+    [InlineData("br-0123abcd", "bridge", "172.29.240.1", 24, true)]
+    [InlineData("br-0123abcd", "bridge", "172.29.0.1", 16, false)]
+    [InlineData("eth0", "", "172.29.0.5", 24, false)]
+    [InlineData("n0123abc-1000", "veth", "172.29.240.1", 30, false)]
+    public void FindOverlap_EachInterface_IsReportedIfUplinksCouldHideItsNeighbors(
+        string name,
+        string kind,
+        string address,
+        int prefixLength,
+        bool isReported
+    )
+    {
+        string? found = HostSupport.FindOverlap(
+            IPNetwork.Parse("172.29.240.0/20"),
+            [new Link(1, name, kind, IsUp: true, Mtu: 1500, Address: null, Master: 0)],
+            [new LinkAddress(1, IPAddress.Parse(address), prefixLength)]
+        );
+
+        Assert.Equal(isReported ? name : null, found);
+    }
+
     [Fact]
     public void FindOwners_OnlyUplinksOfOtherNodes_AreFound()
     {
