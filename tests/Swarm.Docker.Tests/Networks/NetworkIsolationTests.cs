@@ -66,13 +66,14 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
         string address = await _lab.GetAddressesAsync(box);
         string bridge = await _lab.ShellAsync("ip -6 -br address | grep ^eg | grep -o 'fe80[^/]*'") + "%eth0";
         Assert.Equal("", await _lab.ProbeAsync(box, bridge));
-        Assert.Equal("", await _lab.ProbeAsync("control", address));
 
-        await _lab.ShellAsync("for t in iptables ip6tables; do $t -I FORWARD -j ACCEPT; done");
+        // The isolation must not depend on the engine's rules.
+        await _lab.ShellAsync("for t in iptables ip6tables; do $t -I FORWARD -j ACCEPT; $t -t raw -F; done");
+        Assert.Equal("", await _lab.ProbeAsync("control", address));
         Assert.Equal(Internet, await _lab.ProbeAsync(box, $"{Internet} {OtherNode}"));
 
         // The same connections succeed without the rules.
-        await _lab.ShellAsync("for t in iptables ip6tables; do $t -F; $t -t mangle -F; done");
+        await _lab.ShellAsync("for t in iptables ip6tables; do $t -P FORWARD ACCEPT; $t -F; $t -t mangle -F; done");
         Assert.Equal(bridge, await _lab.ProbeAsync(box, bridge));
         Assert.Equal(address, await _lab.ProbeAsync("control", address));
 
