@@ -9,6 +9,7 @@ public sealed class InstalledEngineTests
     [Theory]
     [InlineData(typeof(TaskOnEngineTests))]
     [InlineData(typeof(Networks.NetworkedClusterTests))]
+    [InlineData(typeof(Networks.OperatorFirewallTests))]
     [InlineData(typeof(StreamsOnEngineTests))]
     [InlineData(typeof(ImageLayersTests))]
     public async Task Tests_Pass(Type tests)

@@ -118,6 +118,24 @@ internal sealed class IsolationLab : IAsyncDisposable
         return result.Output.Trim();
     }
 
+    /// <summary>Enables ufw on the host with its default configuration, and more rules at the end of <c>after.rules</c>.</summary>
+    public async Task EnableUfwAsync(string afterRules)
+    {
+        await ShellAsync($"mkdir -p {_home}/ufw/applications.d; cp /usr/share/ufw/ufw.conf /usr/share/ufw/iptables/*.rules {_home}/ufw");
+        await File.AppendAllTextAsync($"{_home}/ufw/after.rules", afterRules + "\n", Cancel);
+        await UfwAsync("--force enable");
+    }
+
+    /// <summary>Runs ufw on the host, without touching this machine's configuration.</summary>
+    public Task UfwAsync(string arguments) =>
+        ShellAsync($"unshare --mount sh -ec 'mount --bind {_home}/ufw /etc/ufw; mount -t tmpfs tmpfs /run; ufw {arguments}'");
+
+    public async Task RestartEngineAsync()
+    {
+        await _engine.StopAsync(Cancel);
+        await _engine.RestartAsync(Cancel);
+    }
+
     public Task<string> ProbeAsync(string container, string addresses) => ShellAsync($"docker exec {container} sh -c '{Probe(addresses)}'");
 
     public Task<string> GetAddressesAsync(string container) =>
