@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
+using Swarm.Runtime.Docker;
 using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Sandboxes;
@@ -15,6 +16,9 @@ internal sealed class EmbeddedApplication(string home, PrivateEngine engine) : L
     private IHost? _host;
 
     public PrivateEngine Engine => engine;
+
+    /// <summary>Gets the callback that changes the executor's options.</summary>
+    public Action<DockerExecutorOptions>? Configure { get; init; }
 
     public override SwarmClient Client => _host!.Services.GetRequiredService<SwarmClient>();
 
@@ -32,6 +36,7 @@ internal sealed class EmbeddedApplication(string home, PrivateEngine engine) : L
             {
                 docker.Endpoint = engine.Endpoint;
                 docker.AllowedRuntimes.Add("runsc");
+                Configure?.Invoke(docker);
             });
         _host = builder.Build();
         return _host.StartAsync();

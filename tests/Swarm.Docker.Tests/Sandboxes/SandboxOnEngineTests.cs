@@ -157,8 +157,12 @@ public sealed class SandboxOnEngineTests
         RunAsync(static async lab =>
         {
             PrivateEngine engine = await lab.StartEngineAsync();
-            await using var filter = new StartResponseFilter(engine);
-            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            await using var proxy = new FaultyProxy(lab.PathOf("proxy.sock"), engine.Endpoint);
+            _ = proxy.Inject("POST /containers/{id}/start", ProxyFault.Hang, count: int.MaxValue);
+            EmbeddedApplication app = lab.Add(
+                new EmbeddedApplication(lab.PathOf("app"), engine) { Configure = docker => docker.Endpoint = proxy.Endpoint }
+            );
+            await app.StartAsync();
 
             Task<RunResult> finished = RunScriptAsync("printf before");
             Task<RunResult> unfinished = RunScriptAsync("trap 'exit 0' TERM; printf before; sleep 200 & wait");
