@@ -11,6 +11,13 @@ public sealed class FakeImageTests
     private static readonly SandboxBuilder App = Sandbox.Image("docker.io/library/app:latest");
 
     [Fact]
+    public void Limit_ThatWouldMeanNoLimit_IsRejected()
+    {
+        Assert.Throws<ArgumentOutOfRangeException>(() => App.Limit(cpus: 0));
+        Assert.Throws<Core.SwarmException>(() => App.Limit(cpus: double.NaN));
+    }
+
+    [Fact]
     public async Task Timeout_FollowsTheFakeClock()
     {
         var started = new TaskCompletionSource<FakeProcess>(TaskCreationOptions.RunContinuationsAsynchronously);

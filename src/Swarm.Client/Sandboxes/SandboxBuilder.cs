@@ -147,7 +147,7 @@ public sealed class SandboxBuilder
     }
 
     /// <summary>Sets resource limits. The memory is also reserved, unless <see cref="ServiceBuilder.Reserve"/> says otherwise.</summary>
-    /// <param name="cpus">The number of CPUs, such as 0.5. Default: a fair share of the node.</param>
+    /// <param name="cpus">The number of CPUs, such as 0.5, and at least 0.001. Default: a fair share of the node.</param>
     /// <param name="memory">The memory, such as <c>256m</c>. Default: 512 MiB for a container, and no limit for a process.</param>
     /// <param name="pids">The number of processes and threads in a container. Default: 256.</param>
     /// <returns>A new builder.</returns>
@@ -155,6 +155,7 @@ public sealed class SandboxBuilder
     public SandboxBuilder Limit(double? cpus = null, string? memory = null, int? pids = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(pids ?? 1, nameof(pids));
+        ArgumentOutOfRangeException.ThrowIfZero(cpus ?? 1, nameof(cpus));
         SandboxBuilder next = Configure(task => task.Limit(cpus, memory));
         if (memory is not null && IsContainer && next._template.Task.Resources.Limits.MemoryBytes == 0)
         {

@@ -10,6 +10,20 @@ namespace Swarm.Core.Tests;
 
 public sealed class ServiceBuilderTests
 {
+    [Theory]
+    [InlineData(double.NaN)]
+    [InlineData(double.PositiveInfinity)]
+    [InlineData(1e10)]
+    [InlineData(1e-10)]
+    [InlineData(-1e-10)]
+    public void Cpus_ThatWouldMeanNoLimit_AreRejected(double cpus)
+    {
+        ServiceBuilder builder = ServiceBuilder.ReplicatedBatchJob("job");
+
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => builder.Limit(cpus)).Code);
+        Assert.Equal(SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => builder.Reserve(cpus)).Code);
+    }
+
     [Fact]
     public void Scaling_NullThrowsAtOnce_AndInvalidValuesThrowInBuild()
     {

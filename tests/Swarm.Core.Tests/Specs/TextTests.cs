@@ -34,6 +34,10 @@ public sealed class TextTests
     [InlineData("-1")]
     [InlineData("12x")]
     [InlineData("9999999p")]
+    [InlineData("0.5")]
+    [InlineData("0.0000000001g")]
+    [InlineData("0.000000000000000000000000000000001p")]
+    [InlineData("NaN")]
     public void Bytes_NoSize_IsRejected(string text) => Assert.Throws<SwarmException>(() => SpecParser.ParseBytes(text));
 
     [Theory]
@@ -45,6 +49,8 @@ public sealed class TextTests
     [InlineData("x")]
     [InlineData("-1")]
     [InlineData("0.0000000001")]
+    [InlineData("0.000000000000000000000000000000001")]
+    [InlineData("NaN")]
     public void NanoCpus_NoNumber_IsRejected(string text) => Assert.Throws<SwarmException>(() => SpecParser.ParseCpus(text));
 
     [Theory]

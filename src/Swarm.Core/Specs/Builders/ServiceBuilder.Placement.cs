@@ -63,10 +63,10 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Reserves resources for each task. Tasks are placed only on nodes with enough unreserved capacity.</summary>
-    /// <param name="cpus">The number of CPUs, such as 0.5, or null to keep the current value. The minimum is 0.001.</param>
+    /// <param name="cpus">The number of CPUs, such as 0.5, from 0.001 to below a million. 0 clears the value, and null keeps it.</param>
     /// <param name="memory">A size such as <c>512m</c> or <c>1g</c>, or null to keep the current value. The minimum is 4 MiB.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the memory size is invalid.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the number of CPUs or the memory size is invalid.</exception>
     public ServiceBuilder Reserve(double? cpus = null, string? memory = null)
     {
         SetResources((TaskSpec.Resources ??= new ResourceRequirements()).Reservations ??= new Resources(), cpus, memory);
@@ -95,10 +95,10 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Sets CPU and memory limits for each task.</summary>
-    /// <param name="cpus">The number of CPUs, such as 0.5, or null to keep the current value. The minimum is 0.001.</param>
+    /// <param name="cpus">The number of CPUs, such as 0.5, from 0.001 to below a million. 0 clears the value, and null keeps it.</param>
     /// <param name="memory">A size such as <c>512m</c> or <c>1g</c>, or null to keep the current value. The minimum is 4 MiB.</param>
     /// <returns>This builder.</returns>
-    /// <exception cref="SwarmException">InvalidArgument: the memory size is invalid.</exception>
+    /// <exception cref="SwarmException">InvalidArgument: the number of CPUs or the memory size is invalid.</exception>
     public ServiceBuilder Limit(double? cpus = null, string? memory = null)
     {
         SetResources((TaskSpec.Resources ??= new ResourceRequirements()).Limits ??= new Resources(), cpus, memory);
@@ -186,6 +186,15 @@ public sealed partial class ServiceBuilder
 
     private static void SetResources(Resources resources, double? cpus, string? memory)
     {
+        // Zero means no limit, so NaN and tiny values must not be converted to it.
+        if (cpus is not (null or 0 or (>= 0.001 and < 1_000_000)))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                FormattableString.Invariant($"{cpus} is not a valid number of CPUs: use at least 0.001 and less than 1000000, such as 0.5")
+            );
+        }
+
         resources.NanoCpus = cpus is { } number ? (long)Math.Round(number * 1e9) : resources.NanoCpus;
         resources.MemoryBytes = memory is not null ? SpecParser.ParseBytes(memory) : resources.MemoryBytes;
     }

@@ -46,7 +46,9 @@ public static partial class SpecParser
             out decimal number
         );
         TextRules.Bytes.Require(ok && power >= 0 && number <= long.MaxValue / scale);
-        return (long)(number * scale);
+        long bytes = (long)(number * scale);
+        TextRules.Bytes.Require(!WasRoundedToZero(text, bytes));
+        return bytes;
     }
 
     /// <summary>Parses a CPU count below one million, such as <c>0.5</c>, into billionths of a CPU.</summary>
@@ -56,7 +58,7 @@ public static partial class SpecParser
         bool ok = decimal.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal cpus);
         TextRules.Cpus.Require(ok && cpus < 1_000_000);
         decimal nanos = cpus * 1_000_000_000m;
-        TextRules.CpuDigits.Require(nanos == decimal.Truncate(nanos));
+        TextRules.CpuDigits.Require(nanos == decimal.Truncate(nanos) && !WasRoundedToZero(text, (long)nanos));
         return (long)nanos;
     }
 
@@ -213,4 +215,7 @@ public static partial class SpecParser
     /// </summary>
     public static string? FindSimilar(string name, IEnumerable<string> known, int maxDistance) =>
         known.Where(k => EditDistance.Between(name, k) <= maxDistance).MinBy(k => EditDistance.Between(name, k));
+
+    // A limit of zero is no limit at all, so only a written zero may produce it.
+    private static bool WasRoundedToZero(string text, long value) => value == 0 && text.AsSpan().ContainsAnyInRange('1', '9');
 }
