@@ -77,6 +77,14 @@ internal static partial class GroupLog
     )]
     public static partial void RunningAlone(ILogger logger, ulong member, string group);
 
+    [LoggerMessage(
+        EventId = 819,
+        Level = LogLevel.Warning,
+        Message = "Member {Member} of the Raft group {Group} has no certificate, so anyone who can reach its port can read and modify "
+            + "the replicated state. To require mutual TLS, set the certificates in RaftGroupOptions.Tls"
+    )]
+    public static partial void Unauthenticated(ILogger logger, ulong member, string group);
+
     [LoggerMessage(EventId = 809, Level = LogLevel.Critical, Message = "{Problem}")]
     public static partial void MajorityLost(ILogger logger, string problem);
 

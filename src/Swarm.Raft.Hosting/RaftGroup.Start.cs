@@ -88,6 +88,10 @@ public partial class RaftGroup
         {
             GroupLog.RunningAlone(_logger, Id, Name);
         }
+        else if (Options.Tls.EffectiveCertificate is null)
+        {
+            GroupLog.Unauthenticated(_logger, Id, Name);
+        }
 
         _started.TrySetResult(_node);
     }

@@ -52,7 +52,7 @@ public sealed class RaftGroupOptions
     /// </summary>
     public string? Listen { get; set; }
 
-    /// <summary>Gets the certificates for mutual TLS (mTLS) between members. TLS is disabled by default.</summary>
+    /// <summary>Gets the certificates for mutual TLS (mTLS) between members. They are required beyond loopback.</summary>
     public RaftTlsOptions Tls { get; } = new();
 
     /// <summary>
@@ -129,6 +129,7 @@ public sealed class RaftGroupOptions
             Address = Members.GetValueOrDefault(Id),
             Certificate = Tls.EffectiveCertificate,
             CaCertificate = Tls.EffectiveCaCertificate,
+            AllowUnauthenticated = Tls.AllowUnauthenticated,
         };
 
     internal static void Check(List<string> errors, bool fine, string name, string rule)

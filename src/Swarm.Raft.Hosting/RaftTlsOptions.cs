@@ -13,8 +13,8 @@ public sealed class RaftTlsOptions
     private X509Certificate2? _loadedCaCertificate;
 
     /// <summary>
-    /// Gets or sets this member's certificate, including its private key. The default is null. Without a certificate, TLS is disabled and
-    /// anyone who can reach the port can read and modify the replicated state.
+    /// Gets or sets this member's certificate, including its private key. The default is null. Without a certificate, TLS is disabled, and
+    /// the member can listen only on a loopback address unless <see cref="AllowUnauthenticated"/> is set.
     /// </summary>
     public X509Certificate2? Certificate { get; set; }
 
@@ -44,6 +44,12 @@ public sealed class RaftTlsOptions
     /// default is null.
     /// </summary>
     public string? CaCertificatePath { get; set; }
+
+    /// <summary>
+    /// Gets or sets whether this member may listen beyond loopback without a certificate. Anyone who can reach the port can then read and
+    /// modify the replicated state. The default is false.
+    /// </summary>
+    public bool AllowUnauthenticated { get; set; }
 
     internal X509Certificate2? EffectiveCertificate => Certificate ?? _loadedCertificate;
 

@@ -62,6 +62,7 @@ internal sealed class KeyValueGroup : IAsyncDisposable
             _network is null ? $"--urls=http://{HttpAddress(id)}" : $"--urls=http://unix:{UnixSocket(HttpPort(id))}",
             $"--Raft:Id={id}",
             $"--Raft:Directory={Data(id)}",
+            $"--Raft:Tls:AllowUnauthenticated={_network is not null}",
             "--Raft:Node:SnapshotEntries=50",
             "--Raft:Node:KeepEntries=5",
             .. Enumerable.Range(1, peers).Select(peer => $"--Raft:Members:{peer}={RaftAddress(peer)}"),

@@ -31,6 +31,36 @@ public sealed class RaftGroupOptionsTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("192.0.2.1:7001", null, false)]
+    [InlineData("member-1:7001", null, false)]
+    [InlineData("127.0.0.1:7001", "0.0.0.0:7001", false)]
+    [InlineData("127.0.0.1:7001", "[::]:7001", false)]
+    [InlineData("127.0.0.1:7001", null, true)]
+    [InlineData("[::1]:7001", null, true)]
+    [InlineData("localhost:7001", null, true)]
+    public void Options_WithoutTls_NeedLoopbackOrAnOptOut(string address, string? listen, bool isAllowed)
+    {
+        var options = new RaftGroupOptions
+        {
+            Directory = _home,
+            Members = new() { [1] = address },
+            Listen = listen,
+        };
+        Assert.Equal(isAllowed ? 0 : 1, options.FindErrors().Count);
+
+        options.Tls.AllowUnauthenticated = true;
+        Assert.Empty(options.FindErrors());
+    }
+
+    [Fact]
+    public async Task Member_WithoutTls_LogsAWarning()
+    {
+        await using CounterHosts hosts = await CounterHosts.StartAsync([1]);
+
+        await Eventually.TrueAsync(() => hosts.Problems.Any(static p => p.Contains("RaftGroupOptions.Tls", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void AddRaftGroup_WithoutOptions_GivesEachGroupItsOwnDirectory()
     {

@@ -28,8 +28,8 @@ public sealed record TcpRaftTransportOptions
     public string? Address { get; init; }
 
     /// <summary>
-    /// Gets this member's certificate, including its private key. If null (the default), TLS is disabled and anyone who can connect to
-    /// <see cref="Listen"/> can read and modify the replicated state.
+    /// Gets this member's certificate, including its private key. If null (the default), TLS is disabled, and <see cref="Listen"/> must
+    /// be a loopback address unless <see cref="AllowUnauthenticated"/> is set.
     /// </summary>
     public X509Certificate2? Certificate { get; init; }
 
@@ -38,6 +38,12 @@ public sealed record TcpRaftTransportOptions
     /// certificate from this CA can connect as any member, so use a dedicated CA for each group.
     /// </summary>
     public X509Certificate2? CaCertificate { get; init; }
+
+    /// <summary>
+    /// Gets whether this member may listen beyond loopback without a <see cref="Certificate"/>. Anyone who can connect can then read and
+    /// modify the replicated state. The default is false.
+    /// </summary>
+    public bool AllowUnauthenticated { get; init; }
 
     /// <summary>
     /// Gets the maximum message size in bytes, from 2 MiB to 1 GiB. The default is 64 MiB. It must match on all members, and entries must
@@ -91,6 +97,12 @@ public sealed record TcpRaftTransportOptions
         );
         Check(Certificate is null == CaCertificate is null, nameof(CaCertificate), "and Certificate must be set together");
         Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must include a private key");
+        Check(
+            Certificate is not null || AllowUnauthenticated || Listen is null || IsLoopback(Listen),
+            nameof(Certificate),
+            $"is required to listen on {Listen}, because anyone who can connect could read and modify the replicated state. Set it and "
+                + $"{nameof(CaCertificate)}, use a loopback address, or set {nameof(AllowUnauthenticated)} if you trust the network"
+        );
         Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be between 2 MiB and 1 GiB");
         Check(
             Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10),
@@ -106,6 +118,15 @@ public sealed record TcpRaftTransportOptions
 
     /// <summary>Gets the address advertised to other members, or null if this member does not listen.</summary>
     internal string? AdvertisedAddress => Address ?? Listen;
+
+    // Any other name can resolve to a public address later.
+    private static bool IsLoopback(string address) =>
+        MemberAddress.Parse(address) switch
+        {
+            IPEndPoint ip => IPAddress.IsLoopback(ip.Address),
+            DnsEndPoint name => name.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase),
+            _ => false,
+        };
 
     private static void CheckAddress(string? address, string name)
     {

@@ -66,6 +66,7 @@ public sealed class ListenAddressTests
             Group = "names",
             Id = 1,
             Listen = $"member.test:{_port}",
+            AllowUnauthenticated = true,
             OnProblem = _problems.Enqueue,
             Resolve = _ => _record?.Split(',').Select(IPAddress.Parse).ToArray() ?? throw new SocketException((int)SocketError.TryAgain),
         };

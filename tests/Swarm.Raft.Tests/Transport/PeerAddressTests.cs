@@ -17,7 +17,12 @@ public sealed class PeerAddressTests
         var next = new IPEndPoint(IPAddress.Parse(OperatingSystem.IsMacOS() ? "::1" : "127.0.0.2"), TestPorts.Take());
         string name = $"peer.test:{next.Port}";
         TcpRaftTransportOptions own = TcpMember.Options(1) with { Resolve = _ => [_record] };
-        TcpRaftTransportOptions peer = TcpMember.Options(2) with { Listen = name, Resolve = _ => [next.Address] };
+        TcpRaftTransportOptions peer = TcpMember.Options(2) with
+        {
+            Listen = name,
+            AllowUnauthenticated = true,
+            Resolve = _ => [next.Address],
+        };
         using var old = new TcpListener(_record, next.Port);
         old.Start();
         await using TcpMember member = TcpMember.StartOne(own, own, peer);
