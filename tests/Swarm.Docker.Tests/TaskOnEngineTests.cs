@@ -44,6 +44,42 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
         Assert.Empty(await on.ContainersAsync());
     }
 
+    [Theory]
+    [InlineData("json-file", false)]
+    [InlineData("json-file", true)]
+    [InlineData("local", false)]
+    [InlineData("local", true)]
+    public async Task Logs_LongLinesThatAreNotAscii_ContainNoTimestamps(string driver, bool hasTerminal)
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        const string Program = """
+            yes € | head -n 12000 | tr -d '\n'; echo
+            head -c 20000 /dev/zero | tr '\0' '\377'; echo
+            head -c 16384 /dev/zero | tr '\0' x; echo
+            echo end
+            """;
+        ClusterTask specified = EngineUnderTest.TaskOf("task1", c =>
+        {
+            c.Command.Add(["sh", "-c", Program]);
+            c.Tty = hasTerminal;
+        });
+        specified.Spec.LogDriver = new Api.Driver { Name = driver };
+        ITaskController task = await on.RunAsync(specified);
+        await task.WaitAsync(Cancel);
+
+        var log = new List<byte>();
+        await foreach (TaskLogLine line in ((ITaskLogSource)task).ReadLogsAsync(new LogSubscriptionOptions(), Cancel))
+        {
+            log.AddRange(line.Data.Span);
+            log.AddRange(line.IsPartial ? [] : "\n"u8);
+        }
+
+        // The json-file driver corrupts the two characters that span a chunk boundary.
+        string[] lines = Encoding.UTF8.GetString([.. log]).Replace("\r", "", StringComparison.Ordinal).Split('\n');
+        Assert.Equal(new string('\u20ac', driver == "local" ? 12000 : 11998), lines[0].Replace("\uFFFD", "", StringComparison.Ordinal));
+        Assert.Equal([new string('\uFFFD', 20000), new string('x', 16384), "end", ""], lines[1..]);
+    }
+
     [Fact]
     [Level(TestLevel.Smoke)]
     public async Task Task_AllThatIsSpecified_IsSeenInside()

@@ -14,6 +14,9 @@ internal static class ContainerLog
 {
     private const int BufferBytes = 16 * 1024;
 
+    /// <summary>Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.</summary>
+    public static bool MayOmitLineBreaks(EngineSession session) => session.Version < new System.Version(1, 42);
+
     /// <summary>Reads the lines logged after <paramref name="after"/> until the engine closes the stream.</summary>
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(
         EngineAccess access,
@@ -37,8 +40,8 @@ internal static class ContainerLog
             Tail = after is null && LogSelection.Tail(options) is { } last ? last.ToString(CultureInfo.InvariantCulture) : "all",
         };
         using MultiplexedStream stream = await session.Client.Containers.GetContainerLogsAsync(containerId, desired, cancellationToken);
-        var output = new LineSplitter(LogStream.Stdout, maxLineBytes);
-        var errors = new LineSplitter(LogStream.Stderr, maxLineBytes);
+        var output = new LineSplitter(LogStream.Stdout, maxLineBytes, MayOmitLineBreaks(session));
+        var errors = new LineSplitter(LogStream.Stderr, maxLineBytes, MayOmitLineBreaks(session));
         byte[] buffer = new byte[BufferBytes];
         while (true)
         {

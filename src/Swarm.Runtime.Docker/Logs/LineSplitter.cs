@@ -12,9 +12,16 @@ namespace Swarm.Runtime.Docker.Logs;
 /// Splits one output stream into lines. The engine prefixes each line with a timestamp and log driver details, each followed by a space.
 /// Long lines arrive in 16 KiB chunks, whose repeated prefixes are stripped. Buffers at most one maximum-length line.
 /// </summary>
-internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
+/// <remarks>
+/// Counting bytes does not find the end of a chunk. The json-file driver replaces each invalid byte with a three-byte U+FFFD, including the
+/// halves of a character that spans two chunks. So chunks are recognized by their prefix, which repeats that of the line.
+/// </remarks>
+/// <param name="stream">The stream that the bytes come from.</param>
+/// <param name="maxLineBytes">The length at which a line is cut into fragments.</param>
+/// <param name="mayOmitLineBreaks">Whether the next line can follow a line's last chunk without a line break.</param>
+internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayOmitLineBreaks = false)
 {
-    /// <summary>The number of bytes after which the engine starts a new timestamped chunk.</summary>
+    /// <summary>The number of bytes of output after which the engine starts a new timestamped chunk.</summary>
     public const int ChunkBytes = 16 * 1024;
 
     private const int MinTimeBytes = 20;
@@ -24,12 +31,16 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     private readonly List<byte> _line = [];
     private readonly List<byte> _stamp = [];
     private readonly List<byte> _details = [];
+
+    // The current line's timestamp and details as the engine sent them, or nothing if it has none.
+    private readonly List<byte> _prefix = [];
+    private int _stampLength;
     private DateTimeOffset _time;
     private IReadOnlyList<LogAttr>? _lineDetails;
     private bool _isStamp = true;
     private bool _isDetails;
     private bool _isWithin;
-    private int _chunkBytes;
+    private long _chunkBytes;
 
     /// <summary>Adds bytes and returns the lines that are now complete.</summary>
     public List<TaskLogLine> AddBytes(ReadOnlyMemory<byte> bytes)
@@ -62,7 +73,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
         AddTimestampAsText(lines);
         if (_line.Count > 0)
         {
-            lines.Add(Cut(_line.Count, isPartial: true));
+            Flush(lines, isPartial: true);
         }
 
         return lines;
@@ -71,14 +82,15 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     // Returns false if the byte is part of the message.
     private bool AddTimestampByte(byte b, List<TaskLogLine> lines)
     {
-        if (b == (byte)' ' && TryTime(out DateTimeOffset time))
+        if (b == (byte)' ' && TryTime(CollectionsMarshal.AsSpan(_stamp), out DateTimeOffset time))
         {
-            // A line takes its timestamp from its first chunk.
-            _time = _isWithin ? _time : time;
+            _time = time;
+            _stampLength = _stamp.Count;
+            _prefix.AddRange(_stamp);
+            _prefix.Add(b);
             _stamp.Clear();
             _isStamp = false;
             _isDetails = true;
-            _chunkBytes = 0;
             return true;
         }
 
@@ -106,8 +118,9 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
             return true;
         }
 
-        // A line takes its details from its first chunk.
-        _lineDetails = _isWithin ? _lineDetails : ParseDetails(Encoding.ASCII.GetString([.. _details]));
+        _lineDetails = ParseDetails(Encoding.ASCII.GetString([.. _details]));
+        _prefix.AddRange(_details);
+        _prefix.Add(b);
         _details.Clear();
         _isDetails = false;
         return b == (byte)' ';
@@ -136,7 +149,6 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     private void AddTimestampAsText(List<TaskLogLine> lines)
     {
         _isStamp = false;
-        _chunkBytes = 0;
         foreach (byte b in _stamp)
         {
             Add(b, lines);
@@ -148,24 +160,80 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     private void Add(byte b, List<TaskLogLine> lines)
     {
         _line.Add(b);
-        if (_line.Count > maxLineBytes)
+        _chunkBytes++;
+        if (b == (byte)' ' && _prefix.Count > 0)
         {
-            lines.Add(Cut(LogSelection.FragmentLength(CollectionsMarshal.AsSpan(_line), maxLineBytes), isPartial: true));
+            RemovePrefix(lines);
         }
 
-        if (++_chunkBytes == ChunkBytes)
+        // Hold back the bytes that may turn out to be a prefix.
+        if (_line.Count > maxLineBytes + _prefix.Count)
         {
-            _isStamp = true;
-            _isWithin = true;
+            lines.Add(CutFragment());
+        }
+    }
+
+    // Removes the last bytes of the line if they are the prefix of another chunk or line.
+    private void RemovePrefix(List<TaskLogLine> lines)
+    {
+        long offset = _chunkBytes - _prefix.Count;
+        if (offset < (_isWithin ? 0 : ChunkBytes))
+        {
+            return;
+        }
+
+        Span<byte> prefix = CollectionsMarshal.AsSpan(_prefix);
+        ReadOnlySpan<byte> found = CollectionsMarshal.AsSpan(_line)[^prefix.Length..];
+        if (!found.EndsWith(prefix[_stampLength..]) || !TryTime(found[.._stampLength], out DateTimeOffset time))
+        {
+            return;
+        }
+
+        // Drivers such as journald give each chunk a new timestamp, but never change its length. A timestamp that the program printed is
+        // almost always older than the engine's.
+        int order = found.SequenceCompareTo(prefix);
+        bool isChunk = (offset >= ChunkBytes && order == 0) || (offset == ChunkBytes && order > 0);
+        bool isLine = mayOmitLineBreaks && offset < ChunkBytes && order > 0;
+        if (!isChunk && !isLine)
+        {
+            return;
+        }
+
+        if (isLine)
+        {
+            found.CopyTo(prefix);
+        }
+
+        _line.RemoveRange(_line.Count - prefix.Length, prefix.Length);
+        _chunkBytes = 0;
+        _isWithin = isChunk;
+        if (isLine)
+        {
+            Flush(lines, isPartial: false);
+            _time = time;
         }
     }
 
     private void EndLine(List<TaskLogLine> lines)
     {
-        lines.Add(Cut(_line.Count, isPartial: false));
+        Flush(lines, isPartial: false);
+        _prefix.Clear();
+        _chunkBytes = 0;
         _isStamp = true;
         _isWithin = false;
     }
+
+    private void Flush(List<TaskLogLine> lines, bool isPartial)
+    {
+        while (_line.Count > maxLineBytes)
+        {
+            lines.Add(CutFragment());
+        }
+
+        lines.Add(Cut(_line.Count, isPartial));
+    }
+
+    private TaskLogLine CutFragment() => Cut(LogSelection.FragmentLength(CollectionsMarshal.AsSpan(_line), maxLineBytes), isPartial: true);
 
     // Terminal output uses \r\n line endings. Keep the \r, as "docker logs" does.
     private TaskLogLine Cut(int length, bool isPartial)
@@ -176,15 +244,15 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes)
     }
 
     // The engine uses nine decimal places, but .NET supports seven. Truncate, because rounding up could make a later read skip the line.
-    private bool TryTime(out DateTimeOffset time)
+    private static bool TryTime(ReadOnlySpan<byte> stamp, out DateTimeOffset time)
     {
         time = default;
-        if (_stamp.Count < MinTimeBytes || _stamp[10] != (byte)'T')
+        if (stamp.Length < MinTimeBytes || stamp[10] != (byte)'T')
         {
             return false;
         }
 
-        string text = Encoding.ASCII.GetString([.. _stamp]);
+        string text = Encoding.ASCII.GetString(stamp);
         const int secondsEnd = 19;
         const int maxDigits = 7;
         int digits = 0;

@@ -8,7 +8,6 @@ using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Docker.Logs;
-using Version = System.Version;
 
 namespace Swarm.Runtime.Docker;
 
@@ -217,8 +216,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                 throw new TaskControllerException("the output cannot be replayed: the engine has rotated its log");
             }
 
-            // Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.
-            if (session.Version < new Version(1, 42) && HasLongLine(chunk, lineLengths))
+            if (ContainerLog.MayOmitLineBreaks(session) && HasLongLine(chunk, lineLengths))
             {
                 throw new TaskControllerException("the output cannot be replayed: lines of 16 KiB or more require Docker 23 or later");
             }

@@ -72,6 +72,43 @@ public class LineSplitterTests
         );
     }
 
+    // The json-file driver replaces invalid bytes in each chunk separately, and the local driver keeps them.
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public void Take_AnyBytesAtChunkBoundaries_AddsAndRemovesNothing(bool isJsonFile, bool omitsLineBreak)
+    {
+        string[] texts = ["x", " ", "2", "\r", "\u20ac", "\U0001F600", "\uFFFD", "2026-01-02T03:04:05.000000000Z  "];
+        byte[][] pieces = [.. texts.Select(Encoding.UTF8.GetBytes), [0xFF], [0xE2, 0x82], [0]];
+        int[] maxLengths = [100, Chunk, 1 << 20];
+        Gen.Select(Gen.Int[0, pieces.Length - 1].Array[1, 6], Gen.Int[1, 2], Gen.Int[0, 40], Gen.Int[0, 2].Select(i => maxLengths[i]))
+            .Seeded()
+            .Sample(
+                (pattern, chunks, extra, max) =>
+                {
+                    byte[] unit = [.. pattern.SelectMany(i => pieces[i])];
+                    byte[] line = [.. Enumerable.Range(0, (chunks * Chunk) + extra).Select(i => unit[i % unit.Length])];
+                    List<byte[]> stored = [.. line.Chunk(Chunk), .. extra == 0 ? new byte[][] { [] } : []];
+                    stored = isJsonFile ? stored.ConvertAll(static part => Encoding.UTF8.GetBytes(Encoding.UTF8.GetString(part))) : stored;
+                    byte[] sent =
+                    [
+                        .. stored.SelectMany(static part => Encoding.ASCII.GetBytes(T1).Concat(part)),
+                        .. Encoding.ASCII.GetBytes($"{(omitsLineBreak ? "" : "\n")}{T2}next\n"),
+                    ];
+
+                    List<TaskLogLine> lines = new LineSplitter(LogStream.Stdout, max, omitsLineBreak).AddBytes(sent);
+
+                    byte[] received = [.. lines[..^1].SelectMany(static l => l.Data.ToArray())];
+                    Assert.True(received.AsSpan().SequenceEqual([.. stored.SelectMany(static part => part)]));
+                    Assert.Equal(2, lines.Count(static l => !l.IsPartial));
+                    Assert.Equal(("next", 5, 6), (Text(lines[^1]), lines[^2].Timestamp.Second, lines[^1].Timestamp.Second));
+                    Assert.All(lines, l => Assert.True(l.Data.Length <= max));
+                },
+                iter: 30
+            );
+    }
+
     [Fact]
     public void Take_EndlessBytesWithoutATime_AreCutToo()
     {
