@@ -7,6 +7,7 @@ using Swarm.Gateway.Publishing;
 using Swarm.ServiceDiscovery;
 using Yarp.ReverseProxy.Configuration;
 using Yarp.ReverseProxy.Health;
+using Yarp.ReverseProxy.Transforms.Builder;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -35,6 +36,7 @@ public static class SwarmReverseProxyBuilderExtensions
             services.AddSingleton<IProxyConfigProvider>(static s => s.GetRequiredService<GatewayConfigProvider>());
             services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, GatewayMatcherPolicy>());
             services.TryAddEnumerable(ServiceDescriptor.Singleton<IPassiveHealthCheckPolicy, ConnectionFailurePolicy>());
+            services.TryAddEnumerable(ServiceDescriptor.Singleton<ITransformProvider, SendOnceTransform>());
         }
 
         return builder;

@@ -123,6 +123,63 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
         Assert.Equal(attempts, _calls.Count);
     }
 
+    [Theory]
+    [InlineData("POST", null, false)]
+    [InlineData("POST", null, true)]
+    [InlineData("POST", "{}", false)]
+    [InlineData("POST", "{}", true)]
+    [InlineData("PATCH", null, false)]
+    [InlineData("DELETE", null, true)]
+    [InlineData("PURGE", null, false)]
+    public async Task Send_TaskCrashesOnTheRequest_NoOtherTaskGetsIt(string method, string? body, bool isPooled)
+    {
+        await using DroppingServer first = new(crashes: true);
+        await using DroppingServer second = new(crashes: true);
+        _cluster.Set(new SwarmEndpoint("t1", "127.0.0.1", first.Port), new SwarmEndpoint("t2", "127.0.0.1", second.Port));
+        await using ServiceProvider services = Build(static http => http.UseSocketsHttpHandler(static (h, _) => h.UseProxy = false));
+        HttpClient client = services.GetRequiredService<HttpClient>();
+        for (int i = 0; isPooled && i < 2; i++)
+        {
+            await client.GetStringAsync("http://web", TestContext.Current.CancellationToken);
+        }
+
+        using var request = new HttpRequestMessage(new HttpMethod(method), "http://web/order");
+        request.Content = body is null ? null : new StringContent(body);
+        request.Headers.ExpectContinue = body is not null;
+        await Assert.ThrowsAsync<HttpRequestException>(() => client.SendAsync(request, TestContext.Current.CancellationToken));
+
+        Assert.Single(first.Dropped.Concat(second.Dropped));
+    }
+
+    [Fact]
+    public async Task Send_RefusedAfterTheApplicationsOwnRetry_GoesToNoFurtherTask()
+    {
+        _cluster.Set(new SwarmEndpoint("t1", "refuses", 1), new SwarmEndpoint("t2", "refuses", 2));
+        await using ServiceProvider services = Build(http =>
+            http.AddHttpMessageHandler(static () => new SendsTwice()).ConfigurePrimaryHttpMessageHandler(() => new Tasks(_calls))
+        );
+
+        await Assert.ThrowsAsync<HttpRequestException>(() =>
+            services.GetRequiredService<HttpClient>().PostAsync("http://web", null, TestContext.Current.CancellationToken)
+        );
+
+        Assert.Equal(["responds", "refuses"], _calls);
+    }
+
+    [Fact]
+    public async Task Send_OtherHost_IsNotChanged()
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Put, "http://storage.example");
+        request.Headers.ExpectContinue = true;
+
+        await Assert.ThrowsAsync<HttpRequestException>(() =>
+            _services.GetRequiredService<HttpClient>().SendAsync(request, TestContext.Current.CancellationToken)
+        );
+
+        Assert.Null(request.Content);
+        Assert.True(request.Headers.ExpectContinue);
+    }
+
     [Fact]
     public void AddSwarmEndpoints_WithoutAConnection_SaysWhatToDo()
     {
@@ -144,6 +201,28 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
 
     private Task<HttpResponseMessage> PostAsync(string uri) =>
         _services.GetRequiredService<HttpClient>().PostAsync(new Uri(uri), null, TestContext.Current.CancellationToken);
+
+    private ServiceProvider Build(Action<IHttpClientBuilder> configure) =>
+        new ServiceCollection()
+            .AddSingleton(_services.GetRequiredService<IConfiguration>())
+            .AddSingleton<ISwarmEndpoints>(_cluster)
+            .AddServiceDiscovery()
+            .AddSwarmEndpoints()
+            .ConfigureHttpClientDefaults(http => configure(http.AddServiceDiscovery()))
+            .BuildServiceProvider();
+
+    // Like a resilience handler that retries after an error status.
+    private sealed class SendsTwice : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            Uri? target = request.RequestUri;
+            request.RequestUri = new Uri("http://responds");
+            (await base.SendAsync(request, cancellationToken)).Dispose();
+            request.RequestUri = target;
+            return await base.SendAsync(request, cancellationToken);
+        }
+    }
 
     // The host name determines the response.
     private sealed class Tasks(List<string> calls) : HttpMessageHandler

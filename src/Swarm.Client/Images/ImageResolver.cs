@@ -44,7 +44,9 @@ public sealed class ImageResolver : IDisposable
         _timeout = timeout ?? TimeSpan.FromSeconds(10);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(_timeout, TimeSpan.Zero, nameof(timeout));
         _time = time ?? TimeProvider.System;
-        _client = new HttpClient(handler ?? new SocketsHttpHandler { Proxy = new RegistryProxy(HttpClient.DefaultProxy) })
+        _client = new HttpClient(
+            new SendOnceHandler(handler ?? new SocketsHttpHandler { Proxy = new RegistryProxy(HttpClient.DefaultProxy) })
+        )
         {
             MaxResponseContentBufferSize = MaxResponseBytes,
             Timeout = Timeout.InfiniteTimeSpan,

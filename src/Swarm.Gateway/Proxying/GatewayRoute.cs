@@ -19,6 +19,8 @@ internal sealed class GatewayRoute(PublishedService service)
     /// <summary>The ID of the catch-all route.</summary>
     public const string CatchAllId = "swarm";
 
+    private const string ServiceKey = "Swarm.Service";
+
     private readonly Lock _lock = new();
     private (Endpoint Template, Endpoint Endpoint)? _created;
 
@@ -35,6 +37,9 @@ internal sealed class GatewayRoute(PublishedService service)
 
     /// <summary>Determines whether an endpoint belongs to the catch-all route.</summary>
     public static bool IsCatchAll(Endpoint endpoint) => endpoint.Metadata.GetMetadata<RouteModel>()?.Config.RouteId == CatchAllId;
+
+    /// <summary>Determines whether a route leads to a published service, as opposed to one of the application's destinations.</summary>
+    public static bool IsPublished(RouteConfig route) => route.Metadata?.ContainsKey(ServiceKey) == true;
 
     /// <summary>Gets the endpoint for this service.</summary>
     /// <param name="template">The catch-all endpoint, which may carry application metadata such as authorization policies.</param>
@@ -96,6 +101,7 @@ internal sealed class GatewayRoute(PublishedService service)
             ClusterId = YarpClusterFactory.GetId(service),
             Match = new RouteMatch { Path = service.Path + "/{**path}" },
             MaxRequestBodySize = service.MaxBody,
+            Metadata = new Dictionary<string, string> { [ServiceKey] = service.Id },
         }.WithTransformUseOriginalHostHeader();
         return service.StripsPath && service.Path.Length > 0 ? config.WithTransformPathRemovePrefix(service.Path) : config;
     }

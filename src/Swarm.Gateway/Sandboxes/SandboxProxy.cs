@@ -8,6 +8,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Gateway.Serving;
 using Swarm.Rpc.Internal;
 using Yarp.ReverseProxy.Forwarder;
@@ -67,18 +68,23 @@ internal sealed class SandboxProxy : IDisposable
         _yarp = new ServiceCollection().AddSingleton(loggers).AddLogging().AddHttpForwarder().BuildServiceProvider();
         _forwarder = _yarp.GetRequiredService<IHttpForwarder>();
         _http = new HttpMessageInvoker(
-            new SocketsHttpHandler
-            {
-                UseProxy = false,
-                UseCookies = false,
-                AllowAutoRedirect = false,
-                ActivityHeadersPropagator = null, // Baggage is the application's data.
-                MaxResponseDrainSize = 0,
-                ConnectTimeout = TimeSpan.FromMinutes(1),
-                PooledConnectionIdleTimeout = SandboxCache.RefreshInterval,
-                ConnectCallback = async (connection, token) =>
-                    new TaskStream(await client.Tasks.ConnectAsync(connection.DnsEndPoint.Host[..^HostSuffix.Length], port, token), _time),
-            }
+            new SendOnceHandler(
+                new SocketsHttpHandler
+                {
+                    UseProxy = false,
+                    UseCookies = false,
+                    AllowAutoRedirect = false,
+                    ActivityHeadersPropagator = null, // Baggage is the application's data.
+                    MaxResponseDrainSize = 0,
+                    ConnectTimeout = TimeSpan.FromMinutes(1),
+                    PooledConnectionIdleTimeout = SandboxCache.RefreshInterval,
+                    ConnectCallback = async (connection, token) =>
+                        new TaskStream(
+                            await client.Tasks.ConnectAsync(connection.DnsEndPoint.Host[..^HostSuffix.Length], port, token),
+                            _time
+                        ),
+                }
+            )
         );
     }
 

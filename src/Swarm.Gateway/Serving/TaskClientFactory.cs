@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using Swarm.Core.Internal;
 using Swarm.Gateway.Publishing;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -42,6 +43,9 @@ internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClient
         handler.RequestHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
         handler.ResponseHeaderEncodingSelector = static (_, _) => Encoding.Latin1;
     }
+
+    protected override HttpMessageHandler WrapHandler(ForwarderHttpClientContext context, HttpMessageHandler handler) =>
+        new SendOnceHandler(handler);
 
     private static bool NeedsNewConnections(IReadOnlyDictionary<string, string>? metadata) =>
         metadata?.ContainsKey(YarpClusterFactory.NeedsNewConnections) == true;

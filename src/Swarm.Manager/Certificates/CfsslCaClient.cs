@@ -10,6 +10,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix;
@@ -174,23 +175,25 @@ public sealed class CfsslCaClient(Func<NodeCredentials?> credentials, TimeProvid
     )
     {
         string? problem = null;
-        using var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            UseCookies = false,
-            AllowAutoRedirect = false,
-            SslOptions = new SslClientAuthenticationOptions
+        using var handler = new SendOnceHandler(
+            new SocketsHttpHandler
             {
-                EnabledSslProtocols = TlsKeys.Protocols,
-                CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
-                ClientCertificateContext = credentials() is { } own ? TlsMaterial.Of(own).Context : null,
-                RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+                UseProxy = false,
+                UseCookies = false,
+                AllowAutoRedirect = false,
+                SslOptions = new SslClientAuthenticationOptions
                 {
-                    problem = Validate(address, certificate, chain, rootPem);
-                    return problem is null;
+                    EnabledSslProtocols = TlsKeys.Protocols,
+                    CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
+                    ClientCertificateContext = credentials() is { } own ? TlsMaterial.Of(own).Context : null,
+                    RemoteCertificateValidationCallback = (_, certificate, chain, _) =>
+                    {
+                        problem = Validate(address, certificate, chain, rootPem);
+                        return problem is null;
+                    },
                 },
-            },
-        };
+            }
+        );
         using var http = new HttpClient(handler) { Timeout = Timeout, MaxResponseContentBufferSize = MaxResponseBytes };
         try
         {

@@ -3,6 +3,7 @@
 using System.Buffers.Text;
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -10,6 +11,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager;
 
@@ -50,7 +52,7 @@ internal sealed class AcmeClient : IDisposable
         _settings = settings;
         _time = time;
         _cancellation = cancellation;
-        var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
+        var tls = new SslClientAuthenticationOptions();
         if (settings.Root.Length > 0)
         {
             var policy = new X509ChainPolicy
@@ -59,9 +61,10 @@ internal sealed class AcmeClient : IDisposable
                 RevocationMode = X509RevocationMode.NoCheck,
             };
             policy.CustomTrustStore.ImportFromPem(settings.Root);
-            handler.SslOptions.CertificateChainPolicy = policy;
+            tls.CertificateChainPolicy = policy;
         }
 
+        var handler = new SendOnceHandler(new SocketsHttpHandler { AllowAutoRedirect = false, SslOptions = tls });
         _http = new HttpClient(handler) { MaxResponseContentBufferSize = MaxResponseBytes, Timeout = Timeout.InfiniteTimeSpan };
         _http.DefaultRequestHeaders.UserAgent.ParseAdd("swarm-acme");
     }

@@ -8,6 +8,7 @@ using System.Text.Json.Serialization.Metadata;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager;
 
 namespace Swarm.Hosting.Secrets;
@@ -87,11 +88,11 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 
     private static HttpClient Connect(Uri address)
     {
-        var handler = new SocketsHttpHandler { UseProxy = false };
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? connect = null;
         bool isSocket = address.Scheme == "unix";
         if (isSocket)
         {
-            handler.ConnectCallback = async (_, stop) =>
+            connect = async (_, stop) =>
             {
                 var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
                 try
@@ -107,6 +108,14 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
             };
         }
 
+        var handler = new SendOnceHandler(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                AllowAutoRedirect = false,
+                ConnectCallback = connect,
+            }
+        );
         return new HttpClient(handler)
         {
             BaseAddress = isSocket ? new Uri("http://plugin") : new UriBuilder("http", address.Host, address.Port).Uri,

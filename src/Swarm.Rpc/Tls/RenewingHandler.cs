@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc.Tls;
@@ -122,19 +123,21 @@ internal sealed class RenewingHandler(Func<TlsDialer> dialer, RpcTrust trust, Ti
             Dialer = dialer;
             Credentials = own;
             Invoker = new HttpMessageInvoker(
-                new SocketsHttpHandler
-                {
-                    ConnectCallback = (_, cancellationToken) => dialer.DialAsync(cancellationToken),
+                new SendOnceHandler(
+                    new SocketsHttpHandler
+                    {
+                        ConnectCallback = (_, cancellationToken) => dialer.DialAsync(cancellationToken),
 
-                    // The dialer has its own timeout, with a better error message.
-                    ConnectTimeout = Timeout.InfiniteTimeSpan,
-                    ActivityHeadersPropagator = null,
-                    UseProxy = false,
-                    UseCookies = false,
-                    AllowAutoRedirect = false,
-                    EnableMultipleHttp2Connections = true,
-                    PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
-                }
+                        // The dialer has its own timeout, with a better error message.
+                        ConnectTimeout = Timeout.InfiniteTimeSpan,
+                        ActivityHeadersPropagator = null,
+                        UseProxy = false,
+                        UseCookies = false,
+                        AllowAutoRedirect = false,
+                        EnableMultipleHttp2Connections = true,
+                        PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+                    }
+                )
             );
         }
 

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Internal;
 
@@ -65,11 +66,13 @@ public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
             "http://localhost",
             new GrpcChannelOptions
             {
-                HttpHandler = new SocketsHttpHandler
-                {
-                    UseProxy = false,
-                    ConnectCallback = (_, cancellationToken) => ConnectAsync(name, endPoint, cancellationToken),
-                },
+                HttpHandler = new SendOnceHandler(
+                    new SocketsHttpHandler
+                    {
+                        UseProxy = false,
+                        ConnectCallback = (_, cancellationToken) => ConnectAsync(name, endPoint, cancellationToken),
+                    }
+                ),
                 DisposeHttpClient = true,
             }
         );

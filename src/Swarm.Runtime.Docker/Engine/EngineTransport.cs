@@ -8,6 +8,7 @@ using Docker.DotNet;
 using Docker.DotNet.Handler.Abstractions;
 using Docker.DotNet.NativeHttp;
 using Microsoft.Extensions.Logging;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Engine;
@@ -141,20 +142,13 @@ internal sealed class EngineRequestHandlerFactory : IDockerHandlerFactory<Native
     private static ResolvedTransport Wrap(ResolvedTransport transport) =>
         transport with
         {
-            Handler = new EngineRequestHandler { InnerHandler = transport.Handler },
+            Handler = new EngineRequestHandler { InnerHandler = new SendOnceHandler(transport.Handler) },
         };
 
     private sealed class EngineRequestHandler : DelegatingHandler
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            // .NET resends a request without content if the connection closes before the response. The engine may have acted on it
-            // already, and a second start request would run a finished program again.
-            if (request.Method == HttpMethod.Post)
-            {
-                request.Content ??= new ByteArrayContent([]);
-            }
-
             // Details are the labels and environment variables that the container's log options select. Requests without timestamps want
             // the raw output, so leave them alone.
             if (

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using Docker.DotNet;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Unix.Internal;
 
@@ -92,12 +93,14 @@ internal sealed class ExecConnection(
         EngineSession session = await access.ConnectAsync(cancellationToken);
         Stream? connection = null;
         var http = new HttpMessageInvoker(
-            new SocketsHttpHandler
-            {
-                UseProxy = false,
-                UseCookies = false,
-                ConnectCallback = async (_, stop) => connection = await access.OpenConnectionAsync(stop),
-            }
+            new SendOnceHandler(
+                new SocketsHttpHandler
+                {
+                    UseProxy = false,
+                    UseCookies = false,
+                    ConnectCallback = async (_, stop) => connection = await access.OpenConnectionAsync(stop),
+                }
+            )
         );
         try
         {

@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Jobs;
 
 namespace Swarm.ServiceDiscovery.Providers;
@@ -37,8 +38,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
         // The last two cases come from SocketsHttpHandler: a connection reset immediately after connecting, and ConnectTimeout.
         private static bool IsUnhandled(Exception error) =>
             error
-                is SwarmException
-                    or HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
+                is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError }
                     or HttpRequestException { StatusCode: HttpStatusCode.MisdirectedRequest }
                     or SocketException { SocketErrorCode: SocketError.NotConnected }
                     or OperationCanceledException { InnerException: TimeoutException };
@@ -55,16 +55,19 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
             string claimId = KeyAddress.ReadClaimId(address.UserInfo);
             request.Headers.Remove(KeyAddress.Header);
             request.Headers.Add(KeyAddress.Header, address.UserInfo);
+            SendOnceHandler.PreventResend(request);
             bool isSafe = request.Method == HttpMethod.Get || request.Method == HttpMethod.Head;
             long started = owners.Time.GetTimestamp();
             for (TimeSpan delay = FirstDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxDelay))
             {
                 Uri target = address;
+                bool isResolved = false;
                 try
                 {
                     Uri owner = await owners.ResolveAsync(claimId, cancellationToken);
                     target = new Uri(owner.GetLeftPart(UriPartial.Authority) + address.PathAndQuery);
                     request.RequestUri = target;
+                    isResolved = true;
                     return await SendOnceAsync(request, cancellationToken);
                 }
                 catch (Exception) when (!ReferenceEquals(request.RequestUri, target))
@@ -72,11 +75,11 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                     // Do not retry: a redirect means that the owner already handled the request.
                     throw;
                 }
-                catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+                catch (SwarmException e) when (!isResolved && e.Code == SwarmErrorCode.NotFound)
                 {
                     throw new HttpRequestException(HttpRequestError.NameResolutionError, $"{claimId}: {e.Message}", e);
                 }
-                catch (Exception e) when (IsUnhandled(e) || (IsBrokenConnection(e) && isSafe))
+                catch (Exception e) when ((!isResolved && e is SwarmException) || IsUnhandled(e) || (IsBrokenConnection(e) && isSafe))
                 {
                     if (owners.Time.GetElapsedTime(started) >= owners.FailoverTime)
                     {

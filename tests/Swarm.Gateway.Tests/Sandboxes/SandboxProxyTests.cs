@@ -29,6 +29,14 @@ public sealed class SandboxProxyTests(SandboxSite site) : IClassFixture<SandboxS
     public void Dispose() => _http.Dispose();
 
     [Fact]
+    public async Task Request_ResponseIsLost_ArrivesOnce()
+    {
+        Uri proxy = await site.StartAsync(app => app.MapSandboxProxy("/lab/", static _ => "drops", CreateAsync, port: 84).AllowAnonymous());
+
+        await site.Dropping.AssertProxySendsOnceAsync(proxy.Port, "/lab", "502");
+    }
+
+    [Fact]
     public async Task Request_LosesItsPrefixAndCredentials()
     {
         await StartAsync(options: new() { RequestHeaders = { "HX-Request" } });

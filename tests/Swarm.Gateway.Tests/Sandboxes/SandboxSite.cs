@@ -25,6 +25,9 @@ public sealed class SandboxSite : IAsyncLifetime
 
     public SwarmClient Client => _cluster.Client;
 
+    /// <summary>Gets the server behind port 84.</summary>
+    internal DroppingServer Dropping { get; } = new();
+
     public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 0, ConfigureNode = n => n.UseFakeImage("web", Serve) });
@@ -54,6 +57,7 @@ public sealed class SandboxSite : IAsyncLifetime
         }
 
         await _cluster.DisposeAsync();
+        await Dropping.DisposeAsync();
     }
 
     private static async Task EchoAsync(HttpContext http)
@@ -94,16 +98,17 @@ public sealed class SandboxSite : IAsyncLifetime
 
     private Task<int> Serve(FakeProcess process)
     {
-        process.Listen(80, RelayAsync);
+        process.Listen(80, connection => RelayAsync(connection, _backend.Port));
         process.Listen(81, _ => Task.FromResult(process.RunOutOfMemory()));
         process.Listen(83, RespondWithQueryAsync);
+        process.Listen(84, connection => RelayAsync(connection, Dropping.Port));
         return process.RunUntilKilledAsync();
     }
 
-    private async Task RelayAsync(TaskConnection connection)
+    private async Task RelayAsync(TaskConnection connection, int port)
     {
         using var tcp = new TcpClient { NoDelay = true };
-        await tcp.ConnectAsync(_backend.Host, _backend.Port);
+        await tcp.ConnectAsync(_backend.Host, port);
         await Task.WhenAny(connection.CopyToAsync(tcp.GetStream()), tcp.GetStream().CopyToAsync(connection));
     }
 }

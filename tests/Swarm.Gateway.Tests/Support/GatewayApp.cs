@@ -21,6 +21,8 @@ internal sealed class GatewayApp : IAsyncDisposable
 
     public RecordedLog Log { get; } = new();
 
+    public int Port => _address.Port;
+
     /// <summary>Gets the gateway's ASP.NET Core routes.</summary>
     public IReadOnlyList<Endpoint> Endpoints => [.. ((IEndpointRouteBuilder)_apps[0]).DataSources.SelectMany(static d => d.Endpoints)];
 

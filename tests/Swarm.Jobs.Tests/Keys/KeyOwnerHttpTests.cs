@@ -80,6 +80,28 @@ public sealed class KeyOwnerHttpTests : IDisposable
     }
 
     [Fact]
+    public async Task OwnerClosesTheConnection_NoChangeIsSentTwice()
+    {
+        await using WebApplication app = await StartAsync("first", join: null);
+        await using var owner = new DroppingServer();
+        await using ServiceProvider services = new ServiceCollection()
+            .AddHttpClient()
+            .AddSwarmEndpoints()
+            .AddSingleton<IKeyOwnerResolver>(new FixedOwner(new Uri($"http://127.0.0.1:{owner.Port}")))
+            .BuildServiceProvider();
+
+        foreach (string method in DroppingServer.Methods)
+        {
+            Uri uri = app.Services.GetRequiredService<IKeySet<Idle>>().GetUri("acme", $"/{method}");
+            using var request = new HttpRequestMessage(new HttpMethod(method), uri);
+            await Assert.ThrowsAsync<HttpRequestException>(() => services.GetRequiredService<HttpClient>().SendAsync(request));
+        }
+
+        Assert.Equal(DroppingServer.Methods, owner.Dropped);
+        await app.StopAsync();
+    }
+
+    [Fact]
     public async Task NewConnectionIsResetAtOnce_APostIsRepeatedToo()
     {
         await using WebApplication app = await StartAsync("first", join: null);
@@ -212,6 +234,15 @@ public sealed class KeyOwnerHttpTests : IDisposable
             ++Connections == 1
                 ? throw new SocketException((int)SocketError.NotConnected)
                 : Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK));
+    }
+
+    private sealed class FixedOwner(Uri owner) : IKeyOwnerResolver
+    {
+        public TimeProvider Time => TimeProvider.System;
+
+        public TimeSpan FailoverTime => TestLimits.Hang;
+
+        public ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken) => ValueTask.FromResult(owner);
     }
 
     private sealed class WithoutFailoverTime(IKeyOwnerResolver real) : IKeyOwnerResolver

@@ -22,12 +22,7 @@ internal static class MetricsEndpoint
     /// <param name="cancellationToken">Cancels the download.</param>
     public static async Task<string> ReadAsync(string address, ClusterTaskStatus? task, CancellationToken cancellationToken)
     {
-        using var handler = new SocketsHttpHandler
-        {
-            UseProxy = false,
-            AllowAutoRedirect = false,
-            ConnectCallback = ConnectToUrlAsync,
-        };
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect = ConnectToUrlAsync;
         if (task is not null)
         {
             if (!address.StartsWith(':'))
@@ -38,9 +33,17 @@ internal static class MetricsEndpoint
             }
 
             address = "http://127.0.0.1" + address;
-            handler.ConnectCallback = (context, token) => ConnectAsync(task.Container?.Pid ?? 0, context, token);
+            connect = (context, token) => ConnectAsync(task.Container?.Pid ?? 0, context, token);
         }
 
+        using var handler = new SendOnceHandler(
+            new SocketsHttpHandler
+            {
+                UseProxy = false,
+                AllowAutoRedirect = false,
+                ConnectCallback = connect,
+            }
+        );
         using var client = new HttpClient(handler) { MaxResponseContentBufferSize = MaxBytes };
         using HttpResponseMessage response = await client.GetAsync(new Uri(address), cancellationToken);
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellationToken);
