@@ -439,7 +439,8 @@ internal static partial class SwarmdCommand
                                 ? parsed.GetValue(ListenRemote)!
                                 : ""
                         ),
-                static app => app.MapDockerEngineApi()
+                // DockerApiFlags has already required certificates or --insecure-docker-api.
+                static app => app.MapDockerEngineApi().AllowAnonymous()
             ));
         }
 

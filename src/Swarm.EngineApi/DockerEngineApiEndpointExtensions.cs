@@ -24,7 +24,7 @@ public static class DockerEngineApiEndpointExtensions
 {
     /// <summary>
     /// Maps the Docker Engine API, including a catch-all for paths that the application does not handle. Any client can run arbitrary code
-    /// as root, so restrict access to trusted clients.
+    /// as root, so requests from other machines get 403 unless they are authenticated or you call <c>AllowAnonymous()</c>.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
     /// <returns>A builder for applying conventions, such as <c>RequireAuthorization()</c>, to all API endpoints.</returns>

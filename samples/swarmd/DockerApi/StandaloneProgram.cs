@@ -24,7 +24,8 @@ internal static class StandaloneProgram
             settings,
             s.GetRequiredService<ILoggerFactory>(),
             services => services.AddStandaloneSwarm(configure),
-            static app => app.MapStandaloneSwarm()
+            // DockerApiFlags has already required certificates or --insecure-docker-api.
+            static app => app.MapStandaloneSwarm().AllowAnonymous()
         ));
         using IHost built = host.Build();
         await built.StartAsync(stop);

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using System.Text.Json.Serialization;
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,6 +30,14 @@ internal static class EngineEndpoint
             {
                 throw EngineApiException.Forbidden(
                     "cross-site requests are not allowed. To open this API in a browser, use this machine's IP address"
+                );
+            }
+
+            if (IsOpenByAccident(http))
+            {
+                throw EngineApiException.Forbidden(
+                    "unauthenticated requests from other machines are not allowed. Require client certificates, or call "
+                        + "RequireAuthorization() on the API's endpoints. If you trust the network, call AllowAnonymous() instead"
                 );
             }
 
@@ -71,6 +81,13 @@ internal static class EngineEndpoint
         byte[] body = HttpMethods.IsHead(request.Http.Request.Method) ? [] : "OK"u8.ToArray();
         return request.WriteAsync(body, "text/plain; charset=utf-8");
     }
+
+    // Any client can run code as root, and an application in a container listens on all interfaces by default.
+    private static bool IsOpenByAccident(HttpContext http) =>
+        http.Connection is { RemoteIpAddress: { } client, ClientCertificate: null }
+        && !IPAddress.IsLoopback(client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client)
+        && http.User.Identity?.IsAuthenticated != true
+        && http.GetEndpoint()?.Metadata.Any(static m => m is IAuthorizeData or IAllowAnonymous) != true;
 
     private static void AddHeaders(IHeaderDictionary headers)
     {

@@ -14,7 +14,8 @@ public static class StandaloneSwarmEndpointExtensions
 {
     /// <summary>
     /// Maps Docker Engine API endpoints that expose multiple engines as one. They handle every path that no other endpoint matches. Any
-    /// client can run arbitrary code as root on every engine, so restrict access to trusted clients.
+    /// client can run arbitrary code as root on every engine, so requests from other machines get 403 unless they are
+    /// authenticated or you call <c>AllowAnonymous()</c>.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
     /// <returns>A builder for applying conventions, such as <c>RequireAuthorization()</c>, to all of the API's endpoints.</returns>
