@@ -18,7 +18,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 {
     private static readonly ForwarderRequestConfig Config = new()
     {
-        // Some requests, such as waiting for a container to exit, can be idle for days.
+        // The client applies EngineTimeouts, which do not count the time spent waiting for our own caller.
         ActivityTimeout = Timeout.InfiniteTimeSpan,
         Version = HttpVersion.Version11,
         VersionPolicy = HttpVersionPolicy.RequestVersionExact,
@@ -96,20 +96,36 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 
     public async Task<JsonDocument?> PostAsync(string path, string? body, CancellationToken cancellationToken)
     {
-        using HttpContent? content = body is null ? null : new StringContent(body, Encoding.UTF8, EngineJson.ContentType);
-        using HttpResponseMessage? response = await SendAsync(path, ApiVersions.Newest, cancellationToken, content, HttpMethod.Post);
+        Version newest;
         try
         {
-            return response?.StatusCode == HttpStatusCode.OK
-                ? await JsonDocument.ParseAsync(
-                    await response.Content.ReadAsStreamAsync(cancellationToken),
-                    cancellationToken: cancellationToken
-                )
-                : null;
+            newest = await _link.CheckAsync(cancellationToken);
+        }
+        catch (EngineApiException)
+        {
+            return null;
+        }
+
+        using var message = new HttpRequestMessage(HttpMethod.Post, EngineTransformer.GetPrefix(newest) + path)
+        {
+            Content = body is null ? null : new StringContent(body, Encoding.UTF8, EngineJson.ContentType),
+        };
+        try
+        {
+            using HttpResponseMessage response = await _link.Client.SendAsync(message, cancellationToken);
+            byte[] json = await response.Content.ReadAsByteArrayAsync(cancellationToken);
+            if (!response.IsSuccessStatusCode)
+            {
+                int status = (int)response.StatusCode;
+                string reason = JsonFields.Parse(json).GetText("message");
+                throw new EngineApiException(status, reason.Length > 0 ? reason : $"the Docker Engine returned status {status}");
+            }
+
+            return json.Length == 0 ? JsonDocument.Parse("{}") : JsonDocument.Parse(json);
         }
         catch (Exception e) when (e is JsonException || EngineLink.IsConnectionError(e))
         {
-            return null;
+            throw _link.CreateError(e);
         }
     }
 
@@ -148,19 +164,13 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     public void Dispose() => _link.Dispose();
 
     // Returns null if the engine does not respond.
-    private async Task<HttpResponseMessage?> SendAsync(
-        string path,
-        Version version,
-        CancellationToken cancellationToken,
-        HttpContent? content = null,
-        HttpMethod? method = null
-    )
+    private async Task<HttpResponseMessage?> SendAsync(string path, Version version, CancellationToken cancellationToken)
     {
         try
         {
             Version newest = await _link.CheckAsync(cancellationToken);
             string prefix = EngineTransformer.GetPrefix(version < newest ? version : newest);
-            using var message = new HttpRequestMessage(method ?? HttpMethod.Get, prefix + path) { Content = content };
+            using var message = new HttpRequestMessage(HttpMethod.Get, prefix + path);
             return await _link.Client.SendAsync(message, cancellationToken);
         }
         catch (Exception e) when (e is EngineApiException || EngineLink.IsConnectionError(e))

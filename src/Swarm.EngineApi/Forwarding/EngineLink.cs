@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Http;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.Runtime.Docker.Internal;
 
@@ -76,8 +78,9 @@ internal sealed class EngineLink : IDisposable
 
     /// <summary>Creates a client with a dedicated connection pool.</summary>
     /// <param name="connected">An optional callback invoked for each new connection.</param>
-    public HttpMessageInvoker CreateClient(Action<Stream>? connected = null) =>
-        new(
+    public HttpMessageInvoker CreateClient(Action<Stream>? connected = null)
+    {
+        var handler = new SendOnceHandler(
             new SocketsHttpHandler
             {
                 ActivityHeadersPropagator = null,
@@ -95,15 +98,40 @@ internal sealed class EngineLink : IDisposable
                 },
             }
         );
+        return new HttpMessageInvoker(new EngineTimeoutHandler(handler, _time));
+    }
 
-    /// <summary>Creates the error for a failed request.</summary>
-    public EngineApiException CreateError(Exception cause) => EngineApiException.Unavailable(_connector.DescribeError(cause));
+    /// <summary>Creates the error for a failed request: 503 for a transport error, which may be transient, and otherwise 502.</summary>
+    public EngineApiException CreateError(Exception cause)
+    {
+        bool wasSent = cause is not HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError };
+        if (wasSent && cause.GetBaseException() is TimeoutException timeout)
+        {
+            return EngineApiException.Unavailable(
+                $"the Docker Engine at {_connector.Endpoint} is not responding: {timeout.Message}. It may still carry out the request."
+            );
+        }
 
-    /// <summary>Checks whether an exception means that the engine is unreachable or closed the connection.</summary>
+        int status = IsTransportError(cause) ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status502BadGateway;
+        return new EngineApiException(status, _connector.DescribeError(cause));
+    }
+
+    /// <summary>Checks whether an exception means that a request failed, as opposed to being canceled or hitting a bug.</summary>
     public static bool IsConnectionError(Exception error) =>
         error is HttpRequestException or IOException or SocketException or SwarmException or ObjectDisposedException;
 
     public void Dispose() => Client.Dispose();
+
+    private static bool IsTransportError(Exception? error) =>
+        error switch
+        {
+            null => false,
+            HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse } => false,
+            HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError } => true,
+            HttpIOException http => http.HttpRequestError == HttpRequestError.ResponseEnded,
+            IOException or SocketException or TimeoutException or OperationCanceledException or ObjectDisposedException => true,
+            _ => IsTransportError(error.InnerException),
+        };
 
     private Check StartCheck()
     {

@@ -36,7 +36,7 @@ internal interface INodeEngine
     /// <returns>The response, or null if the engine is missing, is unresponsive or returns an error.</returns>
     Task<JsonDocument?> GetAsync(string path, Version version, CancellationToken cancellationToken) => GetAsync(path, cancellationToken);
 
-    /// <summary>Fetches an object or list with no timeout, since computing volume and container sizes can take minutes.</summary>
+    /// <summary>Fetches an object or list within <see cref="EngineTimeouts"/>, since computing sizes can take minutes.</summary>
     Task<JsonDocument?> ReadAsync(string path, Version version, CancellationToken cancellationToken) =>
         Task.FromResult<JsonDocument?>(null);
 
@@ -44,7 +44,8 @@ internal interface INodeEngine
     /// <param name="path">The path and query without a version, for example <c>/networks/prune</c>.</param>
     /// <param name="body">The JSON body, or null for none.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The response, or null if the engine is missing, is unresponsive, or returns an error or a non-JSON body.</returns>
+    /// <returns>The response, or null if the request was not sent because the engine is missing or unresponsive.</returns>
+    /// <exception cref="EngineApiException">The request failed. The engine may have acted on it, so it must not be sent again.</exception>
     Task<JsonDocument?> PostAsync(string path, string? body, CancellationToken cancellationToken) => Task.FromResult<JsonDocument?>(null);
 
     /// <summary>Checks whether the engine reports that an object does not exist.</summary>

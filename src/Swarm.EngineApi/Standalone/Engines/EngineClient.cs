@@ -18,7 +18,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
 
     /// <summary>Sends a request and buffers the response.</summary>
     /// <param name="call">The request.</param>
-    /// <param name="limit">The timeout, or <see cref="Timeout.InfiniteTimeSpan"/> to wait indefinitely.</param>
+    /// <param name="limit">The timeout, or <see cref="Timeout.InfiniteTimeSpan"/> to rely on <see cref="EngineTimeouts"/>.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public Task<EngineReply> SendAsync(EngineCall call, TimeSpan limit, CancellationToken cancellationToken) =>

@@ -126,7 +126,7 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Sends a request on a client's behalf, using the client's API version and no timeout.</summary>
+    /// <summary>Sends a request on a client's behalf, using the client's API version.</summary>
     /// <exception cref="EngineApiException">The engine did not respond.</exception>
     public Task<EngineReply> SendAsync(EngineRequest request, HttpMethod method, string path, JsonNode? body = null) =>
         Client.SendAsync(
