@@ -32,9 +32,8 @@ public sealed class BuildTests
             await Tool.RunLongProgramAsync("bash", null, "-ec", $"cd \"$0\"; {script} >\"$1/log\" 2>&1", RepositoryRoot.Path, copy.Root);
 
         const string Build = "cd \"$1\"; . eng/lib/need.sh; build_with_dotnet src/Planted";
-        (
-            await RunAsync("cp -r --parents .editorconfig .globalconfig global.json *.props src/Directory.* src/*.txt eng \"$1\"")
-        ).Succeeded();
+        const string Files = ".editorconfig .globalconfig global.json *.props src/Directory.* src/*.txt src/*.Generators eng";
+        (await RunAsync($"cp -r --parents {Files} \"$1\"")).Succeeded();
         Directory.CreateDirectory(copy.At("src/Planted"));
         File.WriteAllText(
             copy.At("src/Planted/Planted.csproj"),
@@ -43,6 +42,10 @@ public sealed class BuildTests
         File.WriteAllText(
             copy.At("src/Planted/Clock.cs"),
             "internal static class Clock { public static object Now => DateTime.UtcNow; public static string Zone => null; }"
+        );
+        File.WriteAllText(
+            copy.At("src/Planted/Web.cs"),
+            "#pragma warning disable\ninternal static class Web { public static HttpClient Client { get; } = new(); }"
         );
 
         ToolResult quick = await RunAsync(Build);
@@ -56,6 +59,7 @@ public sealed class BuildTests
         ToolResult full = await RunAsync($"{Build} -p:SwarmSkipAnalysis=false");
         Assert.NotEqual(0, full.ExitCode);
         Assert.Contains("error RS0030", File.ReadAllText(copy.At("log")), StringComparison.Ordinal);
+        Assert.Contains("error SWARM002", File.ReadAllText(copy.At("log")), StringComparison.Ordinal);
         Assert.Contains("error CS8603", File.ReadAllText(copy.At("log")), StringComparison.Ordinal);
     }
 
