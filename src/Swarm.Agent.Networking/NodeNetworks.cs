@@ -96,6 +96,8 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         return Task.FromResult(new NodeDescription { Engine = engine });
     }
 
+    public IReadOnlyList<(string NodeId, string Address)> GetPeers(string networkId) => _machine?.GetPeers(networkId) ?? [];
+
     public void WatchDescription(Action onChanged) => _machine?.Ports.Watch(onChanged);
 
     public void WatchClients(Action onClientWaiting) => _machine?.Traffic.WatchClients(onClientWaiting);

@@ -28,6 +28,11 @@ public interface INodeNetworks : ITaskNetworks
         // By default, rely on the agent's polling.
     }
 
+    /// <summary>Gets the nodes that have tasks or containers on one of this node's networks, including this node.</summary>
+    /// <param name="networkId">The cluster network ID.</param>
+    /// <returns>The node IDs and data path addresses. The default implementation returns an empty list.</returns>
+    IReadOnlyList<(string NodeId, string Address)> GetPeers(string networkId) => [];
+
     /// <summary>Applies the cluster's settings for this node. Called whenever the node changes.</summary>
     /// <param name="node">The node object received from the managers. Do not modify it.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

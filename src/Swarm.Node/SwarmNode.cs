@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
@@ -70,6 +71,10 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Gets the local manager, or null if this node is a worker or its manager is not running.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public virtual SwarmManager? Manager => Lifecycle.Manager;
+
+    /// <summary>Gets the node's networking, or null if it is not enabled.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual INodeNetworks? Networks => Context.Dependencies.Agent.Networks;
 
     /// <summary>
     /// Gets a control API client for use by the application and its tasks. A manager handles the calls in-process. A worker sends them to

@@ -98,6 +98,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <summary>Gets the current failures, one line each.</summary>
     public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems, .. _gossipFailures];
 
+    /// <inheritdoc cref="NodeState.GetPeers"/>
+    public IReadOnlyList<(string NodeId, string Address)> GetPeers(string networkId) => _state.GetPeers(networkId);
+
     /// <summary>Adds the node's network drivers, failures and address to its description.</summary>
     public void Describe(EngineDescription engine)
     {

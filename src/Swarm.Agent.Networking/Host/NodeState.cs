@@ -157,6 +157,12 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
+    /// <summary>Gets the nodes that have a load balancer on a network.</summary>
+    public IReadOnlyList<(string NodeId, string Address)> GetPeers(string networkId) =>
+        Read<IReadOnlyList<(string, string)>>(() =>
+            [.. _content.AllHosts.Where(h => h.Balancers.Any(b => b.NetworkId == networkId)).Select(static h => (h.Id, h.Address))]
+        );
+
     /// <summary>Gets a snapshot to save for the next run, or null if the network state is not known yet.</summary>
     public NetworkChanges? GetContent() => Read(() => _content.IsKnown ? _content.ToMessage() : null);
 

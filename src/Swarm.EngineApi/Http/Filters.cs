@@ -71,6 +71,10 @@ internal sealed class Filters
     public Filters With(string key, string value) =>
         new(new SortedDictionary<string, string[]>(_values, StringComparer.Ordinal) { [key] = [.. this[key], value] });
 
+    /// <summary>Creates a copy without some keys.</summary>
+    public Filters Without(params string[] keys) =>
+        new(new SortedDictionary<string, string[]>(_values.Where(v => !keys.Contains(v.Key)).ToDictionary(), StringComparer.Ordinal));
+
     /// <summary>Formats the filters as a query string for the engine.</summary>
     public string ToQuery()
     {

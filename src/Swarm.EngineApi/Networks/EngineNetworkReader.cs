@@ -5,6 +5,8 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Forwarding;
+using Swarm.EngineApi.Json;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -73,23 +75,59 @@ internal static class EngineNetworkReader
         return all.Count > 0 ? found.RootElement.Clone() : null;
     }
 
-    /// <summary>
-    /// Finds a backing network and presents it as a cluster network. The engine reports it as local, but tools in containers rely on the
-    /// scope to find the address that other nodes can reach, even on workers.
-    /// </summary>
-    /// <returns>The network with the swarm scope and overlay driver, or null if the ID does not identify a backing network.</returns>
-    public static async Task<JsonElement?> FindJoinedNetworkAsync(this INodeEngine engine, string id, CancellationToken cancellationToken)
+    /// <summary>Finds a backing network by its name or ID in the engine, or by the ID of its cluster network.</summary>
+    /// <returns>The network as the engine describes it, or null if the reference does not identify a backing network.</returns>
+    public static async Task<JsonElement?> FindJoinedNetworkAsync(
+        this INodeEngine engine,
+        string reference,
+        CancellationToken cancellationToken
+    )
     {
-        using JsonDocument? found = await engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", cancellationToken);
-        if (found is not { RootElement.ValueKind: JsonValueKind.Object } || GetClusterNetworkId(found.RootElement) is null)
+        using JsonDocument? found = await engine.GetAsync($"/networks/{Uri.EscapeDataString(reference)}", cancellationToken);
+        if (found is { RootElement.ValueKind: JsonValueKind.Object })
         {
-            return null;
+            return GetClusterNetworkId(found.RootElement) is null ? null : found.RootElement.Clone();
         }
 
-        JsonObject network = JsonObject.Create(found.RootElement.Clone())!;
+        string? id = (await engine.ListNetworksAsync("", cancellationToken))
+            .Where(n => GetClusterNetworkId(n)?.StartsWith(reference, StringComparison.Ordinal) == true)
+            .Select(static n => GetText(n, "Id"))
+            .FirstOrDefault();
+        using JsonDocument? backing = id is null ? null : await engine.GetAsync($"/networks/{id}", cancellationToken);
+        return backing is { RootElement.ValueKind: JsonValueKind.Object } ? backing.RootElement.Clone() : null;
+    }
+
+    /// <summary>
+    /// Presents a backing network as a cluster network. The engine reports it as local, but tools rely on the scope and driver to find the
+    /// address that other nodes can reach, even on workers. The ID stays the engine's, so that it matches the one that containers show.
+    /// </summary>
+    /// <param name="backing">The network as the engine describes it.</param>
+    /// <param name="peers">The nodes on the network, or null to omit them.</param>
+    public static JsonElement ToClusterNetwork(JsonElement backing, List<DockerNetworkPeer>? peers = null)
+    {
+        JsonObject network = JsonObject.Create(backing)!;
         network["Scope"] = NetworkResourceMapping.Scope;
-        network["Driver"] = NetworkObjects.Overlay;
-        network["Ingress"] = GetText(found.RootElement, "Name") == NetworkObjects.Ingress;
+        network["Ingress"] = GetText(backing, "Name") == NetworkObjects.Ingress;
+
+        // Cluster networks with a node-local driver, such as macvlan, keep it.
+        string driver = GetText(backing, "Driver");
+        if (driver.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal))
+        {
+            network["Driver"] = NetworkObjects.Overlay;
+
+            // The node's driver assigns addresses on attachable networks.
+            if (network["IPAM"] is JsonObject ipam && ipam.GetText("Driver") == driver)
+            {
+                network["Attachable"] = true;
+                ipam["Driver"] = SwarmDefaults.IpamDriver;
+            }
+        }
+
+        if (peers is { Count: > 0 })
+        {
+            network["Peers"] = peers.Select(static p => new JsonObject { ["Name"] = p.Name, ["IP"] = p.Ip }).ToJson();
+        }
+
         using JsonDocument changed = JsonDocument.Parse(network.ToJsonString());
         return changed.RootElement.Clone();
     }

@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.EngineApi.Networks;
 
-/// <summary>Finds the nodes and services in a network, for <c>docker network inspect --verbose</c>.</summary>
+/// <summary>Finds the nodes and services in a network, for <c>docker network inspect</c>.</summary>
 internal static class NetworkMembers
 {
     /// <summary>Finds the nodes with tasks in a network.</summary>

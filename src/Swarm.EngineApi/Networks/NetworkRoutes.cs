@@ -56,8 +56,26 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             }
         }
 
-        IReadOnlyList<JsonElement> others = await engine.ListNetworksAsync(request.Http.Request.QueryString.Value ?? "", request.Aborted);
-        networks.AddRange(others.Where(n => EngineNetworkReader.GetClusterNetworkId(n) is not { } id || !own.Contains(id)));
+        // The engine knows neither the scope nor the driver that backing networks are listed with, so apply those filters here.
+        Filters forEngine = filters.Without("driver", "scope");
+        foreach (JsonElement found in await engine.ListNetworksAsync(forEngine.Count > 0 ? forEngine.ToQuery() : "", request.Aborted))
+        {
+            string? id = EngineNetworkReader.GetClusterNetworkId(found);
+            if (id is not null && own.Contains(id))
+            {
+                continue;
+            }
+
+            JsonElement network = id is null ? found : EngineNetworkReader.ToClusterNetwork(found);
+            if (
+                filters.Matches("driver", EngineNetworkReader.GetText(network, "Driver"))
+                && filters.Matches("scope", EngineNetworkReader.GetText(network, "Scope"))
+            )
+            {
+                networks.Add(network);
+            }
+        }
+
         await request.WriteAsync(networks);
     }
 
@@ -65,27 +83,48 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
     {
         bool isVerbose = request.StrictFlag("verbose");
         string scope = request.Query("scope");
+
+        // A worker cannot read the cluster state, but knows the cluster networks that its engine has joined.
+        if (scope == NetworkResourceMapping.Scope && !cluster.IsManager && await TryWriteJoinedAsync(request))
+        {
+            return;
+        }
+
         if (await FindAsync(request, scope) is not (var state, { } network))
         {
-            if (scope.Length == 0 && await engine.FindJoinedNetworkAsync(request.Path("id"), request.Aborted) is { } joined)
+            if (scope.Length > 0 || !await TryWriteJoinedAsync(request))
             {
-                await request.WriteAsync(joined);
-                return;
+                await engine.ForwardAsync(request, Kind, request.Path("id"));
             }
 
-            await engine.ForwardAsync(request, Kind, request.Path("id"));
             return;
         }
 
         DockerNetworkResource resource = NetworkResourceMapping.ToDocker(network);
         resource.Containers = await engine.GetContainersAsync(network, state.Get<Node>(cluster.Node.NodeId), request.Aborted);
+        resource.Peers = NetworkMembers.GetPeers(state, network.Id);
         if (isVerbose)
         {
-            resource.Peers = NetworkMembers.GetPeers(state, network.Id);
             resource.Services = NetworkMembers.GetServices(state, network);
         }
 
         await request.WriteAsync(resource);
+    }
+
+    private async Task<bool> TryWriteJoinedAsync(EngineRequest request)
+    {
+        if (await engine.FindJoinedNetworkAsync(request.Path("id"), request.Aborted) is not { } joined)
+        {
+            return false;
+        }
+
+        List<DockerNetworkPeer> peers =
+        [
+            .. from peer in cluster.Node.Networks?.GetPeers(EngineNetworkReader.GetClusterNetworkId(joined)!) ?? []
+            select new DockerNetworkPeer { Name = peer.NodeId, Ip = peer.Address },
+        ];
+        await request.WriteAsync(EngineNetworkReader.ToClusterNetwork(joined, peers));
+        return true;
     }
 
     private async Task CreateAsync(EngineRequest request)

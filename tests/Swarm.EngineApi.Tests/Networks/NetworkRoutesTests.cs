@@ -91,6 +91,31 @@ public sealed class NetworkRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Network_OnANodeThatIsNoManager_HasTheScopeAndDriverOfTheCluster()
+    {
+        const string Back = """{"Name":"back","Id":"e1","Scope":"local","Driver":"swarm-1","Labels":{"swarm.ext.v1.network.id":"n1"}}""";
+        await using var kit = new EngineKit();
+        var engine = new FixedEngine();
+        engine.Objects["/networks/e1"] = engine.Objects["/networks/back"] = Back;
+        engine.Objects["/networks"] = $$$"""
+            [{{{Back}}},{"Name":"bridge","Id":"e2","Scope":"local","Driver":"bridge"},
+            {"Name":"lan","Id":"e3","Scope":"local","Driver":"macvlan","Labels":{"swarm.ext.v1.network.id":"n3"}}]
+            """;
+        EngineApp app = await kit.StartAsync(configure: services => services.AddSingleton<INodeEngine>(engine));
+        static string Describe(JsonElement n) => $"{GetName(n)} {n.GetProperty("Scope")} {n.GetProperty("Driver")}";
+        async Task<string[]> ListAsync(string filters) =>
+            [.. (await app.GetAsync("/networks" + EngineCluster.Filters(filters))).Json.EnumerateArray().Select(Describe)];
+
+        Assert.Equal(["back swarm overlay", "bridge local bridge", "lan swarm macvlan"], await ListAsync("{}"));
+        Assert.Equal(["back swarm overlay"], await ListAsync("""{"driver":["overlay"],"scope":["swarm"]}"""));
+        Assert.Equal(["bridge local bridge"], await ListAsync("""{"scope":["local"]}"""));
+        foreach (string reference in (string[])["back", "back?scope=swarm", "n1"])
+        {
+            Assert.Equal("back swarm overlay", Describe((await app.GetAsync($"/networks/{reference}")).Json));
+        }
+    }
+
+    [Fact]
     public async Task Get_NetworkWithContainers_ShowsThemAndItsServices()
     {
         string id = (await CreateAsync("""{"Name":"busy","Driver":"overlay"}""")).Json.GetProperty("Id").GetString()!;
