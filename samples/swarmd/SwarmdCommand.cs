@@ -13,6 +13,7 @@ using Swarm.Agent;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Runtime;
+using Swarm.Runtime.Docker;
 using Swarm.Runtime.Process;
 using Swarmd.Dashboard;
 using Swarmd.DockerApi;
@@ -434,6 +435,7 @@ internal static partial class SwarmdCommand
                 services =>
                     services
                         .AddSingleton(s.GetRequiredService<SwarmNode>())
+                        .AddSingleton(s.GetRequiredService<IOptions<DockerExecutorOptions>>())
                         .AddDockerEngineApi(options =>
                             options.ManagerListenAddress = parsed.GetResult(ListenRemote) is { Implicit: false }
                                 ? parsed.GetValue(ListenRemote)!

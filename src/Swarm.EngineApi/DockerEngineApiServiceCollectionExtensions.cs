@@ -7,6 +7,7 @@ using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Nodes;
 using Swarm.Runtime.Docker;
 using Swarm.Runtime.Docker.Internal;
@@ -42,6 +43,8 @@ public static class DockerEngineApiServiceCollectionExtensions
             services.TryAddSingleton(static _ => new ImageResolver());
             services.AddSingleton<ClusterEvents>();
             services.AddHostedService(static s => s.GetRequiredService<ClusterEvents>());
+            services.AddSingleton<ContainerSockets>();
+            services.AddHostedService(static s => s.GetRequiredService<ContainerSockets>());
             services.TryAddSingleton<INodeEngine>(CreateEngine);
         }
 

@@ -11,6 +11,9 @@ internal static partial class EngineApiLog
     [LoggerMessage(EventId = 1201, Level = LogLevel.Error, Message = "unhandled exception in request {Method} {Path}")]
     public static partial void RequestFailed(ILogger logger, string method, string path, Exception error);
 
+    [LoggerMessage(EventId = 1205, Level = LogLevel.Warning, Message = "{Reason}")]
+    public static partial void SocketNotShared(ILogger logger, string reason);
+
     [LoggerMessage(EventId = 1210, Level = LogLevel.Warning, Message = "failed to join the cluster through {Manager}: {Reason}")]
     public static partial void JoinFailed(ILogger logger, string manager, string reason);
 

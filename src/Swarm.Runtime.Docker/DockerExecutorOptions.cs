@@ -84,10 +84,10 @@ public sealed class DockerExecutorOptions
     }
 
     /// <summary>
-    /// The path of the Unix socket on which this application serves the Docker API (<c>MapDockerEngineApi</c>). Tasks that mount the engine
-    /// socket get this one instead, so that tools can reach the cluster. The mount survives an application restart on Linux 5.8 or later
-    /// with shared mount propagation, as under systemd. Elsewhere, restart those services after restarting the application. If null (the
-    /// default), mounts are left unchanged.
+    /// The path of the Unix socket on which this application serves the Docker API (<c>MapDockerEngineApi</c>). Tasks, and containers
+    /// created through that API, get this socket when they mount the engine's, so that tools can reach the cluster. The mount survives an
+    /// application restart on Linux 5.8 or later with shared mount propagation, as under systemd. Elsewhere, restart those services and
+    /// containers after restarting the application. If null (the default), mounts are left unchanged.
     /// </summary>
     public string? ApiSocket
     {

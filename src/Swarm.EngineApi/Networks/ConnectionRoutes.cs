@@ -17,7 +17,7 @@ namespace Swarm.EngineApi.Networks;
 /// Routes that connect standalone containers to cluster networks. The engine knows a cluster network only by its local backing network, so
 /// references are rewritten before the request is forwarded.
 /// </summary>
-internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine, TimeProvider time)
+internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine, ContainerSockets sockets, TimeProvider time)
 {
     // The node creates backing networks asynchronously, so wait briefly for a new one to appear.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
@@ -34,6 +34,11 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
     {
         JsonObject? body = await request.TryReadObjectAsync();
         JsonNode? host = body.Get("HostConfig");
+        if (sockets.Redirect(host))
+        {
+            request.SetBody(body!);
+        }
+
         string mode = host.GetText("NetworkMode");
         var endpoints = body.Get("NetworkingConfig").Get("EndpointsConfig") as JsonObject;
         string[] networks = [.. endpoints?.Select(static e => e.Key) ?? [], mode];

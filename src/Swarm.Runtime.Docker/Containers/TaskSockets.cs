@@ -88,7 +88,8 @@ internal sealed class TaskSockets(Uri engine, string? api)
             return true;
         }
 
-        if (source != engine.LocalPath)
+        bool isUsualPath = source == "/var/run/docker.sock" && engine.LocalPath == "/run/docker.sock";
+        if (source != engine.LocalPath && !isUsualPath)
         {
             return false;
         }
