@@ -70,7 +70,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         _services = new DockerServices(
             options,
             access,
-            new EngineEvents(access, options, clock, _logger, OnEventsConnectedAsync) { OnContainerStarted = ended.Check },
+            new EngineEvents(access, options, clock, _logger, OnEventsConnectedAsync)
+            {
+                OnContainerStarted = ended.Check,
+                OnContainerRenamed = () => _services!.NetworkSync.Request(),
+            },
             puller,
             new TaskFiles(options.SecretsDirectory, access.Endpoint.Scheme == "unix", new TaskSockets(access.Endpoint, options.ApiSocket)),
             clock,

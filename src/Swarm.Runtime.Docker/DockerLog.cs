@@ -68,6 +68,9 @@ internal static partial class DockerLog
     )]
     public static partial void NetworksNotUpdated(ILogger logger, string error);
 
+    [LoggerMessage(EventId = 639, Level = LogLevel.Warning, Message = "Some DNS names are local to this node: {Problem}.")]
+    public static partial void NamesOmitted(ILogger logger, string problem);
+
     [LoggerMessage(
         EventId = 612,
         Level = LogLevel.Warning,

@@ -52,6 +52,13 @@ internal static class DockerTables
                 )
                 {
                     ServiceEndpointRecord record = CreateRecord(network, task, attachment, ip, service);
+
+                    // Docker takes any change to a record to mean that the endpoint is stopping, so a renamed container needs a new key.
+                    if (task is { ServiceId: "", IsStandalone: false, Name.Length: > 0 })
+                    {
+                        key = CreateKey(member, networkId, $"{task.Id}/{task.Name}/{string.Join('/', record.Aliases)}");
+                    }
+
                     entries.Add(
                         new GossipEntry(networkId, ServiceEndpointRecord.Table, key, record.ToValue()) { IsUpdate = record.IsDisabled }
                     );

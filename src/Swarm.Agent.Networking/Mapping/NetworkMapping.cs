@@ -129,7 +129,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             Endpoints = endpoints,
             Peers = _peers,
             Services = services,
-            Names = CreateNames(services),
+            Names = CreateNames(services, name),
             ClientAddressPreservation = IsIngress && !IsInternal ? CreateClientAddressPreservation(_peers.Skip(taskPeers)) : null,
 
             // No DNS on the ingress network. Unrelated services share it and must not discover each other through it.
@@ -254,24 +254,53 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         return endpoints;
     }
 
-    private List<DnsTask> CreateNames(IReadOnlyList<OverlayService> services)
+    private List<DnsTask> CreateNames(IReadOnlyList<OverlayService> services, string network)
     {
-        // Service names take precedence over task names and aliases.
-        var taken = new HashSet<string>(services.SelectMany(static s => s.Aliases.Prepend(s.Name)), StringComparer.OrdinalIgnoreCase);
-        var names = new List<DnsTask>();
-        foreach ((NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in _named)
+        // Workers choose their containers' names, so those must never capture a name that the managers assigned.
+        var taken = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach (string name in services.SelectMany(static s => s.Aliases.Prepend(s.Name)))
         {
+            taken.Add(name);
+            taken.Add($"tasks.{name}");
+        }
+
+        taken.UnionWith(_named.Where(static n => n.Task.ServiceId.Length > 0).Select(static n => NameOf(n.Task)));
+        string suffix = $".{network}";
+        bool IsFree(string name) =>
+            IsDnsName(name)
+            && !taken.Contains(name)
+            && !(name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase) && taken.Contains(name[..^suffix.Length]))
+            && !name.EndsWith(".in-addr.arpa", StringComparison.OrdinalIgnoreCase)
+            && !name.EndsWith(".ip6.arpa", StringComparison.OrdinalIgnoreCase);
+
+        // A container on a DOWN node may be gone, so it keeps only the names that no replacement has taken over.
+        var inUse = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var names = new List<DnsTask>();
+        foreach (
+            (NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in _named.OrderBy(static n =>
+                IsLost(n.Task)
+            )
+        )
+        {
+            bool hasService = task.ServiceId.Length > 0;
+            IEnumerable<string> requested = aliases.Prepend(task.Hostname).Prepend(hasService ? "" : NameOf(task));
+            List<string> own = [.. requested.Select(static n => n.TrimEnd('.')).Where(IsFree).Distinct(StringComparer.OrdinalIgnoreCase)];
+            if (IsLost(task))
+            {
+                own.RemoveAll(inUse.Contains);
+            }
+            else
+            {
+                inUse.UnionWith(own);
+            }
+
             // A task that receives traffic is already registered under its backend name.
-            bool hasName = task.ServiceId.Length > 0 && ReceivesTraffic(task);
-            string[] own =
-            [
-                .. aliases
-                    .Prepend(task.Hostname)
-                    .Prepend(hasName ? "" : NameOf(task))
-                    .Where(n => IsDnsName(n) && !taken.Contains(n))
-                    .Distinct(StringComparer.OrdinalIgnoreCase),
-            ];
-            if (own.Length > 0)
+            if (hasService && !ReceivesTraffic(task))
+            {
+                own.Insert(0, NameOf(task));
+            }
+
+            if (own.Count > 0)
             {
                 names.Add(new DnsTask(own[0], addresses) { Aliases = own[1..] });
             }
@@ -279,6 +308,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
         return names;
     }
+
+    private static bool IsLost(NetworkTask task) => task.State == NetworkTaskState.Unreachable;
 
     // Include starting tasks so that their rules are in place before they receive traffic.
     private ClientAddressPreservation CreateClientAddressPreservation(IEnumerable<OverlayPeer> balancers)

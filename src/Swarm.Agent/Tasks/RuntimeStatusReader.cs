@@ -27,7 +27,11 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
                 runtimeStatus = runtimeStatus with { Container = await container.GetContainerStatusAsync(cancellationToken) };
             }
 
-            runtimeStatus = runtimeStatus with { Volumes = (controller as IMountedVolumesSource)?.Volumes };
+            runtimeStatus = runtimeStatus with
+            {
+                Volumes = (controller as IMountedVolumesSource)?.Volumes,
+                Names = (controller as IContainerNamesSource)?.Names,
+            };
             if (controller is IPortStatusSource ports)
             {
                 runtimeStatus = runtimeStatus with { Ports = await ports.GetPortStatusAsync(cancellationToken) };
@@ -56,4 +60,10 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
 /// <param name="Container">The process ID and exit code, or null if unknown.</param>
 /// <param name="Ports">The ports the task listens on, or null if unknown.</param>
 /// <param name="Volumes">Volume details to append to each status message, or null if unknown.</param>
-internal readonly record struct TaskRuntimeStatus(ContainerStatus? Container, PortStatus? Ports, string? Volumes = null);
+/// <param name="Names">A standalone container's DNS names to append to the status message, or null if unknown.</param>
+internal readonly record struct TaskRuntimeStatus(
+    ContainerStatus? Container,
+    PortStatus? Ports,
+    string? Volumes = null,
+    string? Names = null
+);

@@ -53,6 +53,7 @@ internal sealed class TaskManagerMachine
     private DateTimeOffset? _unreachableSince;
     private int _removeAttempts;
     private string _volumes = "";
+    private string _names = "";
     private int _releaseAttempts;
     private ClusterTask? _reassigned;
 
@@ -493,7 +494,7 @@ internal sealed class TaskManagerMachine
         ClusterTaskStatus status = _status.ShallowCopy();
         status.Timestamp = Timestamp.FromDateTimeOffset(now);
         status.State = decision.State;
-        status.Message = decision.Message.Length > 0 || moved ? decision.Message + _volumes : status.Message;
+        status.Message = decision.Message.Length > 0 || moved ? decision.Message + _volumes + _names : status.Message;
         status.Err = decision.Error;
         _status = status;
         _savePending = true;
@@ -502,6 +503,7 @@ internal sealed class TaskManagerMachine
     private void ApplyRuntimeStatus(TaskRuntimeStatus runtimeStatus)
     {
         _volumes = runtimeStatus.Volumes ?? _volumes;
+        ApplyNames(runtimeStatus.Names);
         bool sameContainer = runtimeStatus.Container is null || runtimeStatus.Container.Equals(_status.Container);
         bool samePorts = runtimeStatus.Ports is null || runtimeStatus.Ports.Equals(_status.PortStatus);
         if (sameContainer && samePorts)
@@ -512,6 +514,34 @@ internal sealed class TaskManagerMachine
         ClusterTaskStatus status = _status.ShallowCopy();
         status.Container = runtimeStatus.Container ?? status.Container;
         status.PortStatus = runtimeStatus.Ports ?? status.PortStatus;
+        _status = status;
+        _savePending = true;
+    }
+
+    // Unlike volumes, names can change while the state stays the same, because users can rename a running container.
+    private void ApplyNames(string? names)
+    {
+        if (names is null)
+        {
+            return;
+        }
+
+        _names = names;
+        string message = StatusText.WithoutTags(_status.Message) + names;
+        if (message == _status.Message)
+        {
+            return;
+        }
+
+        ClusterTaskStatus status = _status.ShallowCopy();
+        status.Message = message;
+
+        // Managers order reports of the same state by timestamp, so a delayed report cannot bring back the old names.
+        if (status.Timestamp.ToTime() is { } reported)
+        {
+            status.Timestamp = Timestamp.FromDateTimeOffset(reported.AddMilliseconds(1));
+        }
+
         _status = status;
         _savePending = true;
     }

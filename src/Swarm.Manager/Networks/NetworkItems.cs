@@ -30,7 +30,7 @@ internal static class NetworkItems
         }
 
         var host = new NetworkHost { Id = node.Id, Address = address };
-        host.Balancers.AddRange(node.Attachments.Where(HasAddresses).Select(static a => ToAddresses(a, withAliases: false)));
+        host.Balancers.AddRange(node.Attachments.Where(HasAddresses).Select(static a => ToAddresses(a, aliases: [])));
         return new NetworkItem(new NetworkChange { Host = host });
     }
 
@@ -92,10 +92,14 @@ internal static class NetworkItems
         }
 
         bool hasService = task.ServiceId.Length > 0;
+
+        // A node chooses its containers' names itself, so one that runs hostile code could use them to attract other nodes' traffic.
+        bool mayHaveNames = task.Spec?.Attachment is null || ReservedNodes.Of(node).Length == 0;
+        string[] reported = mayHaveNames ? ContainerNames.Read(task) : [];
         var item = new NetworkTask
         {
             Id = task.Id,
-            Name = hasService ? ObjectNaming.GetName(task) : task.Annotations?.Name ?? "",
+            Name = hasService ? ObjectNaming.GetName(task) : reported.FirstOrDefault() ?? task.Annotations?.Name ?? "",
             ServiceId = task.ServiceId,
             NodeId = task.NodeId,
             State = GetState(task, node, isStopping),
@@ -103,7 +107,13 @@ internal static class NetworkItems
             IsInternal = NetworkObjects.IsInternal(task),
             IsStandalone = TaskSettings.IsStandalone(task),
         };
-        item.Networks.AddRange(task.Networks.Where(HasAddresses).Select(a => ToAddresses(a, withAliases: !hasService)));
+        foreach (NetworkAttachment attachment in task.Networks.Where(HasAddresses))
+        {
+            IEnumerable<string> requested = hasService ? [] : attachment.Aliases;
+            bool hasNames = mayHaveNames && !attachment.Network.IsIngress();
+            item.Networks.Add(ToAddresses(attachment, hasNames ? [.. requested, .. reported.Skip(1), .. GetShortId(task)] : []));
+        }
+
         if (
             ClientAddresses.IsInIngress(task)
             && ClientAddresses.GetSourceNatReason(node).Length == 0
@@ -145,6 +155,12 @@ internal static class NetworkItems
         return State.Starting;
     }
 
+    // Waiting until the task is running lets the name travel with that state change, instead of costing each node another message.
+    private static string[] GetShortId(ClusterTask task) =>
+        task.ObservedState() == TaskState.Running && ContainerNames.GetShortId(task.Status.Container?.ContainerId) is { Length: > 0 } id
+            ? [id]
+            : [];
+
     private static string GetHostname(ClusterTask task, Node node)
     {
         try
@@ -166,15 +182,11 @@ internal static class NetworkItems
         return spec.Task is { Networks.Count: > 0 } task ? task.Networks : old;
     }
 
-    private static NetworkAddresses ToAddresses(NetworkAttachment attachment, bool withAliases)
+    private static NetworkAddresses ToAddresses(NetworkAttachment attachment, string[] aliases)
     {
         var addresses = new NetworkAddresses { NetworkId = attachment.Network.Id };
         addresses.Addresses.AddRange(attachment.Addresses);
-        if (withAliases)
-        {
-            addresses.Aliases.AddRange(attachment.Aliases);
-        }
-
+        addresses.Aliases.AddRange(aliases.Distinct(StringComparer.OrdinalIgnoreCase));
         return addresses;
     }
 

@@ -33,6 +33,9 @@ internal sealed class EngineEvents(
     /// <summary>Called with the container ID and task ID when a container starts. Must not block.</summary>
     public Action<string, string> OnContainerStarted { get; init; } = static (_, _) => { };
 
+    /// <summary>Called when any container is renamed, including one that a user created. Must not block.</summary>
+    public Action OnContainerRenamed { get; init; } = static () => { };
+
     public ContainerWatch Watch(string containerId)
     {
         var watch = new ContainerWatch(containerId, End);
@@ -114,10 +117,7 @@ internal sealed class EngineEvents(
     private async Task FollowOnceAsync(bool lost, CancellationToken stop)
     {
         EngineSession session = await access.ConnectAsync(stop);
-        var desired = new ContainerEventsParameters
-        {
-            Filters = EngineAccess.Filters(("type", ["container"]), ("label", [ContainerLabels.Owner])),
-        };
+        var desired = new ContainerEventsParameters { Filters = EngineAccess.Filters(("type", ["container"])) };
 #pragma warning disable CS0618 // The other overload does not signal when the stream opens, so early events could be missed.
         await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
 #pragma warning restore CS0618
@@ -164,6 +164,11 @@ internal sealed class EngineEvents(
                     if (change is { IsStart: true, TaskId: { } taskId })
                     {
                         OnContainerStarted(id, taskId);
+                    }
+
+                    if (change.IsRename)
+                    {
+                        OnContainerRenamed();
                     }
                 }
             }
@@ -214,23 +219,27 @@ internal sealed class EngineEvents(
 /// <summary>An event from the engine's event stream.</summary>
 /// <param name="ContainerId">The container ID, or null if the event has none.</param>
 /// <param name="IsStart">True for a container start event.</param>
-/// <param name="TaskId">The container's task ID, or null if it has no task label.</param>
+/// <param name="TaskId">The container's task ID, or null if no node created it.</param>
 internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = false, string? TaskId = null)
 {
     public bool IsKill { get; private init; }
+
+    public bool IsRename { get; private init; }
 
     /// <exception cref="JsonException">The line is not valid JSON.</exception>
     public static EngineEvent Parse(string line)
     {
         using JsonDocument message = JsonDocument.Parse(line);
         JsonElement actor = Find(message.RootElement, "Actor");
+        JsonElement labels = Find(actor, "Attributes");
         return new EngineEvent(
             Text(actor, "ID"),
             Text(message.RootElement, "Action") == "start",
-            Text(Find(actor, "Attributes"), ContainerLabels.TaskId)
+            Text(labels, ContainerLabels.Owner) is null ? null : Text(labels, ContainerLabels.TaskId)
         )
         {
             IsKill = Text(message.RootElement, "Action") == "kill",
+            IsRename = Text(message.RootElement, "Action") == "rename",
         };
     }
 

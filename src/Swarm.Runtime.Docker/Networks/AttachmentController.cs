@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker.Attachments;
 
@@ -8,22 +9,34 @@ namespace Swarm.Runtime.Docker.Attachments;
 /// Controls an attachment task, which only reserves addresses for a user-created container. The task keeps running, even across node
 /// restarts, until the engine disconnects the container and the node asks the managers to remove the task.
 /// </summary>
-/// <param name="containers">The IDs of attached containers, which become available shortly after the task starts.</param>
+/// <param name="containers">The attached containers, which become known shortly after the task starts.</param>
 internal sealed class AttachmentController(ClusterTask task, AttachedContainers containers)
     : TaskControllerBase(task),
         IContainerStatusSource,
+        IContainerNamesSource,
         ITaskStatusNotifier
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public event EventHandler? StatusChanged
     {
-        add => containers.Changed += value;
+        add
+        {
+            containers.Changed += value;
+
+            // After a restart, the container can be found before the agent subscribes, and it may have been renamed in the meantime.
+            if (containers.Find(Definition.Id) is not null)
+            {
+                value?.Invoke(this, EventArgs.Empty);
+            }
+        }
         remove => containers.Changed -= value;
     }
 
+    public string? Names => containers.Find(Definition.Id)?.Names;
+
     public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
-        Task.FromResult(containers.Find(Definition.Id) is { } id ? new ContainerStatus { ContainerId = id } : null);
+        Task.FromResult(containers.Find(Definition.Id) is { } found ? new ContainerStatus { ContainerId = found.Id } : null);
 
     protected override Task OnPrepareAsync(CancellationToken stop) => Task.CompletedTask;
 
@@ -44,24 +57,31 @@ internal sealed class AttachmentController(ClusterTask task, AttachedContainers 
     }
 }
 
-/// <summary>Maps attachment tasks to the IDs of user-created containers on cluster networks. Thread-safe.</summary>
+/// <summary>A user-created container on one cluster network.</summary>
+/// <param name="Id">The container ID.</param>
+/// <param name="Name">The container name, as listed by the network.</param>
+/// <param name="Names">The status tag with its DNS names on that network, or null if the engine has not reported them yet.</param>
+/// <param name="Problem">A description of the names that had to be left out, or null.</param>
+internal sealed record AttachedContainer(string Id, string Name, string? Names = null, string? Problem = null);
+
+/// <summary>Maps attachment tasks to user-created containers on cluster networks. Thread-safe.</summary>
 internal sealed class AttachedContainers
 {
-    private volatile Dictionary<string, string> _ids = new(StringComparer.Ordinal);
+    private volatile Dictionary<string, AttachedContainer> _containers = new(StringComparer.Ordinal);
 
     /// <summary>Raised when the mapping changes.</summary>
     public event EventHandler? Changed;
 
-    /// <summary>Gets a task's container ID, or null if it is not known yet.</summary>
-    public string? Find(string taskId) => _ids.GetValueOrDefault(taskId);
+    /// <summary>Gets a task's container, or null if it is not known yet.</summary>
+    public AttachedContainer? Find(string taskId) => _containers.GetValueOrDefault(taskId);
 
     /// <summary>Replaces the entire mapping.</summary>
-    /// <param name="ids">The container IDs, keyed by task ID. Must not be modified afterward.</param>
-    public void Set(Dictionary<string, string> ids)
+    /// <param name="containers">The containers, keyed by task ID. Must not be modified afterward.</param>
+    public void Set(Dictionary<string, AttachedContainer> containers)
     {
-        Dictionary<string, string> before = _ids;
-        _ids = ids;
-        if (ids.Count != before.Count || ids.Any(i => before.GetValueOrDefault(i.Key) != i.Value))
+        Dictionary<string, AttachedContainer> before = _containers;
+        _containers = containers;
+        if (containers.Count != before.Count || containers.Any(c => before.GetValueOrDefault(c.Key) != c.Value))
         {
             Changed?.Invoke(this, EventArgs.Empty);
         }

@@ -84,7 +84,7 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
     }
 
     /// <summary>Runs one reconciliation pass.</summary>
-    /// <returns>False if the engine has not yet reported the container for some endpoint.</returns>
+    /// <returns>False if the engine has not yet reported the container or its names for some endpoint.</returns>
     /// <exception cref="SwarmException">The engine is not reachable.</exception>
     internal async Task<bool> UpdateAsync(IAttachableNetworks source, string node, CancellationToken cancellationToken)
     {
@@ -124,16 +124,16 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         IReadOnlyCollection<string> disconnected = source.Disconnected;
         IReadOnlyList<NetworkResponse> remaining = await networks.RemoveUnusedAsync(node, source.Driver, names, cancellationToken);
         HashSet<string> lost = new(known, StringComparer.Ordinal);
-        Dictionary<string, string> containers = new(StringComparer.Ordinal);
+        Dictionary<string, AttachedContainer> containers = new(StringComparer.Ordinal);
         List<(string Endpoint, NetworkResponse Network, string Container)> broken = [];
         foreach (NetworkResponse network in known.Count > 0 ? remaining : [])
         {
-            foreach ((string endpoint, string container) in await networks.GetEndpointsAsync(network.ID, cancellationToken))
+            foreach ((string endpoint, string container, string name) in await networks.GetEndpointsAsync(network.ID, cancellationToken))
             {
                 lost.Remove(endpoint);
                 if (container.Length > 0 && attachments.TryGetValue(endpoint, out string? taskId))
                 {
-                    containers[taskId] = container;
+                    containers[taskId] = await DescribeAsync(taskId, new AttachedContainer(container, name), network, cancellationToken);
                 }
 
                 if (container.Length > 0 && disconnected.Contains(endpoint))
@@ -150,7 +150,29 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         }
 
         await RepairAsync(source, broken, cancellationToken);
-        return attachments.All(a => lost.Contains(a.Key) || containers.ContainsKey(a.Value));
+        return attachments.All(a => lost.Contains(a.Key) || containers.GetValueOrDefault(a.Value)?.Names is not null);
+    }
+
+    // Only a rename changes the names of a connected container. New aliases require a new connection, and thus a new task.
+    private async Task<AttachedContainer> DescribeAsync(
+        string taskId,
+        AttachedContainer listed,
+        NetworkResponse network,
+        CancellationToken cancellationToken
+    )
+    {
+        if (Containers.Find(taskId) is { Names: not null } known && known.Id == listed.Id && known.Name == listed.Name)
+        {
+            return known;
+        }
+
+        AttachedContainer container = await networks.ReadNamesAsync(listed, network.Name, cancellationToken);
+        if (container.Problem is { } problem)
+        {
+            DockerLog.NamesOmitted(logger, problem);
+        }
+
+        return container;
     }
 
     private async Task RepairAsync(

@@ -5,6 +5,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;
 
@@ -123,6 +124,10 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     public Task RepairAsync(NetworkResponse network, string container, Func<bool> isDisconnected, CancellationToken cancellationToken) =>
         _userContainers.RepairAsync(network, container, isDisconnected, cancellationToken);
 
+    /// <inheritdoc cref="UserContainers.ReadNamesAsync"/>
+    public Task<AttachedContainer> ReadNamesAsync(AttachedContainer container, string network, CancellationToken cancellationToken) =>
+        _userContainers.ReadNamesAsync(container, network, cancellationToken);
+
     /// <summary>Removes this node's unused networks.</summary>
     /// <param name="nodeId">The node that owns the networks.</param>
     /// <param name="driver">The node's network driver.</param>
@@ -167,8 +172,8 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     /// <summary>Lists a network's endpoints and their containers.</summary>
-    /// <returns>Pairs of endpoint and container IDs. The container ID is empty until the container has joined the network.</returns>
-    public async Task<IReadOnlyList<(string Endpoint, string Container)>> GetEndpointsAsync(
+    /// <returns>The endpoint ID, container ID and container name. The container ID is empty until the container has joined.</returns>
+    public async Task<IReadOnlyList<(string Endpoint, string Container, string Name)>> GetEndpointsAsync(
         string networkId,
         CancellationToken cancellationToken
     )
@@ -185,7 +190,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         return
         [
             .. containers.Select(static c =>
-                (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key)
+                (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key, c.Value.Name ?? "")
             ),
         ];
     }

@@ -6,6 +6,8 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 
@@ -170,11 +172,47 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         }
     }
 
+    /// <summary>Adds the names that Docker resolves for a container: its name, network aliases, short ID and host name.</summary>
+    /// <returns>The container with its names, or unchanged if the engine cannot report them now.</returns>
+    public async Task<AttachedContainer> ReadNamesAsync(AttachedContainer container, string network, CancellationToken cancellationToken)
+    {
+        ContainerInspectResponse found;
+        try
+        {
+            found = await TryInspectAsync(container.Id, cancellationToken);
+        }
+        catch (SwarmException)
+        {
+            // One container that hangs must not hold back the names of the others.
+            return container;
+        }
+
+        if (GetEndpoint(found, network) is not { } endpoint)
+        {
+            return container;
+        }
+
+        // Aliases come last, because they are the only names that can exceed the limit.
+        string[] all =
+        [
+            .. ((string[])[found.Name?.TrimStart('/'), ContainerNames.GetShortId(container.Id), found.Config?.Hostname])
+                .Concat(endpoint.Aliases ?? [])
+                .Where(static name => !string.IsNullOrEmpty(name))
+                .Select(static name => name.TrimEnd('.')),
+        ];
+        string omitted = all.Except(ContainerNames.Limit(all), StringComparer.OrdinalIgnoreCase).FirstOrDefault();
+        string problem = omitted is null
+            ? null
+            : $"other nodes cannot resolve '{omitted}' for container {container.Name} on network {network}. "
+                + $"Use at most {ContainerNames.MaxCount} names, each a valid DNS name";
+        return container with { Names = ContainerNames.Format(all), Problem = problem };
+    }
+
     /// <summary>Returns whether a container has a restart policy and failed to start because of the driver.</summary>
     public static bool IsWaitingFor(string driver, ContainerInspectResponse container) =>
         driver.Length > 0
         && container.State is { Running: false, Error: { } error }
-        && EngineMessages.MentionsDriver(error, driver)
+        && (EngineMessages.MentionsDriver(error, driver) || EngineMessages.IsPluginStopped(error))
         && container.HostConfig?.RestartPolicy?.Name is { } policy
         && policy is not (RestartPolicyKind.No or RestartPolicyKind.Undefined);
 

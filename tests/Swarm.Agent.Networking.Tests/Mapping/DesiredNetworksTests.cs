@@ -245,6 +245,36 @@ public sealed class DesiredNetworksTests
         Assert.Empty(back.Names);
     }
 
+    [Theory]
+    [InlineData("web")]
+    [InlineData("WEB.")]
+    [InlineData("web.back")]
+    [InlineData("tasks.web")]
+    [InlineData("tasks.web.back")]
+    [InlineData("web.1.task1")]
+    [InlineData("2.1.0.10.in-addr.arpa")]
+    public void Names_OfAStandaloneContainer_CannotCaptureThoseOfAService(string name)
+    {
+        HostNetworks desired = Create(
+            [BackNetwork(), NodeItem(1), NodeItem(2), Web(1, 1), WebService(), Container(2, TaskState.Ready, name, "pg")],
+            [Own]
+        );
+
+        Assert.Equal(["pg 10.0.1.12"], ListNames(desired));
+    }
+
+    [Fact]
+    public void Names_OfAContainerOnANodeThatIsDown_PassToItsReplacement()
+    {
+        NetworkChange[] cluster = [BackNetwork(), NodeItem(1), NodeItem(2), Container(2, TaskState.Unreachable, "database", "pg")];
+
+        Assert.Equal(["database 10.0.1.12", "pg 10.0.1.12"], ListNames(Create(cluster, [Own])));
+        Assert.Equal(
+            ["database 10.0.1.13", "pg 10.0.1.12"],
+            ListNames(Create([.. cluster, Container(3, TaskState.Ready, "database")], [Own]))
+        );
+    }
+
     [Fact]
     public void AddressOfAnEndedTask_BelongsToTheNewTask()
     {
@@ -307,4 +337,17 @@ public sealed class DesiredNetworksTests
         HostNetworksValidator.ThrowIfInvalid(desired);
         return desired;
     }
+
+    private static NetworkChange Container(int number, TaskState state, params string[] names) => Web(number, node: 2, state, task =>
+        {
+            task.ServiceId = "";
+            task.Name = names[0];
+            task.Networks[1].Aliases.AddRange(names[1..]);
+        });
+
+    private static IEnumerable<string> ListNames(HostNetworks desired) =>
+        Assert
+            .Single(desired.Networks)
+            .Names.SelectMany(static n => n.Aliases.Prepend(n.Name).Select(name => $"{name} {n.Addresses[0]}"))
+            .Order(StringComparer.Ordinal);
 }

@@ -3,6 +3,7 @@ using CsCheck;
 using Swarm.Agent.Tasks;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
 using Swarm.Tests.Agents;
 
@@ -241,6 +242,28 @@ public sealed class TaskManagerMachineTests
         Assert.Equal(8080u, machine.SavedStatus.PortStatus.Ports[0].PublishedPort);
         Operates(machine, TaskOperation.Wait);
         machine.Observe(facts);
+        Assert.False(machine.ShouldCancel(TaskOperation.Wait));
+    }
+
+    [Fact]
+    public void Observe_ContainerRenamed_SavesTheNewNamesWithALaterTimestamp()
+    {
+        TaskManagerMachine machine = Running();
+        foreach (string name in (string[])["old", "new"])
+        {
+            ClusterTaskStatus before = machine.SavedStatus;
+            machine.Observe(new TaskRuntimeStatus(null, null, Names: ContainerNames.Format([name])));
+            EndAs(machine, TaskOperation.Wait, TaskOutcomeKind.Canceled, interrupted: true);
+            Save(machine);
+            Operates(machine, TaskOperation.Wait);
+
+            Assert.Equal($"started [swarm.names={name}]", machine.SavedStatus.Message);
+            Assert.True(machine.SavedStatus.Timestamp > before.Timestamp);
+        }
+
+        // After a restart, the names are unknown until the engine responds.
+        machine.Observe(new TaskRuntimeStatus(null, null));
+        machine.Observe(new TaskRuntimeStatus(null, null, Names: ContainerNames.Format(["new"])));
         Assert.False(machine.ShouldCancel(TaskOperation.Wait));
     }
 

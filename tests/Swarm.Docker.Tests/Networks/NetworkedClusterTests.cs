@@ -41,6 +41,26 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
     }
 
     [Fact]
+    [Level(TestLevel.Smoke)]
+    public async Task Run_OnOneNode_IsFoundByNameFromTheOther()
+    {
+        await UntilAttachableAsync();
+        string container = await RunAsync(0);
+        string address = await AddressOfAsync(0, container);
+        string web = await cluster.Containers(1).FindAsync(NetworkedCluster.Web);
+
+        await Eventually.TrueAsync("a task resolves the container's short ID", async () =>
+            (await cluster.Containers(1).ExecuteAsync(web, "nslookup", "-type=a", container[..12])).Contains(
+                address,
+                StringComparison.Ordinal
+            )
+        );
+
+        await cluster.Containers(0).RemoveAsync(container);
+        await UntilNoAttachmentsAsync();
+    }
+
+    [Fact]
     public async Task Run_ManyContainersOnTwoNodesAtOnce_HaveDifferentAddresses()
     {
         await UntilAttachableAsync();

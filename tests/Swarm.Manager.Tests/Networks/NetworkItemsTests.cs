@@ -237,6 +237,59 @@ public sealed class NetworkItemsTests
         Assert.NotNull(Item(Running(), engine));
     }
 
+    [Fact]
+    public void Attachment_WithHostileNames_GetsOnlyALimitedNumberOfValidOnes()
+    {
+        string[] invalid =
+        [
+            "",
+            "a b",
+            "a..b",
+            "web.",
+            "\u001b[2J",
+            "caf\u00e9",
+            "a\\b",
+            new('x', 64),
+            string.Join('.', new string('x', 101).ToArray()),
+        ];
+        string[] many = [.. Enumerable.Range(0, 1000).Select(static i => $"alias{i}")];
+
+        NetworkTask item = Item(
+            NetworkSamples.Attach(Running(), ["database", "DATABASE", .. invalid, .. many]),
+            NetworkSamples.Node("n1")
+        )!;
+
+        Assert.Equal("database", item.Name);
+        Assert.Equal(many[..(ContainerNames.MaxCount - 1)], item.Networks[0].Aliases);
+    }
+
+    [Fact]
+    public void Attachment_OnAReservedNode_HasNoNames()
+    {
+        Node node = NetworkSamples.Node("n1");
+        node.Description = new NodeDescription { Engine = new EngineDescription { Labels = { [ReservedNodes.Label] = "hostile" } } };
+        ClusterTask task = NetworkSamples.Attach(Running(), "example.com", "pg");
+        task.Networks[0].Aliases.Add("requested");
+
+        NetworkTask item = Item(task, node)!;
+
+        Assert.Equal("", item.Name);
+        Assert.Empty(item.Networks[0].Aliases);
+    }
+
+    [Theory]
+    [InlineData(TaskState.Starting, 'a', "")]
+    [InlineData(TaskState.Running, 'a', "aaaaaaaaaaaa")]
+    [InlineData(TaskState.Running, 'w', "")]
+    public void Task_OfAService_GetsOnlyItsShortContainerIdFromTheNode(TaskState state, char digit, string expected)
+    {
+        ClusterTask task = Running().WithState(state);
+        task.Status.Container = new ContainerStatus { ContainerId = new string(digit, 64) };
+        task.Status.Message = "started" + ContainerNames.Format(["database", "pg"]);
+
+        Assert.Equal(expected, string.Concat(Item(task, NetworkSamples.Node("n1"))!.Networks[0].Aliases));
+    }
+
     private static ClusterTask Running() => NetworkSamples.Task("t1", "n1", TaskState.Running, "a");
 
     private static NetworkTask? Item(ClusterTask task, Node node) => Read(NetworkItems.Create(task, node))?.Task;

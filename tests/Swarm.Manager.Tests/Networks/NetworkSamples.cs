@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.Networking;
 
@@ -29,6 +30,16 @@ internal static class NetworkSamples
 
     public static ClusterTask Task(string id, string nodeId, TaskState state, params string[] networks) =>
         TestObjects.Task(id, nodeId, state).WithNetworks(networks.Select(network => Attachment(network, id)));
+
+    /// <summary>Creates the attachment task of a standalone container whose node has reported its names, without validating them.</summary>
+    public static ClusterTask Attach(ClusterTask task, params string[] names)
+    {
+        ClusterTask attachment = task.Clone();
+        attachment.ServiceId = "";
+        attachment.Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() };
+        attachment.Status.Message = "started" + StatusText.CreateTag("names", names);
+        return attachment;
+    }
 
     public static Service Service(string id, params string[] networks)
     {

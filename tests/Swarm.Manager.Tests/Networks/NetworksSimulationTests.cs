@@ -72,5 +72,22 @@ public sealed class NetworksSimulationTests
         Assert.All(world.Agents.Skip(1), static a => Assert.Equal(State.Draining, StateOf(a)));
     }
 
+    [Fact]
+    public void Container_RenamedAfterTheLeaderCrashes_AlwaysHasANameOnEveryNode()
+    {
+        var world = new NetworksWorld(seed: 4, nodes: 3);
+        world.Write(static transaction => transaction.Create(NetworkSamples.Attach(NetworksWorld.Task("t1", 0), "old")));
+        world.Group.Until(() => world.Agents.All(static a => a.Networks.FindTask("t1")?.Name == "old"));
+        ReplicatedStores.Member old = world.Group.Elect();
+        world.Group.Crash(world.Group.Members.First(m => m.Value == old).Key);
+
+        world.Start(static transaction => transaction.Update(NetworkSamples.Attach(transaction.Get<ClusterTask>("t1")!, "new")));
+        world.Group.Until(() =>
+        {
+            Assert.All(world.Agents, static a => Assert.True(a.Networks.FindTask("t1")?.Name is "old" or "new"));
+            return world.Agents.All(static a => a.Networks.FindTask("t1")?.Name == "new");
+        });
+    }
+
     private static State? StateOf(FollowingAgent agent) => agent.Networks.FindTask("t1")?.State;
 }

@@ -21,6 +21,10 @@ public class EngineEventsTests
         Assert.Equal(container, EngineEvent.Parse(line).ContainerId);
 
     [Fact]
+    public void Parse_ContainerThatNoNodeCreated_HasNoTask() =>
+        Assert.Null(EngineEvent.Parse("""{"Action":"start","Actor":{"ID":"c1","Attributes":{"com.docker.swarm.task.id":"t"}}}""").TaskId);
+
+    [Fact]
     public async Task Follow_StreamsThatBreak_MarksAllAfterEachConnection()
     {
         string[] streams = ["{\"Actor\":{\"ID\":\"a\"}}\n{\"Act", "no json at all\n", "{\"Actor\":\"x\"}\n"];

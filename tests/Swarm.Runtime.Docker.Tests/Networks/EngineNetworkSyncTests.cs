@@ -281,6 +281,11 @@ public class EngineNetworkSyncTests
         await reported.Task.WaitAsync(TestLimits.Hang, Cancel);
 
         Assert.Equal("container-of-e1", (await source.GetContainerStatusAsync(Cancel))?.ContainerId);
+
+        // An agent that resumes the task later must not miss the change.
+        bool isNotified = false;
+        ((ITaskStatusNotifier)controller).StatusChanged += (_, _) => isNotified = true;
+        Assert.True(isNotified);
     }
 
     [Fact]
@@ -321,6 +326,63 @@ public class EngineNetworkSyncTests
         await reported.Task.WaitAsync(TestLimits.Hang, Cancel);
 
         Assert.Equal("c1", (await ((IContainerStatusSource)controller).GetContainerStatusAsync(Cancel))?.ContainerId);
+    }
+
+    [Fact]
+    public async Task Update_AttachedContainer_IsInspectedOnlyWhenItsNamesMayHaveChanged()
+    {
+        string id = new('a', 64);
+        string name = "database";
+        bool fails = true;
+        int inspections = 0;
+        var engine = new EngineWithNetworks { Containers = { [id] = ["back"] } };
+        engine.Add("back", "node", "back-id");
+        await using var fake = new FakeEngine(call =>
+        {
+            if (call.Path == "/networks/n0")
+            {
+                return call.JsonAsync($$$$"""{"Id":"n0","Containers":{"{{{{id}}}}":{"EndpointID":"e1","Name":"{{{{name}}}}"}}}""");
+            }
+
+            if (call.Path != $"/containers/{id}/json")
+            {
+                return engine.AnswerAsync(call);
+            }
+
+            inspections++;
+            return fails
+                ? call.RejectAsync(500, "broken")
+                : call.JsonAsync(
+                    $$$$$"""
+                    {"Name":"/{{{{{name}}}}}","Config":{"Hostname":"box"},
+                    "NetworkSettings":{"Networks":{"other":{"Aliases":["x"]},"back":{"Aliases":["pg","not valid"]}}}}
+                    """
+                );
+        });
+        var networks = new ClusterNetworks
+        {
+            Endpoints = ["e1"],
+            Attachments = new Dictionary<string, string> { ["e1"] = "t" },
+        };
+        using var access = new EngineAccess(fake.Options(), TimeProvider.System);
+        using var engineNetworks = new EngineNetworks(access, TimeProvider.System, NullLogger.Instance);
+        await using var sync = new EngineNetworkSync(engineNetworks, static () => "node", TimeProvider.System, NullLogger.Instance)
+        {
+            CleanUpFormerContainersAsync = static _ => Task.CompletedTask,
+        };
+
+        Assert.False(await sync.UpdateAsync(networks, "node", Cancel));
+        Assert.Null(sync.Containers.Find("t")!.Names);
+
+        fails = false;
+        Assert.True(await sync.UpdateAsync(networks, "node", Cancel));
+        Assert.True(await sync.UpdateAsync(networks, "node", Cancel));
+        Assert.Equal((2, " [swarm.names=database,aaaaaaaaaaaa,box,pg]"), (inspections, sync.Containers.Find("t")!.Names));
+        Assert.NotNull(sync.Containers.Find("t")!.Problem);
+
+        name = "renamed";
+        await sync.UpdateAsync(networks, "node", Cancel);
+        Assert.Equal(" [swarm.names=renamed,aaaaaaaaaaaa,box,pg]", sync.Containers.Find("t")!.Names);
     }
 
     private static async Task UpdateAsync(FakeEngine engine, ClusterNetworks networks, int times = 1)

@@ -11,7 +11,7 @@ namespace Swarm.Runtime.Docker.Tests.Engine;
 public sealed class FinishedTaskGuardTests : IAsyncDisposable
 {
     private const string Started =
-        """{"Type":"container","Action":"start","Actor":{"ID":"c1","Attributes":{"com.docker.swarm.task.id":"task1"}}}""";
+        """{"Type":"container","Action":"start","Actor":{"ID":"c1","Attributes":{"swarm.owner.node.id":"node","com.docker.swarm.task.id":"task1"}}}""";
 
     private readonly TaskCompletionSource _restarted = New();
     private readonly TaskCompletionSource _stopped = New();
