@@ -197,6 +197,21 @@ need_kubernetes() {
   return 1
 }
 
+# need_traefik: downloads Traefik from conda-forge to artifacts/tools/traefik.
+need_traefik() {
+  local folder=$PWD/artifacts/tools/traefik
+  [ -x "$folder/usr/bin/traefik" ] && return 0
+  if ! command -v micromamba >/dev/null 2>&1; then
+    echo "Error: micromamba is required to download Traefik. Install it and add it to PATH." >&2
+    return 1
+  fi
+  echo "Downloading Traefik"
+  rm -rf "$folder"
+  micromamba create --yes --prefix "$folder/usr" --override-channels --channel conda-forge traefik=3 >/dev/null 2>&1 && return 0
+  echo "Error: micromamba could not download Traefik." >&2
+  return 1
+}
+
 # need_postgresql: installs Debian's PostgreSQL binaries without creating a database, so no server starts.
 need_postgresql() {
   local setting=/etc/postgresql-common/createcluster.d/swarm.conf
@@ -266,6 +281,7 @@ need_for_long_tests() {
   need_python_client
   need_docker_modules
   need_kubernetes
+  need_traefik
   need_runtimes
   need_btrfs
 }

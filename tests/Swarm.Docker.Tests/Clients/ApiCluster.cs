@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.EndToEnd.Testing;
+
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>Machines connected by a virtual cable. The first is node1, at 10.99.0.1.</summary>
 internal sealed class ApiCluster : IAsyncDisposable
 {
     private readonly List<ApiNode> _nodes = [];
+    private bool _isMounted;
 
     private ApiCluster() => Directory = System.IO.Directory.CreateTempSubdirectory("swarm-clients-").FullName;
 
@@ -17,11 +20,20 @@ internal sealed class ApiCluster : IAsyncDisposable
     /// <summary>Starts one or two machines that are not yet in a cluster.</summary>
     /// <param name="count">The number of machines.</param>
     /// <param name="arguments">Returns additional swarmd arguments for a machine number.</param>
-    public static async Task<ApiCluster> StartAsync(int count, Func<int, string[]>? arguments = null)
+    /// <param name="sharesMounts">Whether <see cref="Directory"/> has shared mount propagation, as on machines with systemd.</param>
+    public static async Task<ApiCluster> StartAsync(int count, Func<int, string[]>? arguments = null, bool sharesMounts = false)
     {
         var cluster = new ApiCluster();
         try
         {
+            if (sharesMounts)
+            {
+                (await Tool.RunProgramAsync("mount", null, "-t", "tmpfs", "tmpfs", cluster.Directory)).Succeeded();
+                cluster._isMounted = true;
+                (await Tool.RunProgramAsync("mount", null, "--make-private", cluster.Directory)).Succeeded();
+                (await Tool.RunProgramAsync("mount", null, "--make-shared", cluster.Directory)).Succeeded();
+            }
+
             cluster._nodes.AddRange(
                 await Task.WhenAll(
                     Enumerable
@@ -72,6 +84,11 @@ internal sealed class ApiCluster : IAsyncDisposable
         foreach (ApiNode node in _nodes.AsEnumerable().Reverse())
         {
             await node.DisposeAsync();
+        }
+
+        if (_isMounted)
+        {
+            (await Tool.RunProgramAsync("umount", null, "--lazy", Directory)).Succeeded();
         }
 
         System.IO.Directory.Delete(Directory, recursive: true);

@@ -89,10 +89,17 @@ internal sealed class ApiNode : IAsyncDisposable
         );
     }
 
+    /// <summary>Stops swarmd until <see cref="StartAsync"/> is called.</summary>
+    public async Task StopAsync()
+    {
+        await _process!.DisposeAsync();
+        _process = null;
+    }
+
     /// <summary>Restarts swarmd.</summary>
     public async Task RestartAsync()
     {
-        await _process!.DisposeAsync();
+        await StopAsync();
         await StartAsync();
     }
 

@@ -16,40 +16,24 @@ namespace Swarm.DockerClients.Tests;
 [Needs("prometheus")]
 public sealed class MountedSocketTests : IAsyncLifetime
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("swarm-tools-").FullName;
-    private ApiNode? _node;
+    private ApiCluster? _cluster;
 
-    private ApiNode Node => _node!;
+    private ApiNode Node => _cluster![1];
 
-    // Most machines use shared mount propagation. Enable it for this directory so that machines without systemd behave the same.
     public async ValueTask InitializeAsync()
     {
-        (await Tool.RunProgramAsync("mount", null, "-t", "tmpfs", "tmpfs", _directory)).Succeeded();
-        (await Tool.RunProgramAsync("mount", null, "--make-private", _directory)).Succeeded();
-        (await Tool.RunProgramAsync("mount", null, "--make-shared", _directory)).Succeeded();
-        _node = await ApiNode.CreateAsync("node1", _directory, null, "--keep-tasks");
-        await Node.AddAddressAsync();
-        await Node.StartAsync();
-        await Node.SucceedAsync("docker swarm init --advertise-addr 10.99.0.1");
+        _cluster = await ApiCluster.StartAsync(1, static _ => ["--keep-tasks"], sharesMounts: true);
+        await _cluster.CreateSwarmAsync();
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_node is not null)
-        {
-            await _node.DisposeAsync();
-        }
-
-        (await Tool.RunProgramAsync("umount", null, "--lazy", _directory)).Succeeded();
-        Directory.Delete(_directory);
-    }
+    public ValueTask DisposeAsync() => _cluster?.DisposeAsync() ?? default;
 
     [Fact]
     public async Task Tools_WithTheSocketOfTheEngine_UseTheClusterAlsoAfterRestartsOfTheNode()
     {
         string engine = Node.Engine.Endpoint.LocalPath;
         await File.WriteAllTextAsync(
-            Path.Combine(_directory, "tools.yml"),
+            Path.Combine(_cluster!.Directory, "tools.yml"),
             $$"""
             version: "3.8"
             services:
@@ -191,7 +175,7 @@ public sealed class MountedSocketTests : IAsyncLifetime
     private async Task<NodeProcess> StartPrometheusAsync(string container)
     {
         await File.WriteAllTextAsync(
-            Path.Combine(_directory, "prometheus.yml"),
+            Path.Combine(_cluster!.Directory, "prometheus.yml"),
             $$"""
             scrape_configs:
               - job_name: tasks
@@ -205,8 +189,8 @@ public sealed class MountedSocketTests : IAsyncLifetime
 
         string[] command = Node.Engine.CommandInNetwork(
             TestMachine.FindProgram("prometheus")!,
-            $"--config.file={Path.Combine(_directory, "prometheus.yml")}",
-            $"--storage.tsdb.path={Path.Combine(_directory, "prometheus")}",
+            $"--config.file={Path.Combine(_cluster!.Directory, "prometheus.yml")}",
+            $"--storage.tsdb.path={Path.Combine(_cluster!.Directory, "prometheus")}",
             "--web.listen-address=127.0.0.1:9090"
         );
         return NodeProcess.StartProgram(command[0], [], command[1..]);
