@@ -12,6 +12,7 @@ internal sealed class ApplicationProcess : LabApplication
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TestLimits.Hang };
     private readonly SandboxLab _lab;
     private NodeProcess? _process;
+    private string[] _launcher = [];
     private volatile bool _isReady;
 
     public ApplicationProcess(SandboxLab lab, string name, PrivateEngine engine)
@@ -46,6 +47,7 @@ internal sealed class ApplicationProcess : LabApplication
 
     public async Task StartAsync(params string[] launcher)
     {
+        _launcher = launcher;
         string[] command = [.. launcher, Tool.Path("Swarm.Sandboxes.Host")];
         _process = NodeProcess.StartProgram(command[0], Variables, command[1..]);
         await Eventually.TrueAsync($"{Name} is ready", ProbeAsync);
@@ -61,6 +63,12 @@ internal sealed class ApplicationProcess : LabApplication
             await process.KillAsync();
             await process.DisposeAsync();
         }
+    }
+
+    public override async Task RestartAsync()
+    {
+        await KillAsync();
+        await StartAsync(_launcher);
     }
 
     public Task<T> GetAsync<T>(string path)

@@ -52,6 +52,12 @@ internal sealed class EmbeddedApplication(string home, PrivateEngine engine) : L
         }
     }
 
+    public override async Task RestartAsync()
+    {
+        await StopAsync();
+        await StartAsync();
+    }
+
     public override async ValueTask DisposeAsync()
     {
         await StopAsync();

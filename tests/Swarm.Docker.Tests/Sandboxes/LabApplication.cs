@@ -25,6 +25,9 @@ internal abstract class LabApplication(string home) : IAsyncDisposable
         return $"Tasks according to {Name}:\n{tasks}\nLog of {Name}:\n{log}";
     }
 
+    /// <summary>Replaces the application with a new instance on the same state. <see cref="Client"/> may change.</summary>
+    public abstract Task RestartAsync();
+
     public abstract ValueTask DisposeAsync();
 
     private async Task<string> ListTasksAsync()
