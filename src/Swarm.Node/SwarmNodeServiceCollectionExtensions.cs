@@ -196,8 +196,7 @@ public static class SwarmNodeServiceCollectionExtensions
             Agent = CreateAgentOptions(services, options),
             UsesLinkForSession = hasFeatures,
             LacksVolume =
-                hasFeatures
-                && options is { Peers.Count: 0, Storage.IsEphemeral: null }
+                options is { Peers.Count: 0, Storage.IsEphemeral: null }
                 && (services.GetService<StateStorage>() ?? StateStorage.Of(identity)).IsTemporary,
             HandoverTimeout = GetHandoverTimeout(services),
         };

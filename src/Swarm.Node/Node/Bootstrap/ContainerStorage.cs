@@ -7,7 +7,7 @@ namespace Swarm.Hosting;
 internal static class ContainerStorage
 {
     public const string SingleHostRisk =
-        "all jobs and other stored state will be lost when this container is replaced. Mount a volume there, "
+        "all jobs, services and sandboxes will be forgotten when this container is replaced. Mount a volume there, "
         + "or set SwarmNodeOptions.StateDirectory to a directory on a volume";
 
     public const string PeerRisk =

@@ -30,12 +30,17 @@ public sealed class SingleHostStateTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Theory]
-    [InlineData(true, null, HealthStatus.Degraded)]
-    [InlineData(true, false, HealthStatus.Healthy)]
-    [InlineData(false, null, HealthStatus.Healthy)]
-    public void Start_NamesTheDirectory_AndWarnsWithoutAVolume(bool isTemporary, bool? isEphemeral, HealthStatus expected)
+    [InlineData(true, true, null, HealthStatus.Degraded)]
+    [InlineData(false, true, null, HealthStatus.Degraded)]
+    [InlineData(true, true, false, HealthStatus.Healthy)]
+    [InlineData(true, false, null, HealthStatus.Healthy)]
+    public void Start_NamesTheDirectory_AndWarnsWithoutAVolume(bool hasLocks, bool isTemporary, bool? isEphemeral, HealthStatus expected)
     {
-        _world.Application = node => node.AddLocks().Services.AddSingleton(new StateStorage(isTemporary));
+        _world.Application = node =>
+        {
+            node.Services.AddSingleton(new StateStorage(isTemporary));
+            _ = hasLocks ? node.AddLocks() : node.UseExecutor(static _ => new EchoExecutor());
+        };
 
         Start(options => options.Storage.IsEphemeral = isEphemeral);
 
