@@ -27,14 +27,17 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan OutOfMemoryWindow = TimeSpan.FromSeconds(5);
 
-    // Uses only builtins. Shells ignore NUL characters in a line. The process group includes children that dropped the marker.
+    // Uses only builtins. Shells ignore NUL characters in a line. The process group includes children that dropped the marker. Groups
+    // come first, because a shell whose child is killed before it would go on to its next command.
     private static readonly string SignalScript = """
-        for group in $3; do kill -"$2" "-$group"; done 2>/dev/null
+        found=
         for process in /proc/[0-9]*; do
             while IFS= read -r line || [ -n "$line" ]; do
-                case $line in *"$1"*) kill -"$2" "-${process#/proc/}" || kill -"$2" "${process#/proc/}"; break ;; esac
+                case $line in *"$1"*) found="$found ${process#/proc/}"; break ;; esac
             done <"$process/environ"
         done 2>/dev/null
+        for group in $3 $found; do kill -"$2" "-$group"; done 2>/dev/null
+        for process in $found; do kill -"$2" "$process"; done 2>/dev/null
         """.ReplaceLineEndings("\n");
 
     private readonly DateTimeOffset _knownSince = target.Services.Time.GetUtcNow();
