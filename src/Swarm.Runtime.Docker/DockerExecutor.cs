@@ -124,10 +124,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            SystemInfoResponse info = await _services.Access.CallAsync<SystemInfoResponse>(
-                (client, token) => client.System.GetSystemInfoAsync(token),
-                either.Token
-            );
+            SystemInfoResponse info = await _services.Capabilities.GetInfoAsync(either.Token);
             _services.Info = info;
             _services.LogLimit.DefaultDriver = info.LoggingDriver ?? "";
             Version version = (await _services.Access.ConnectAsync(either.Token)).Version;

@@ -18,6 +18,20 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
 
     public bool EnforcesDiskLimits => _current?.HasQuotas == true;
 
+    public async Task<SystemInfoResponse> GetInfoAsync(CancellationToken stop)
+    {
+        SystemInfoResponse info = await access.CallAsync<SystemInfoResponse>(
+            static (client, token) => client.System.GetSystemInfoAsync(token),
+            stop
+        );
+        if ((await access.ConnectAsync(stop)).IsPodman)
+        {
+            Podman.Correct(info);
+        }
+
+        return info;
+    }
+
     /// <summary>Reads the engine's information, and returns the capabilities to advertise.</summary>
     public async Task<IReadOnlyList<string>> UpdateAsync(SystemInfoResponse info, CancellationToken stop)
     {
@@ -34,7 +48,7 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
             .. options.AllowedDevices.Select(static path => (NodeCapabilities.Device(path), true)),
         ];
         string[] names = [.. all.Where(static c => c.IsAvailable).Select(static c => c.Name)];
-        _current = new Snapshot(names, storage, hasQuotas, CountsImage: info.Driver == "btrfs");
+        _current = new Snapshot(names, storage, hasQuotas, info);
         return names;
     }
 
@@ -103,9 +117,68 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
             );
         }
 
-        bytes += engine?.CountsImage == true ? image.Size : 0;
+        // On btrfs, the quota includes the image's own files.
+        bytes += engine?.Info.Driver == "btrfs" ? image.Size : 0;
         string size = bytes.ToString(CultureInfo.InvariantCulture);
         host.StorageOpt = new Dictionary<string, string>(StringComparer.Ordinal) { ["size"] = size };
+    }
+
+    /// <summary>
+    /// Verifies that a created container has the task's limits. An engine that cannot enforce a limit drops it, with a warning at most.
+    /// </summary>
+    /// <exception cref="TaskControllerException">A limit is missing, so the container must not start.</exception>
+    public async Task RequireLimitsAsync(ClusterTask task, string containerId, CancellationToken stop)
+    {
+        Limit[] limits = [.. GetLimits(task)];
+        if (limits.Length == 0)
+        {
+            return;
+        }
+
+        SystemInfoResponse info = _current?.Info ?? await GetInfoAsync(stop);
+        ContainerInspectResponse container = await access.CallAsync<ContainerInspectResponse>(
+            (client, token) => client.Containers.InspectContainerAsync(containerId, token),
+            stop
+        );
+        HostConfig host = container.HostConfig ?? new HostConfig();
+
+        // In these cases, the container keeps its settings, but nothing applies them.
+        bool hasCgroups = info.CgroupDriver != EngineDescriptions.NoCgroups && !ContainerRuntime.Of(host, info).IgnoresLimits;
+        string[] dropped = [.. limits.Where(limit => (limit.NeedsCgroup && !hasCgroups) || !limit.IsSet(host)).Select(static l => l.Name)];
+        if (dropped.Length > 0)
+        {
+            throw new TaskControllerException(
+                $"the engine would run the container without these limits: {string.Join(", ", dropped)}. Use an engine that enforces them "
+                    + "(a rootless engine needs cgroup v2 with delegated controllers), or remove them from the spec"
+            );
+        }
+    }
+
+    private static IEnumerable<Limit> GetLimits(ClusterTask task)
+    {
+        if (task.Spec.Resources is { Limits.MemoryBytes: > 0 } resources)
+        {
+            yield return new Limit("memory", static host => host.Memory > 0);
+            if (resources.SwapBytes >= 0 || (resources.SwapBytes is null && TaskSettings.IsStandalone(task)))
+            {
+                yield return new Limit("swap", static host => host.MemorySwap > 0);
+            }
+        }
+
+        if (task.Spec.Resources is { Limits.NanoCpus: > 0 })
+        {
+            yield return new Limit("CPU", static host => host.NanoCPUs > 0 || host.CPUQuota > 0);
+        }
+
+        if (task.Spec.Container.PidsLimit > 0)
+        {
+            yield return new Limit("pids", static host => host.PidsLimit > 0);
+        }
+
+        if (ContainerSettings.GetDiskLimit(task.Spec.Container) is not null)
+        {
+            yield return new Limit("disk", static host => host.StorageOpt?.ContainsKey("size") == true, NeedsCgroup: false);
+        }
     }
 
     private static bool IsMounted(HostConfig host, string path) =>
@@ -124,15 +197,13 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
         }
     }
 
-    private Task<SystemInfoResponse> GetInfoAsync(CancellationToken stop) =>
-        access.CallAsync<SystemInfoResponse>(static (client, token) => client.System.GetSystemInfoAsync(token), stop);
-
     // Returns null if the engine cannot tell right now.
     private async Task<bool?> HasQuotasAsync(SystemInfoResponse info, CancellationToken stop)
     {
         // The containerd image store, which reports a driver type, accepts a size and silently ignores it.
         IList<string[]> status = info.DriverStatus ?? [];
-        if (status.Any(static row => row is ["driver-type", ..]) || info.SecurityOptions?.Contains("name=rootless") == true)
+        bool usesContainerd = status.Any(static row => row is ["driver-type", ..]);
+        if (usesContainerd || EngineDescriptions.IsRootless(info) || (await access.ConnectAsync(stop)).IsPodman)
         {
             return false;
         }
@@ -160,6 +231,7 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
         }
     }
 
-    // CountsImage: the quota includes the image's own files.
-    private sealed record Snapshot(string[] Names, string Storage, bool? HasQuotas, bool CountsImage);
+    private sealed record Limit(string Name, Func<HostConfig, bool> IsSet, bool NeedsCgroup = true);
+
+    private sealed record Snapshot(string[] Names, string Storage, bool? HasQuotas, SystemInfoResponse Info);
 }

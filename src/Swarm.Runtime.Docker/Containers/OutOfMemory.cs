@@ -47,6 +47,12 @@ internal static class OutOfMemory
         CancellationToken stop
     )
     {
+        // Podman has no such event, and would keep the request open.
+        if (session.IsPodman)
+        {
+            return false;
+        }
+
         var desired = new ContainerEventsParameters
         {
             Since = EngineAccess.FormatTime(started),

@@ -50,7 +50,9 @@ internal sealed class EgressNetworks(
     /// <summary>Checks whether this node can enforce policies. Changes nothing.</summary>
     public async Task<bool> IsSupportedAsync(CancellationToken stop)
     {
-        _isSupported = _isSupported || (!(await access.ConnectAsync(stop)).IsDesktop && EgressHost.CanFilter(access.Endpoint));
+        _isSupported =
+            _isSupported
+            || (await access.ConnectAsync(stop) is { IsDesktop: false, IsPodman: false } && EgressHost.CanFilter(access.Endpoint));
         return _isSupported;
     }
 

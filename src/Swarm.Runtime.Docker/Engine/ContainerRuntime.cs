@@ -7,7 +7,8 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <param name="UsesHostKernel">Whether the container's processes and sockets are known to be those of the host's kernel.</param>
 /// <param name="IsGVisor">Whether the runtime is gVisor.</param>
 /// <param name="HidesRoot">Whether the runtime caches or overlays the root file system, so that the engine's view of it is stale.</param>
-internal readonly record struct ContainerRuntime(bool UsesHostKernel, bool IsGVisor, bool HidesRoot)
+/// <param name="IgnoresLimits">Whether the runtime is configured to create no cgroups.</param>
+internal readonly record struct ContainerRuntime(bool UsesHostKernel, bool IsGVisor, bool HidesRoot, bool IgnoresLimits)
 {
     public static ContainerRuntime Of(HostConfig? host, SystemInfoResponse? engine)
     {
@@ -19,7 +20,8 @@ internal readonly record struct ContainerRuntime(bool UsesHostKernel, bool IsGVi
         return new ContainerRuntime(
             UsesHostKernel: program is "runc" or "crun" or "io.containerd.runc.v2" or "nvidia-container-runtime",
             IsGVisor: program.Contains("runsc", StringComparison.Ordinal),
-            HidesRoot: runtime is not null && program == "runsc" && !isShared
+            HidesRoot: runtime is not null && program == "runsc" && !isShared,
+            IgnoresLimits: runtime?.Args?.Any(static arg => arg.TrimStart('-') is "ignore-cgroups" or "ignore-cgroups=true") == true
         );
     }
 }

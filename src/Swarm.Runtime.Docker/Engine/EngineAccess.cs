@@ -35,6 +35,9 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     public Uri Endpoint => _address.Endpoint;
 
+    /// <summary>Gets whether the engine was Podman when it was last reached.</summary>
+    public bool IsPodman => _session?.IsPodman == true;
+
     /// <summary>Selects the API version.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: there is no version that both sides support.</exception>
     public static Version NegotiateVersion(string? forced, string engineVersion, string? engineNewest, string? engineOldest)
@@ -255,6 +258,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                     {
                         Certificates = certificates,
                         IsDesktop = EngineMessages.IsDesktop(version.Platform?.Name),
+                        IsPodman = version.Components?.Any(static c => EngineMessages.IsPodman(c.Name)) == true,
                     };
                 }
 
@@ -316,6 +320,9 @@ internal sealed record EngineSession(DockerClient Client, Version Version)
 {
     /// <summary>Gets whether the engine is Docker Desktop, which runs in a virtual machine even on Linux.</summary>
     public bool IsDesktop { get; init; }
+
+    /// <summary>Gets whether the engine is Podman's Docker-compatible service.</summary>
+    public bool IsPodman { get; init; }
 
     /// <summary>Gets the PEM certificates that the client was built with, so that a reconnect can detect a renewal.</summary>
     public string Certificates { get; init; } = "";

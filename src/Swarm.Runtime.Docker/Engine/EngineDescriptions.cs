@@ -16,11 +16,16 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <summary>Converts an engine's system information to a node description.</summary>
 internal static class EngineDescriptions
 {
+    /// <summary>The cgroup driver of an engine that accepts resource limits and ignores them.</summary>
+    public const string NoCgroups = "none";
+
     private const long NanoPerCpu = 1_000_000_000;
 
     /// <summary>Gets a new placeholder description, for use until the engine reports its system information.</summary>
     public static NodeDescription Unknown =>
         new() { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimePlugins.Docker) } } };
+
+    public static bool IsRootless(SystemInfoResponse info) => info.SecurityOptions?.Contains("name=rootless") == true;
 
     public static NodeDescription Of(SystemInfoResponse info, IEnumerable<VolumeResponse>? volumes, Version version)
     {

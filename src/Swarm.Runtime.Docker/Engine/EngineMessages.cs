@@ -34,6 +34,8 @@ internal static class EngineMessages
         error.Contains(": 404 page not found", StringComparison.Ordinal)
         && Array.Exists(["Plugin.Activate", "NetworkDriver.", "IpamDriver."], method => error.Contains(method, StringComparison.Ordinal));
 
+    public static bool MentionsPath(string error, string path) => error.Contains(path.TrimEnd('/'), StringComparison.Ordinal);
+
     public static bool IsPluginMissing(string error, string driver) =>
         MentionsDriver(error, driver) && error.Contains("plugin", StringComparison.Ordinal);
 
@@ -44,6 +46,8 @@ internal static class EngineMessages
         || error.Contains("containerd.sock", StringComparison.Ordinal);
 
     public static bool IsDesktop(string? platform) => platform?.StartsWith("Docker Desktop", StringComparison.Ordinal) == true;
+
+    public static bool IsPodman(string? component) => component?.StartsWith("Podman", StringComparison.Ordinal) == true;
 
     public static string? FindLoadedName(string line) => StripPrefix(line, "Loaded image: ");
 

@@ -43,6 +43,7 @@ internal static class ContainerLog
         var output = new LineSplitter(LogStream.Stdout, maxLineBytes, MayOmitLineBreaks(session));
         var errors = new LineSplitter(LogStream.Stderr, maxLineBytes, MayOmitLineBreaks(session));
         byte[] buffer = new byte[BufferBytes];
+        Dictionary<LineSplitter, PodmanLogFrames> frames = new() { [output] = new(), [errors] = new() };
         while (true)
         {
             MultiplexedStream.ReadResult read = await stream.ReadOutputAsync(buffer, 0, buffer.Length, cancellationToken);
@@ -52,7 +53,8 @@ internal static class ContainerLog
             }
 
             LineSplitter splitter = read.Target == MultiplexedStream.TargetStream.StandardError ? errors : output;
-            foreach (TaskLogLine line in splitter.AddBytes(buffer.AsMemory(0, read.Count)))
+            Memory<byte> bytes = buffer.AsMemory(0, read.Count);
+            foreach (TaskLogLine line in splitter.AddBytes(session.IsPodman ? frames[splitter].Convert(bytes.Span) : bytes))
             {
                 yield return line;
             }

@@ -11,13 +11,14 @@ namespace Swarm.Runtime.Docker.Logs;
 internal sealed class LogRotation(LogConfig? config)
 {
     public const string LocalDriver = "local";
+    public const string JsonDriver = "json-file";
 
     // Upper bounds on what the drivers store in addition to the output.
     private const int LocalLineBytes = 32;
     private const int JsonLineBytes = 72;
     private const double FragmentFactor = 1.02;
 
-    private readonly bool _isJson = config?.Type == "json-file";
+    private readonly bool _isJson = config?.Type == JsonDriver;
     private readonly double _threshold = GetThreshold(config);
     private double _stored;
 

@@ -142,13 +142,13 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         };
     }
 
-    private void ConfigureStreams(CreateContainerParameters create)
+    private void ConfigureStreams(CreateContainerParameters create, EngineSession engine)
     {
         HostConfig host = create.HostConfig!;
         if (TaskSettings.GetMaxOutput(_task) is { } maxOutput)
         {
             create.OpenStdin = true;
-            RunAttachment.Configure(create, maxOutput);
+            RunAttachment.Configure(create, maxOutput, engine);
         }
         else if (IsStandalone)
         {

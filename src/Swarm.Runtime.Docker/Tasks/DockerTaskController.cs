@@ -76,7 +76,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
                 _image = plan.Image;
                 await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, ImagePuller.GetPolicy(_task.Spec.Container), stop);
-                ConfigureStreams(plan.Create);
+                ConfigureStreams(plan.Create, await services.Access.ConnectAsync(stop));
                 await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
                 await services.Capabilities.LimitDiskAsync(_task, plan, stop);
                 await services.CleanUpFormerContainersAsync(stop);
@@ -86,6 +86,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 ContainerNetworks.Put(joins, lease.Networks, plan.Create);
                 await services.Egress.PrepareAsync(_task, plan.Create, stop);
                 await _container.CreateAsync(plan.Create, stop);
+                await services.Capabilities.RequireLimitsAsync(_task, _container.Id!, stop);
                 await ConnectAsync(joins, stop);
                 _justCreated = plan.Create.StdinOnce ? plan.Create.HostConfig : null;
             },
@@ -376,10 +377,16 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private async Task<EngineNetworkLease> AcquireNetworksAsync(CancellationToken stop) =>
         await services.Networks.AcquireAsync(await GetNetworksAsync(stop), _task.NodeId, stop);
 
-    // The agent may have crashed before the container was connected to all its networks.
+    // The agent may have crashed before the container was checked and connected to all its networks.
     private async Task FinishPrepareAsync(ContainerInspectResponse container, CancellationToken stop)
     {
-        if (_task.Networks.Count > 1 && !ContainerExitStatus.WasStarted(container))
+        if (ContainerExitStatus.WasStarted(container))
+        {
+            return;
+        }
+
+        await services.Capabilities.RequireLimitsAsync(_task, container.ID, stop);
+        if (_task.Networks.Count > 1)
         {
             using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
             await ConnectAsync(ContainerNetworks.Of(_task, lease.Networks), stop);

@@ -19,15 +19,15 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
     private volatile ExecConnection? _connection;
     private volatile bool _isDetached;
 
-    public static void Configure(CreateContainerParameters create, long maxOutput)
+    public static void Configure(CreateContainerParameters create, long maxOutput, EngineSession engine)
     {
         create.Tty = false;
         create.StdinOnce = true;
 
-        // Unlike json-file, the local driver preserves bytes that are not valid UTF-8.
+        // Unlike json-file, the local driver preserves bytes that are not valid UTF-8. Podman has no such driver, but its json-file does.
         create.HostConfig!.LogConfig = new LogConfig
         {
-            Type = LogRotation.LocalDriver,
+            Type = engine.IsPodman ? LogRotation.JsonDriver : LogRotation.LocalDriver,
             Config = new Dictionary<string, string>
             {
                 ["max-size"] = $"{(3 * maxOutput) + (16 << 20)}",
@@ -136,7 +136,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         // Following a log can miss its end (moby/moby#43860), so the last pass always starts after the exit.
         while (!isComplete)
         {
-            ContainerInspectResponse? state = await container.WaitUntilAsync(static _ => true, stop);
+            ContainerInspectResponse? state = await container.WaitUntilAsync(CanReplay, stop);
             ContainerExitStatus.ThrowIfGone(state, container.Name);
             if (!ContainerExitStatus.WasStarted(state!))
             {
@@ -164,6 +164,9 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
             }
         }
     }
+
+    // Podman may never end a followed log if the container exits just then, so wait for the exit instead.
+    private bool CanReplay(ContainerInspectResponse? state) => !services.Access.IsPodman || state is not { State.Running: true };
 
     // Yields the part of the log that has not been delivered yet.
     private async IAsyncEnumerable<ExecChunk> ReplayAsync(

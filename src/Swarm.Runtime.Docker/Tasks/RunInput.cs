@@ -39,6 +39,7 @@ internal sealed class RunInput(InputProgress saved, Func<InputProgress, Task<boo
             );
             _connection = connection;
             _isLost = false;
+            _ = DiscardOutputAsync(connection);
             _ = await ExecConnection.IsBufferedAsync(SendAsync(connection, container), Data.Length, services.Time);
         }
 
@@ -46,6 +47,22 @@ internal sealed class RunInput(InputProgress saved, Func<InputProgress, Task<boo
     }
 
     public void Close() => _connection?.Dispose();
+
+    // Podman sends the output to every connection, whichever streams it asked for, and blocks the program if one does not read.
+    private static async Task DiscardOutputAsync(ExecConnection connection)
+    {
+        try
+        {
+            while (await connection.ReadAsync(CancellationToken.None) is not null)
+            {
+                // The run's own attachment receives the same bytes.
+            }
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException)
+        {
+            // The sender notices a broken connection if it matters.
+        }
+    }
 
     private async Task<bool> SendAsync(ExecConnection connection, TaskContainer container)
     {

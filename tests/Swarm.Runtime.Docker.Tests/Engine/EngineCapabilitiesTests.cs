@@ -9,6 +9,9 @@ public class EngineCapabilitiesTests
 {
     private const string Btrfs = """{"Driver":"btrfs","MemoryLimit":true,"SwapLimit":true,"Runtimes":{"runsc":{}}}""";
     private const string Xfs = """{"Driver":"overlay2","DriverStatus":[["Backing Filesystem","xfs"]]}""";
+    private const string AllLimits = """{"Memory":9,"MemorySwap":9,"NanoCpus":9,"PidsLimit":9,"StorageOpt":{"size":"9"}}""";
+    private const string GVisorWithoutCgroups =
+        """{"Driver":"btrfs","DefaultRuntime":"runsc","Runtimes":{"runsc":{"runtimeArgs":["--ignore-cgroups"]}}}""";
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -61,6 +64,48 @@ public class EngineCapabilitiesTests
         Assert.Contains("\"size\":\"10737418241\"", body, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(Btrfs, AllLimits, null)]
+    [InlineData(Btrfs, """{"MemorySwap":9,"NanoCpus":9,"PidsLimit":9,"StorageOpt":{"size":"9"}}""", "memory.")]
+    [InlineData(Btrfs, """{"Memory":9,"MemorySwap":-1,"CpuQuota":9,"PidsLimit":0}""", "swap, pids, disk.")]
+    [InlineData("""{"Driver":"btrfs","CgroupDriver":"none"}""", AllLimits, "memory, swap, CPU, pids.")]
+    [InlineData(GVisorWithoutCgroups, AllLimits, "memory, swap, CPU, pids.")]
+    public async Task Prepare_EngineDropsALimit_FailsEvenAfterARestart(string info, string hostConfig, string? dropped)
+    {
+        bool isCreated = false;
+        await using var fake = new FakeEngine(call =>
+        {
+            isCreated |= call.Path == "/containers/create";
+            return call.Path switch
+            {
+                "/info" => call.JsonAsync(info),
+                "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
+                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("{}"),
+                _ when isCreated => call.JsonAsync(
+                    OneContainer.Inspection(new { Status = "created" }).Replace("""{"Memory":0}""", hostConfig, StringComparison.Ordinal)
+                ),
+                _ => call.RejectAsync(404, "No such container"),
+            };
+        });
+        ClusterTask task = OneContainer.Task(static spec => new ContainerBuilder(spec).DiskLimit("1g").Configure(static c => c.PidsLimit = 9));
+        task.Spec.Resources = new()
+        {
+            Limits = new() { MemoryBytes = 8_000_000, NanoCpus = 9 },
+            SwapBytes = 0,
+        };
+
+        for (int start = 0; start < 2; start++)
+        {
+            await using var executor = new DockerExecutor(fake.Options());
+            await using ITaskController controller = OneContainer.ControllerOf(executor, task);
+
+            var error = (TaskControllerException?)await Record.ExceptionAsync(() => controller.PrepareAsync(Cancel));
+
+            Assert.Equal(dropped is not null, error?.Kind == TaskControllerErrorKind.Fatal);
+            Assert.True(dropped is null || error!.Message.Contains($": {dropped}", StringComparison.Ordinal), error?.Message);
+        }
+    }
+
     private static async Task PrepareAsync(FakeEngine fake, Action<ContainerBuilder> configure)
     {
         ClusterTask task = OneContainer.Task(spec => configure(new ContainerBuilder(spec)));
@@ -77,6 +122,7 @@ public class EngineCapabilitiesTests
             {
                 "/info" => call.JsonAsync(info),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
+                "/containers/c1/json" => call.JsonAsync($$"""{"HostConfig":{{AllLimits}}}"""),
                 "/volumes/create" when hasVolumeQuotas => call.JsonAsync("{}", 201),
                 "/volumes/create" => call.RejectAsync(400, "quota size requested but no quota support"),
                 "/volumes/swarm-quota-check" => call.NoContentAsync(),
