@@ -72,9 +72,9 @@ public sealed class DockerExecutorOptions
 
     /// <summary>
     /// A tmpfs directory for the secret and config files that containers mount, with one subdirectory per node. It is created if missing,
-    /// and the engine must see it at the same path. If null (the default), a directory under /run or /dev/shm is used for Unix socket
-    /// endpoints on Linux. For other endpoints and Docker Desktop, the files are copied into the containers, which stores them on the
-    /// engine's disk.
+    /// and tasks with such files are rejected unless the engine sees it at the same path. If null (the default), a directory under /run or
+    /// /dev/shm is used if the engine sees it and this process can set the files' owners. Otherwise, the files are copied into the
+    /// containers, which stores them on the engine's disk.
     /// </summary>
     public string? SecretsDirectory
     {
@@ -87,7 +87,8 @@ public sealed class DockerExecutorOptions
     /// The path of the Unix socket on which this application serves the Docker API (<c>MapDockerEngineApi</c>). Tasks, and containers
     /// created through that API, get this socket when they mount the engine's, so that tools can reach the cluster. The mount survives an
     /// application restart on Linux 5.8 or later with shared mount propagation, as under systemd. Elsewhere, restart those services and
-    /// containers after restarting the application. If null (the default), mounts are left unchanged.
+    /// containers after restarting the application. The engine must see the socket's directory at the same path. If null (the default),
+    /// mounts are left unchanged.
     /// </summary>
     public string? ApiSocket
     {

@@ -36,6 +36,13 @@ internal static partial class DockerLog
     [LoggerMessage(EventId = 606, Level = LogLevel.Warning, Message = "Image {Image}: {Error}. Using the existing image on this node.")]
     public static partial void LocalImageUsed(ILogger logger, string image, string error);
 
+    [LoggerMessage(
+        EventId = 625,
+        Level = LogLevel.Warning,
+        Message = "Secrets and configs are stored on the Docker Engine's disk while their containers exist, because {Reason}."
+    )]
+    public static partial void SecretsCopied(ILogger logger, string reason);
+
     [LoggerMessage(EventId = 607, Level = LogLevel.Warning, Message = "Failed to delete old task files: {Error}")]
     public static partial void OldFilesNotRemoved(ILogger logger, string error);
 

@@ -83,7 +83,7 @@ public sealed class DataOnEngineTests
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync();
         ClusterTask task = EngineUnderTest.TaskOf("task1", static spec => new ContainerBuilder(spec).Command("true"));
-        await on.RunAsync(task);
+        await (await on.RunAsync(task)).WaitAsync(Cancel);
 
         on.BootId = boot;
         await on.RestartExecutorAsync();

@@ -26,6 +26,9 @@ internal static class ContainerLabels
     /// <summary>The paths of anonymous volumes whose contents can be discarded, one per line, or <c>*</c> for all.</summary>
     public const string TemporaryVolumes = "swarm.owner.temporary-volumes";
 
+    /// <summary>Present if the secrets and configs are copied into the container instead of mounted.</summary>
+    public const string CopiedFiles = "swarm.owner.copied-files";
+
     public const string Task = "com.docker.swarm.task";
     public const string TaskId = "com.docker.swarm.task.id";
     public const string TaskName = "com.docker.swarm.task.name";

@@ -15,7 +15,7 @@ internal static class ContainerLog
     private const int BufferBytes = 16 * 1024;
 
     /// <summary>Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.</summary>
-    public static bool MayOmitLineBreaks(EngineSession session) => session.Version < new System.Version(1, 42);
+    public static bool MayOmitLineBreaks(EngineSession session) => !session.IsPodman && session.Version < new System.Version(1, 42);
 
     /// <summary>Reads the lines logged after <paramref name="after"/> until the engine closes the stream.</summary>
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(

@@ -156,7 +156,7 @@ internal sealed class DiskEviction
             }
 
             // Zeros turn off every rule that depends on free space.
-            (long Free, long Total) space = EngineDisk.GetSpace(services.Access, services.Info?.DockerRootDir).GetValueOrDefault();
+            (long Free, long Total) space = EngineDisk.GetSpace(services.Access, services.Info).GetValueOrDefault();
             tick = Task.Delay(TimeSpan.FromSeconds(1), services.Time);
             await EnforceAsync(layers, space, services.Options.SandboxDiskLimitBytes, services.Logger, tick);
         }

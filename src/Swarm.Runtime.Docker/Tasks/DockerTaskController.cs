@@ -44,6 +44,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private string _unhealthy = "";
     private bool _hasExitedEarly;
     private bool _hasStartedContainer;
+    private bool _copiesFiles;
     private volatile ImageReference? _image;
     private volatile string? _evictionReason;
 
@@ -76,6 +77,18 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
                 _image = plan.Image;
                 await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, ImagePuller.GetPolicy(_task.Spec.Container), stop);
+                if (await services.Files.MustCopyAsync(plan, _task, services, stop))
+                {
+                    _copiesFiles = true;
+                    plan = await PlanAsync(stop);
+                    await services.Capabilities.ApplyAsync(_task, plan.Create.HostConfig!, stop);
+                }
+
+                if (plan.Files is [{ HostPath: null }, ..])
+                {
+                    plan.Create.Labels![ContainerLabels.CopiedFiles] = "true";
+                }
+
                 ConfigureStreams(plan.Create, await services.Access.ConnectAsync(stop));
                 await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
                 await services.Capabilities.LimitDiskAsync(_task, plan, stop);
@@ -124,6 +137,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                     started = ContainerExitStatus.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
                     host = found.HostConfig;
+                    _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
                 }
 
                 if (!started)
@@ -350,8 +364,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private void RecordExit(ContainerInspectResponse? end) =>
         _hasExitedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < EarlyExitThreshold;
 
+    // The boot ID is this machine's. Behind a forwarded socket, a container keeps running when it changes.
     private bool IsFromEarlierBoot(ContainerInspectResponse container) =>
         !_hasStartedContainer
+        && !_container.WasSeenRunning
         && services.BootId.Length > 0
         && container.Config?.Labels is { } labels
         && labels.TryGetValue(ContainerLabels.Boot, out string? boot)
@@ -360,9 +376,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private async Task<ContainerPlan> PlanAsync(CancellationToken stop)
     {
         EngineSession session = await services.Access.ConnectAsync(stop);
+        string? directory = _copiesFiles ? null : services.Files.DirectoryOf(_task.NodeId, session);
         return ContainerPlanner.Plan(
             _task,
-            new ContainerPlanContext(_task.NodeId, session.Version, services.Files.DirectoryOf(_task.NodeId, session), dependencies)
+            new ContainerPlanContext(_task.NodeId, session.Version, directory, dependencies)
             {
                 Node = services.TemplateNode,
                 Driver = services.NetworkSync.Driver,

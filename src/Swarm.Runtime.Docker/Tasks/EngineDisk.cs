@@ -27,7 +27,7 @@ internal sealed class EngineDisk
 
     public async Task<bool> IsFullAsync(SystemInfoResponse info, string nodeId, DockerServices services, CancellationToken stop)
     {
-        if (GetSpace(services.Access, info.DockerRootDir) is { } space && space.Free < Math.Min(MinFreeBytes, space.Total / 20))
+        if (GetSpace(services.Access, info) is { } space && space.Free < Math.Min(MinFreeBytes, space.Total / 20))
         {
             return true;
         }
@@ -38,21 +38,40 @@ internal sealed class EngineDisk
     }
 
     // The directory is not visible if the node runs in a container or the engine runs in a virtual machine.
-    public static (long Free, long Total)? GetSpace(EngineAccess access, string? folder)
+    public static (long Free, long Total)? GetSpace(EngineAccess access, SystemInfoResponse? info)
     {
         try
         {
             return
                 OperatingSystem.IsLinux()
                 && access.Endpoint.Scheme == "unix"
-                && Directory.Exists(folder)
-                && new DriveInfo(folder) is { TotalSize: > 0 } disk
+                && Directory.Exists(info?.DockerRootDir)
+                && BelongsTo(info)
+                && new DriveInfo(info.DockerRootDir) is { TotalSize: > 0 } disk
                 ? (disk.TotalFreeSpace, disk.TotalSize)
                 : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             return null;
+        }
+    }
+
+    // Behind a forwarded socket, a directory with the same path can belong to a local engine. Docker 23 and later store their ID in it,
+    // but only root can read that.
+    private static bool BelongsTo(SystemInfoResponse info)
+    {
+        try
+        {
+            return File.ReadAllText(Path.Combine(info.DockerRootDir, "engine-id")).Trim() == info.ID;
+        }
+        catch (FileNotFoundException)
+        {
+            return true;
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return info.Name?.Split('.')[0] == Environment.MachineName;
         }
     }
 

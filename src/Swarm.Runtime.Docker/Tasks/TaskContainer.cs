@@ -62,6 +62,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether the program may have exited while this node was down or could not reach the engine.</summary>
     public bool ExitedUnobserved { get; private set; }
 
+    /// <summary>Gets whether any inspection has found the program running.</summary>
+    public bool WasSeenRunning { get; private set; }
+
     /// <summary>Finds the container.</summary>
     /// <returns>The container's state, or null if it does not exist or does not belong to this task.</returns>
     public async Task<ContainerInspectResponse?> FindAsync(CancellationToken stop)
@@ -320,6 +323,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 if (found is null || (!HasExited && ContainerExitStatus.BelongsTo(found.Config?.Labels, task)))
                 {
                     _lastState = found;
+                    WasSeenRunning |= found?.State is { Running: true };
                     ExitedUnobserved = HasExited && (_outagesWhenAlive ?? _outagesWhenStarted) != services.Events.Outages;
 
                     // Without live restore, an engine stops its containers when it restarts.
