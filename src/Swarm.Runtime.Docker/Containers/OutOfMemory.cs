@@ -47,7 +47,7 @@ internal static class OutOfMemory
         CancellationToken stop
     )
     {
-        // Podman has no such event, and would keep the request open.
+        // Podman has no such event.
         if (session.IsPodman)
         {
             return false;

@@ -35,9 +35,6 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     public Uri Endpoint => _address.Endpoint;
 
-    /// <summary>Gets whether the engine was Podman when it was last reached.</summary>
-    public bool IsPodman => _session?.IsPodman == true;
-
     /// <summary>Selects the API version.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: there is no version that both sides support.</exception>
     public static Version NegotiateVersion(string? forced, string engineVersion, string? engineNewest, string? engineOldest)

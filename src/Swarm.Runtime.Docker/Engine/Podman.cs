@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Runtime.Docker.Logs;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -14,7 +13,7 @@ internal static class Podman
         info.ID = $"podman:{info.Name}:{info.DockerRootDir}";
 
         // It names no default log driver. Unless it uses the journal, its logs are files without a size limit, like those of json-file.
-        info.LoggingDriver = LogRotation.JsonDriver;
+        info.LoggingDriver = "json-file";
         info.Architecture = info.Architecture switch
         {
             "amd64" => "x86_64",

@@ -136,7 +136,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         // Following a log can miss its end (moby/moby#43860), so the last pass always starts after the exit.
         while (!isComplete)
         {
-            ContainerInspectResponse? state = await container.WaitUntilAsync(CanReplay, stop);
+            ContainerInspectResponse? state = await container.WaitUntilAsync(static _ => true, stop);
             ContainerExitStatus.ThrowIfGone(state, container.Name);
             if (!ContainerExitStatus.WasStarted(state!))
             {
@@ -164,9 +164,6 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
             }
         }
     }
-
-    // Podman may never end a followed log if the container exits just then, so wait for the exit instead.
-    private bool CanReplay(ContainerInspectResponse? state) => !services.Access.IsPodman || state is not { State.Running: true };
 
     // Yields the part of the log that has not been delivered yet.
     private async IAsyncEnumerable<ExecChunk> ReplayAsync(
