@@ -12,6 +12,7 @@
 #   --runtimes                    registers the runsc (gVisor) container runtime. Requires the current engine
 #   --label KEY=VALUE             sets an engine label
 #   --machine                     gives the engine its own /run and /dev/shm, like a machine. Use `nsenter --all` to run programs on it
+#   --podman root|rootless        runs Podman's Docker-compatible service instead, current or installed like Docker. Implies --machine
 #   --commanded                   reads the commands start, stop, kill, pause, resume and reset from standard input, one per line, and
 #                                 answers each with `ok` or `failed REASON`. The first output line is `root DIRECTORY`. Exits at EOF.
 # The reset command simulates a power failure: all processes die and everything in memory is lost. Start the engine again afterward.
@@ -20,7 +21,7 @@ repository=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 . "$repository/eng/lib/need.sh"
 . "$repository/eng/lib/docker.sh"
 temp=${TMPDIR:-/tmp}
-name=engine live=no size='' driver='' label='' machine=no runtimes=no commanded=no inside='' all=("$@")
+name=engine live=no size='' driver='' label='' machine=no runtimes=no podman='' commanded=no inside='' all=("$@")
 current=$repository/artifacts/tools/docker/usr drivers=(overlay2 vfs) settings='{}'
 if [ -d "$current" ] && [ "${SWARM_ENGINE:-}" != installed ] && [ -z "${KERNEL_LAB:-}" ]; then
   drivers=(overlayfs native) settings='{"features":{"containerd-snapshotter":true}}'
@@ -37,6 +38,7 @@ while [ $# -gt 0 ]; do
     --label) label=$2; shift ;;
     --runtimes) runtimes=yes ;;
     --machine) machine=yes ;;
+    --podman) podman=$2 machine=yes; shift ;;
     --commanded) commanded=yes ;;
     --inside) inside=$2; shift ;;
     -h | --help) help_if_requested "$1" ;;
@@ -44,6 +46,10 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
+if [ -n "$podman" ]; then
+  drivers=(overlay vfs)
+  [ -z "$current" ] || current=$repository/artifacts/tools/podman/usr
+fi
 # The containerd image store ignores disk limits.
 [ "$driver" != btrfs ] || settings='{"features":{"containerd-snapshotter":false}}'
 if [ $runtimes = yes ]; then
@@ -59,6 +65,7 @@ fi
 ping_engine() { curl -sf --max-time 30 --unix-socket "$root/docker.sock" http://engine/_ping >/dev/null 2>&1; }
 
 launch() { # DRIVER: starts the engine and waits until it responds
+  [ -z "$podman" ] || { launch_podman "$1"; return; }
   local end=$((SECONDS + 300)) options=()
   [ $live = no ] || options=(--live-restore)
   [ -z "$label" ] || options+=(--label "$label")
@@ -82,7 +89,31 @@ launch() { # DRIVER: starts the engine and waits until it responds
     dockerd --data-root "$root/data" --exec-root "$root/exec" --pidfile "$root/docker.pid" --host "unix://$root/docker.sock" \
     --config-file "$root/daemon.json" --storage-driver "$1" --exec-opt native.cgroupdriver=cgroupfs --cgroup-parent "/$cgroup" \
     --bip 10.213.0.1/16 --shutdown-timeout 5 "${options[@]}" </dev/null >>"$root/dockerd.log" 2>&1 &
-  engine=$!
+  wait_for_engine $!
+}
+
+launch_podman() { # DRIVER
+  local user=()
+  [ "$podman" = root ] || user=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+  rm -f "$root/docker.sock"
+  HOME=$root/exec XDG_RUNTIME_DIR=$root/exec CONTAINERS_CONF=$root/containers.conf "${user[@]}" podman --root "$root/data" \
+    --runroot "$root/exec/run" --storage-driver "$1" system service --time 0 "unix://$root/docker.sock" </dev/null >>"$root/dockerd.log" 2>&1 &
+  wait_for_engine $!
+}
+
+# prepare_podman: hides the machine-wide files that Podman would change, and lets the user nobody run it without root.
+prepare_podman() {
+  printf '%s\n' '[containers]' 'default_ulimits = []' '[engine]' 'cgroup_manager = "cgroupfs"' 'events_logger = "file"' 'runtime = "runc"' \
+    '[network]' 'default_rootless_network_cmd = "slirp4netns"' "network_config_dir = \"$root/exec/networks\"" >"$root/containers.conf"
+  mount -t tmpfs tmpfs /var/lib || return 1
+  [ "$podman" = rootless ] || return 0
+  echo nobody:100000:65536 >"$root/subids" && mount --bind "$root/subids" /etc/subuid && mount --bind "$root/subids" /etc/subgid &&
+    mknod -m 666 /run/tun c 10 200 && mount --bind /run/tun /dev/net/tun && chown 65534:65534 "$root" "$root/data" "$root/exec"
+}
+
+wait_for_engine() { # PID
+  local end=$((SECONDS + 300))
+  engine=$1
   until ping_engine; do
     kill -0 "$engine" 2>/dev/null || { engine=; return 1; }
     [ $SECONDS -lt $end ] || { kill -KILL "$engine"; engine=; return 1; }
@@ -146,6 +177,7 @@ inside() {
   mkdir -p /etc/docker "$root/etc" && mount --bind "$root/etc" /etc/docker || { echo "failed to mount /etc/docker"; exit 1; }
   mount --bind "$root/own-exec" "$root/exec" || { echo "failed to mount the engine's directory"; exit 1; }
   [ $machine = no ] || { mount -t tmpfs tmpfs /run && mount -t tmpfs tmpfs /dev/shm; } || { echo "failed to mount /run or /dev/shm"; exit 1; }
+  [ -z "$podman" ] || prepare_podman || { echo "failed to prepare Podman"; exit 1; }
   until [ -s "$root/holder.pid" ]; do sleep 0.02; done
   local command image=no
   while read -r command; do
@@ -172,12 +204,16 @@ fi
 # ---- outside
 
 take_away() { # ROOT: removes an engine's cgroups and files once its last process has exited
-  local cgroup end=$((SECONDS + 60))
+  local cgroup container end=$((SECONDS + 60))
   cgroup=$(basename "$1")
   while [ $SECONDS -lt $end ]; do
     [ -n "$(find /sys/fs/cgroup -maxdepth 3 -type d -name "$cgroup" 2>/dev/null)" ] || break
     find /sys/fs/cgroup -depth -type d -path "*/$cgroup*" -exec rmdir {} + 2>/dev/null
     sleep 0.05
+  done
+  # Podman has no setting for a cgroup parent, so remove the cgroup of each remaining container.
+  for container in "$1"/data/*-containers/*/; do
+    rmdir /sys/fs/cgroup/{,*/}libpod_parent/libpod-"$(basename "$container")" 2>/dev/null
   done
   rm -rf "$1"
 }
@@ -185,6 +221,7 @@ take_away() { # ROOT: removes an engine's cgroups and files once its last proces
 if [ "$(id -u)" != 0 ]; then echo "Error: only root can start a private Docker Engine. Run this script with sudo." >&2; exit 1; fi
 need_engine || exit 1
 [ $runtimes = no ] || (cd "$repository" && need_runtimes) || exit 1
+[ -z "$podman" ] || (cd "$repository" && need_podman) || exit 1
 [ "$driver" != btrfs ] || need_btrfs || exit 1
 # Run in a separate session, so that cleanup still happens if the test session is killed.
 if [ $commanded = yes ] && [ "$(ps -o sid= -p $$ | tr -d ' ')" != $$ ]; then exec setsid --wait "$0" "${all[@]}"; fi

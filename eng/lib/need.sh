@@ -94,6 +94,15 @@ need_runtimes() {
   unpack_debian "$folder" trixie download runsc
 }
 
+# need_podman: installs Podman, and downloads a newer one from Debian's release "trixie" to artifacts/tools/podman.
+need_podman() {
+  local folder=$PWD/artifacts/tools/podman
+  NEED_OPTIONS=--no-install-recommends need podman podman catatonit catatonit slirp4netns slirp4netns uidmap newuidmap || return 1
+  [ -x "$folder/usr/bin/podman" ] && return 0
+  echo "Downloading a current Podman"
+  unpack_debian "$folder" trixie install podman runc nftables
+}
+
 # need_btrfs: installs the tools for a file system that enforces disk limits.
 need_btrfs() { NEED_OPTIONS=--no-install-recommends need btrfs-progs mkfs.btrfs; }
 
@@ -284,6 +293,8 @@ need_for_long_tests() {
   need_traefik
   need_runtimes
   need_btrfs
+  need_podman
+  need socat socat
 }
 
 # need_dotnet: checks that the .NET SDK specified in global.json is installed.

@@ -45,6 +45,11 @@ public sealed class PrivateEngine : IAsyncDisposable
         options ??= new PrivateEngineOptions();
         var start = Redirected(Path.Combine(Repository(), "eng", "labs", "engine.sh"), options.Arguments());
         start.RedirectStandardInput = true;
+        if (options.IsInstalled)
+        {
+            start.Environment["SWARM_ENGINE"] = "installed";
+        }
+
         var script = Process.Start(start)!;
         var errors = script.StandardError.ReadToEndAsync(CancellationToken.None);
         var messages = new List<string>();
@@ -96,6 +101,10 @@ public sealed class PrivateEngine : IAsyncDisposable
     /// Wraps a host command to run in the engine's network namespace. The wrapper execs the command, preserving the process ID.
     /// </summary>
     public string[] CommandInNetwork(params string[] command) => ["nsenter", "--target", Holder, "--net", "--", .. command];
+
+    /// <summary>Wraps a command to run with the engine's network, mounts and processes. Killing the wrapper kills the command.</summary>
+    public string[] CommandOnMachine(params string[] command) =>
+        ["nsenter", "--target", Holder, "--net", "--mount", "--pid", "--", "setpriv", "--pdeathsig", "KILL", .. command];
 
     /// <summary>Runs a host command in the engine's network namespace, where container ports are reachable.</summary>
     public async Task<CommandResult> InNetworkAsync(CancellationToken cancellationToken, params string[] command)

@@ -25,6 +25,12 @@ public sealed class PrivateEngineOptions
     /// <summary>True to register gVisor as the runtime <c>runsc</c>.</summary>
     public bool HasRuntimes { get; set; }
 
+    /// <summary>True to run the older engine that is installed on this machine, instead of a current one.</summary>
+    public bool IsInstalled { get; set; }
+
+    /// <summary><c>root</c> or <c>rootless</c> to run Podman, or null to run Docker.</summary>
+    public string? Podman { get; set; }
+
     internal IEnumerable<string> Arguments()
     {
         yield return "--commanded";
@@ -43,6 +49,12 @@ public sealed class PrivateEngineOptions
         if (HasRuntimes)
         {
             yield return "--runtimes";
+        }
+
+        if (Podman is not null)
+        {
+            yield return "--podman";
+            yield return Podman;
         }
 
         if (DataSize is not null)
