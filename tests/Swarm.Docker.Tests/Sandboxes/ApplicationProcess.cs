@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Http.Json;
+using System.Net.Sockets;
 using Swarm.Client;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
@@ -9,7 +10,7 @@ namespace Swarm.Docker.Tests.Sandboxes;
 /// <summary>A <c>Swarm.Sandboxes.Host</c> process. <see cref="Client"/> reaches it through its control socket.</summary>
 internal sealed class ApplicationProcess : LabApplication
 {
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TestLimits.Hang };
+    private readonly HttpClient _http;
     private readonly SandboxLab _lab;
     private NodeProcess? _process;
     private string[] _launcher = [];
@@ -21,11 +22,15 @@ internal sealed class ApplicationProcess : LabApplication
         _lab = lab;
         string socket = Path.Combine(Home, "control.sock");
         Client = new SwarmClient(socket);
+        _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync }) { Timeout = TestLimits.Hang };
+
+        // During a restart, a kept connection could still reach the previous instance.
+        _http.DefaultRequestHeaders.ConnectionClose = true;
         Variables = new()
         {
             ["HOME"] = Home,
             ["DOCKER_HOST"] = engine.Endpoint.OriginalString,
-            ["ASPNETCORE_URLS"] = $"http://{WebAddress}",
+            ["ASPNETCORE_URLS"] = $"http://{WebAddress};http://unix:{HttpSocket}",
             ["ASPNETCORE_CONTENTROOT"] = Directory.CreateDirectory(Path.Combine(Home, "content")).FullName,
             ["Swarm__Hostname"] = name,
             ["Swarm__StateDirectory"] = Path.Combine(Home, "state"),
@@ -45,8 +50,12 @@ internal sealed class ApplicationProcess : LabApplication
 
     protected override IEnumerable<string> Log => _process?.Output.Split('\n') ?? [];
 
+    // Unlike the port, this is reachable if the application has its own network.
+    private string HttpSocket => Path.Combine(Home, "web.sock");
+
     public async Task StartAsync(params string[] launcher)
     {
+        File.Delete(HttpSocket);
         _launcher = launcher;
         string[] command = [.. launcher, Tool.Path("Swarm.Sandboxes.Host")];
         _process = NodeProcess.StartProgram(command[0], Variables, command[1..]);
@@ -112,6 +121,21 @@ internal sealed class ApplicationProcess : LabApplication
         await Client.DisposeAsync();
         await KillAsync();
         _http.Dispose();
+    }
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            await socket.ConnectAsync(new UnixDomainSocketEndPoint(HttpSocket), cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
     }
 
     private async Task<bool> ProbeAsync()

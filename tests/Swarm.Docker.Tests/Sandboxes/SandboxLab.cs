@@ -17,6 +17,9 @@ internal sealed class SandboxLab : IAsyncDisposable
     public const string Binary = "/busybox-only";
     public const int EchoPort = 7000;
 
+    /// <summary>The name of a container that runs the application itself, and so is not a leftover.</summary>
+    public const string ApplicationContainer = "application";
+
     private readonly TemporaryDirectory _home = new();
     private readonly List<PrivateEngine> _engines = [];
     private readonly List<LabApplication> _applications = [];
@@ -24,7 +27,7 @@ internal sealed class SandboxLab : IAsyncDisposable
     private SandboxLab()
     {
         File.SetUnixFileMode(_home.Root, (UnixFileMode)0b111_101_101);
-        Directory.CreateDirectory(Shared);
+        Directory.CreateDirectory(Shared).UnixFileMode = (UnixFileMode)0b111_111_111;
     }
 
     /// <summary>Gets a TCP echo server that has no shell, tar or nc for the executor to use.</summary>
@@ -121,7 +124,11 @@ internal sealed class SandboxLab : IAsyncDisposable
             using DockerClient docker = new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
             var containers = await docker.Containers.ListContainersAsync(new() { All = true });
             var volumes = await docker.Volumes.ListAsync(CancellationToken.None);
-            lines.AddRange(containers.Select(static c => $"container {string.Join(',', c.Names ?? [])}: {c.Status}"));
+            lines.AddRange(
+                from container in containers
+                where container.Names is not [$"/{ApplicationContainer}"]
+                select $"container {string.Join(',', container.Names ?? [])}: {container.Status}"
+            );
             lines.AddRange(volumes.Volumes?.Select(static v => $"volume {v.Name}") ?? []);
         }
 

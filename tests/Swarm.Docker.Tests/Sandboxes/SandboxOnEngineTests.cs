@@ -14,7 +14,6 @@ public sealed class SandboxOnEngineTests
     private static readonly byte[] DetachKeys = [0x10, 0x11, 0, 0, 0];
 
     [Fact]
-    [Level(TestLevel.Smoke)]
     public Task BareImage_SandboxThenRunThenShutdown_IsByteExactAndLeavesNothing() =>
         RunAsync(static async lab =>
         {
