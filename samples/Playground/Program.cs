@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Start with 'dotnet run --project samples/Playground', and open http://localhost:5000.
+// To run it in a container, publish it to bin/publish and use compose.yaml.
 // To use another image that has BusyBox's sh and httpd, append '--Playground:Image IMAGE'.
 using System.Security.Claims;
 using Swarm.Client;

@@ -60,6 +60,13 @@ public sealed partial class BaseImageRegistry : IAsyncDisposable
         return registry;
     }
 
+    /// <summary>Saves the image with the runtime as an archive for <c>docker import</c>, and returns its environment variables.</summary>
+    public static async Task<IEnumerable<string>> SaveRuntimeAsync(string path)
+    {
+        await File.WriteAllBytesAsync(path, await CreateLayerAsync(withRuntime: true));
+        return RuntimeVariables;
+    }
+
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
     private async Task SendAsync(HttpContext http)
@@ -136,7 +143,7 @@ public sealed partial class BaseImageRegistry : IAsyncDisposable
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.SymbolicLink, "bin/wget") { LinkName = "busybox" });
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.SymbolicLink, "var/run") { LinkName = "/run" });
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.Directory, "tmp/") { Mode = (UnixFileMode)0b1_111_111_111 });
-            using var users = new MemoryStream("root:x:0:0::/:/bin/sh\n"u8.ToArray());
+            using var users = new MemoryStream("root:x:0:0::/:/bin/sh\napp:x:1654:1654::/home/app:/bin/sh\n"u8.ToArray());
             await writer.WriteEntryAsync(new PaxTarEntry(TarEntryType.RegularFile, "etc/passwd") { DataStream = users });
             await (withRuntime ? AddRuntimeAsync(writer) : Task.CompletedTask);
         }

@@ -1,0 +1,6 @@
+FROM mcr.microsoft.com/dotnet/aspnet:10.0
+WORKDIR /app
+COPY bin/publish .
+ENV Swarm__StateDirectory=/home/app/swarm
+USER $APP_UID
+ENTRYPOINT ["dotnet", "Playground.dll"]
