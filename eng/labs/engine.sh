@@ -97,7 +97,8 @@ launch_podman() { # DRIVER
   [ "$podman" = root ] || user=(setpriv --reuid 65534 --regid 65534 --clear-groups)
   rm -f "$root/docker.sock"
   HOME=$root/exec XDG_RUNTIME_DIR=$root/exec CONTAINERS_CONF=$root/containers.conf "${user[@]}" podman --root "$root/data" \
-    --runroot "$root/exec/run" --storage-driver "$1" system service --time 0 "unix://$root/docker.sock" </dev/null >>"$root/dockerd.log" 2>&1 &
+    --runroot "$root/exec/run" --storage-driver "$1" system service --time 0 "unix://$root/docker.sock" \
+    </dev/null >>"$root/dockerd.log" 2>&1 &
   wait_for_engine $!
 }
 

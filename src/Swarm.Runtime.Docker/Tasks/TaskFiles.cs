@@ -52,7 +52,7 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
 
         if (given is null && !CanSetOwners(plan.Files, services.Info))
         {
-            Warn(services, "this process cannot set their owners in the container. Use the default owner and mode, or run the node as root");
+            Warn(services, "this process cannot set their owners. Use the default owner and mode, or run the node and engine as root");
             return true;
         }
 
