@@ -65,7 +65,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         var access = new EngineAccess(options, clock);
         var puller = new ImagePuller(access, options, clock, _logger);
         Images = new EngineImages(access, puller);
-        var ended = new FinishedTaskGuard((container, token) => _services!.StopIfRunningAsync(container, token), _logger);
+        var ended = new FinishedTaskGuard((container, token) => _services!.StopIfRunningAsync(container, token), _logger)
+        {
+            OnEngineLost = () => _services!.Events.Reopen(),
+        };
         var networks = new EngineNetworks(access, clock, _logger);
         _services = new DockerServices(
             options,
@@ -182,6 +185,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
             // Stale containers will be removed once the engine is reachable.
+            _services.Events.Reopen();
         }
 
         _services.Events.Start();
@@ -235,7 +239,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
             DockerLog.WaitingForEngine(_logger, e.Message);
-            _services.Events.Start();
+            _services.Events.Reopen();
         }
     }
 

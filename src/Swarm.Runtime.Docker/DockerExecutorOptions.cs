@@ -61,7 +61,10 @@ public sealed class DockerExecutorOptions
     /// </summary>
     public string ToolsImage { get; set; } = DefaultToolsImage;
 
-    /// <summary>The timeout for each engine call, excluding streams and waits. Default: 1 min. Range: 1 s to 1 h.</summary>
+    /// <summary>
+    /// The timeout for each engine call, for opening a stream, and for a file transfer or a finite log to make progress. Default: 1 min.
+    /// Range: 1 s to 1 h.
+    /// </summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The delay before reconnecting to the engine. Default: 1 s. Range: 10 ms to 1 min.</summary>

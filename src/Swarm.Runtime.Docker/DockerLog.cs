@@ -132,4 +132,11 @@ internal static partial class DockerLog
 
     [LoggerMessage(EventId = 619, Level = LogLevel.Warning, Message = "Cannot enforce the disk limit of container {Container}: {Error}")]
     public static partial void DiskNotLimited(ILogger logger, string container, string error);
+
+    [LoggerMessage(
+        EventId = 620,
+        Level = LogLevel.Information,
+        Message = "Task {TaskId}: its container was removed before it started, probably by a prune. Creating it again"
+    )]
+    public static partial void ContainerRestored(ILogger logger, string taskId);
 }

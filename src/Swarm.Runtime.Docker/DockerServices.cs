@@ -4,6 +4,7 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
@@ -128,8 +129,15 @@ internal sealed record DockerServices(
         return found is not null;
     }
 
-    /// <summary>Creates a probe container without starting it, replacing any with the same name. The caller must remove it.</summary>
-    public async Task CreateProbeAsync(string name, string image, List<Mount> mounts, CancellationToken cancellationToken)
+    /// <summary>Creates, uses, inspects and removes a probe container without starting it. Replaces any with the same name.</summary>
+    /// <exception cref="SwarmException">Unavailable: the engine is not reachable, or a prune removed the container.</exception>
+    public async Task<ContainerInspectResponse> ProbeAsync(
+        string name,
+        string image,
+        CancellationToken cancellationToken,
+        List<Mount>? mounts = null,
+        Func<Task>? use = null
+    )
     {
         var probe = new CreateContainerParameters
         {
@@ -137,30 +145,32 @@ internal sealed record DockerServices(
             Image = image,
             Cmd = ["true"],
             NetworkDisabled = true,
+            HostConfig = mounts is null ? null : new HostConfig { Mounts = mounts },
         };
-        if (mounts.Count > 0)
-        {
-            probe.HostConfig = new HostConfig { Mounts = mounts };
-        }
-
+        var pruned = new SwarmException(SwarmErrorCode.Unavailable, $"the helper container {name} was removed externally");
         await RemoveAsync(name, cancellationToken);
-        await Access.CallAsync<CreateContainerResponse>(
-            (client, token) => client.Containers.CreateContainerAsync(probe, token),
-            cancellationToken
-        );
-    }
-
-    /// <summary>Creates, inspects and removes a probe container without starting it.</summary>
-    public async Task<ContainerInspectResponse?> ProbeAsync(string name, string image, CancellationToken cancellationToken)
-    {
-        await CreateProbeAsync(name, image, [], cancellationToken);
         try
         {
-            return await InspectAsync(name, cancellationToken);
+            // Not cancelable, because the container could then appear after its removal below.
+            await Access.CallAsync<CreateContainerResponse>(
+                (client, token) => client.Containers.CreateContainerAsync(probe, token),
+                CancellationToken.None
+            );
+            await (use?.Invoke() ?? Task.CompletedTask);
+            return await InspectAsync(name, cancellationToken) ?? throw pruned;
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
+        {
+            if (ContainerExitStatus.IsRemoved(await InspectAsync(name, cancellationToken)))
+            {
+                throw pruned;
+            }
+
+            throw;
         }
         finally
         {
-            await RemoveAsync(name, CancellationToken.None);
+            await RemoveProbeAsync(name);
         }
     }
 
@@ -229,5 +239,18 @@ internal sealed record DockerServices(
         }
 
         return true;
+    }
+
+    // No task owns a probe, so nothing else would remove it before its next use.
+    private async Task RemoveProbeAsync(string name)
+    {
+        try
+        {
+            await RemoveAsync(name, CancellationToken.None);
+        }
+        catch (SwarmException)
+        {
+            await RemoveAsync(name, CancellationToken.None);
+        }
     }
 }

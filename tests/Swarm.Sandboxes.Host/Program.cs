@@ -9,7 +9,9 @@ builder.Logging.AddSimpleConsole(static console =>
     console.SingleLine = true;
     console.TimestampFormat = "HH:mm:ss.fff ";
 });
-builder.Services.AddSwarmNode(builder.Configuration.GetSection("Swarm")).UseDockerExecutor();
+builder
+    .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
+    .UseDockerExecutor(docker => docker.CallTimeout = builder.Configuration.GetValue("DockerCallTimeout", docker.CallTimeout));
 builder.Services.AddHealthChecks().AddSwarmNode();
 
 WebApplication app = builder.Build();

@@ -322,11 +322,12 @@ internal sealed class TaskManagerMachine
                     : new TaskDecision(TaskState.Failed, "failed", exit.Message, TaskOperation.None);
         }
 
+        bool isUnused = !MayHaveBeenUsed || exit is { Outcome: TaskExit.Types.Outcome.FailedToStart };
         if (decision.State == TaskState.Failed && exit is not null)
         {
             decision = decision with { Message = decision.Message + TaskExits.CreateTag(exit) };
         }
-        else if (decision.State == TaskState.Shutdown && TaskSettings.IsStandalone(_task) && !MayHaveBeenUsed)
+        else if (decision.State == TaskState.Shutdown && TaskSettings.IsStandalone(_task) && isUnused)
         {
             decision = decision with { Message = decision.Message + TaskExits.NotStartedTag };
         }

@@ -81,9 +81,9 @@ internal sealed class ArchiveDownload : Stream
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _transfer.Token);
         try
         {
-            _transfer.StopStallTimer();
+            _transfer.ExpectEngine();
             int count = await _response.ReadAsync(buffer, either.Token);
-            _transfer.StartStallTimer();
+            _transfer.ExpectCaller();
 
             // The reader stops at the archive's end marker, so it never sees the end of a complete response.
             return count > 0 || buffer.IsEmpty ? count : throw new IOException("it sent an incomplete archive");

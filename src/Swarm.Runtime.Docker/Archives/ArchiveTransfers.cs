@@ -32,7 +32,7 @@ internal sealed class ArchiveTransfers(EngineAccess access, TimeProvider time)
     }
 }
 
-/// <summary>One upload or download, which is aborted if its caller stalls while the container is locked.</summary>
+/// <summary>One upload or download, which is aborted if the engine stalls, or its caller does while the container is locked.</summary>
 internal sealed class ArchiveTransfer : IDisposable
 {
     private const int StallSeconds = 30;
@@ -41,6 +41,7 @@ internal sealed class ArchiveTransfer : IDisposable
     private readonly CancellationToken _caller;
     private readonly CancellationTokenSource _stalled;
     private readonly CancellationTokenSource _any;
+    private volatile bool _isWaitingForEngine;
 
     public ArchiveTransfer(EngineAccess access, TimeProvider time, CancellationToken abort, CancellationToken caller)
     {
@@ -53,7 +54,9 @@ internal sealed class ArchiveTransfer : IDisposable
 
     public CancellationToken Token { get; }
 
-    public void StartStallTimer() => _stalled.CancelAfter(TimeSpan.FromSeconds(StallSeconds));
+    public void ExpectCaller() => StartStallTimer(isWaitingForEngine: false, TimeSpan.FromSeconds(StallSeconds));
+
+    public void ExpectEngine() => StartStallTimer(isWaitingForEngine: true, _access.CallTimeout);
 
     public void StopStallTimer() => _stalled.CancelAfter(Timeout.InfiniteTimeSpan);
 
@@ -65,6 +68,11 @@ internal sealed class ArchiveTransfer : IDisposable
             return new OperationCanceledException(_caller);
         }
 
+        if (_stalled.IsCancellationRequested && _isWaitingForEngine)
+        {
+            return _access.CreateTimeoutError(_access.CallTimeout);
+        }
+
         if (Token.IsCancellationRequested)
         {
             return _stalled.IsCancellationRequested
@@ -72,9 +80,14 @@ internal sealed class ArchiveTransfer : IDisposable
                 : new SwarmException(SwarmErrorCode.Aborted, "the file transfer was aborted to stop the task or one of its commands");
         }
 
-        if (error is not DockerApiException api || EngineAccess.IsUnreachable(error))
+        if (error is OperationCanceledException || EngineAccess.IsUnreachable(error))
         {
-            return error as SwarmException ?? _access.CreateUnreachableError(error);
+            return _access.CreateUnreachableError(error);
+        }
+
+        if (error is not DockerApiException api)
+        {
+            return error as SwarmException ?? new(SwarmErrorCode.FailedPrecondition, $"cannot copy the files: {error.Message}", error);
         }
 
         string message = EngineAccess.GetMessage(api);
@@ -99,5 +112,14 @@ internal sealed class ArchiveTransfer : IDisposable
     {
         _any.Dispose();
         _stalled.Dispose();
+    }
+
+    private void StartStallTimer(bool isWaitingForEngine, TimeSpan limit)
+    {
+        if (!_stalled.IsCancellationRequested)
+        {
+            _isWaitingForEngine = isWaitingForEngine;
+            _stalled.CancelAfter(limit);
+        }
     }
 }

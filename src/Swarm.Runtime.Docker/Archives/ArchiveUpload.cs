@@ -62,6 +62,7 @@ internal sealed class ArchiveUpload : Stream
         {
             EngineSession session = await services.Access.ConnectAsync(transfer.Token);
             Uri uri = services.Access.GetPlainUri($"v{session.Version}/containers/{containerId}/archive");
+            transfer.ExpectEngine();
             upload = new(await services.Access.OpenConnectionAsync(transfer.Token), root, transfer, services.Time.GetUtcNow());
             string head =
                 $"PUT {uri.AbsolutePath}?noOverwriteDirNonDir=1&path={Uri.EscapeDataString(root)} HTTP/1.1\r\nHost: {uri.Authority}\r\n"
@@ -112,8 +113,9 @@ internal sealed class ArchiveUpload : Stream
     {
         await _entries.DisposeAsync();
         await SendChunkAsync(ReadOnlyMemory<byte>.Empty);
-        _transfer.StopStallTimer();
+        _transfer.ExpectEngine();
         await CheckResponseAsync();
+        _transfer.StopStallTimer();
     }
 
     // An empty chunk would end the request.
@@ -149,7 +151,7 @@ internal sealed class ArchiveUpload : Stream
 
     private async Task SendAsync(byte[] data)
     {
-        _transfer.StopStallTimer();
+        _transfer.ExpectEngine();
         try
         {
             await _connection.WriteAsync(data, _transfer.Token);
@@ -159,7 +161,7 @@ internal sealed class ArchiveUpload : Stream
             await CheckResponseAsync();
         }
 
-        _transfer.StartStallTimer();
+        _transfer.ExpectCaller();
     }
 
     private async Task CheckResponseAsync()

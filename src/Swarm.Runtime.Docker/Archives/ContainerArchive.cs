@@ -62,7 +62,7 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
             uint mode = (await StatAsync(parent))?.Mode ?? 0;
             if ((mode & GoDirectory) == 0)
             {
-                throw (mode & GoSymbolicLink) != 0 ? Invalid(path, $"'{parent}' is a symbolic link") : Missing(path);
+                throw (mode & GoSymbolicLink) != 0 ? Invalid(path, $"'{parent}' is a symbolic link") : await ExplainMissingAsync(path);
             }
         }
 
@@ -254,7 +254,13 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
     }
 
     private async Task<ArchiveDownload> OpenAsync(string path) =>
-        await ArchiveDownload.OpenAsync(services.Access, container.ID, path, transfer) ?? throw Missing(path);
+        await ArchiveDownload.OpenAsync(services.Access, container.ID, path, transfer) ?? throw await ExplainMissingAsync(path);
+
+    // The engine gives the same answer for a missing path and a missing container.
+    private async Task<SwarmException> ExplainMissingAsync(string path) =>
+        await ArchiveDownload.StatAsync(services.Access, container.ID, "/", transfer) is null
+            ? new SwarmException(SwarmErrorCode.NotFound, $"'{path}' is gone because the container was removed, for example by a prune")
+            : Missing(path);
 
     private string Resolve(string path)
     {

@@ -35,8 +35,7 @@ internal static class ContainerExitStatus
         WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
 
     /// <summary>Returns whether the exit code is one that an engine shutdown or crash leaves behind.</summary>
-    public static bool HasEngineRestartCode(ContainerInspectResponse? container) =>
-        container?.State is { ExitCode: Killed or Terminated or StatusLost, OOMKilled: false };
+    public static bool IsEngineRestartCode(long code) => code is Killed or Terminated or StatusLost;
 
     /// <summary>Gets how long an exited container ran, or null if unknown, such as after a power failure.</summary>
     public static TimeSpan? GetRunTime(ContainerInspectResponse container) =>

@@ -60,7 +60,7 @@ internal sealed class LogLimit
                 return known;
             }
 
-            LogConfig found = (await services.ProbeAsync($"swarm-log-settings-{nodeId}", image, stop))?.HostConfig?.LogConfig
+            LogConfig found = (await services.ProbeAsync($"swarm-log-settings-{nodeId}", image, stop)).HostConfig?.LogConfig
                 ?? new LogConfig();
             _engineDefaults = found;
             return found;

@@ -35,6 +35,13 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     public Uri Endpoint => _address.Endpoint;
 
+    public TimeSpan CallTimeout => options.CallTimeout;
+
+    public TimeProvider Time => time;
+
+    /// <summary>Gets whether the engine was Podman when it was last reached.</summary>
+    public bool IsPodman => _session?.IsPodman == true;
+
     /// <summary>Selects the API version.</summary>
     /// <exception cref="SwarmException">FailedPrecondition: there is no version that both sides support.</exception>
     public static Version NegotiateVersion(string? forced, string engineVersion, string? engineNewest, string? engineOldest)
@@ -92,6 +99,7 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         }
     }
 
+    /// <summary>Calls the engine with a deadline. If the result is a stream, the deadline covers only its opening.</summary>
     public async Task<T> CallAsync<T>(
         Func<DockerClient, CancellationToken, Task<T>> call,
         CancellationToken cancellationToken,
@@ -112,6 +120,10 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             cancellationToken,
             extra
         );
+
+    /// <summary>Applies the call timeout to a step that must make progress, such as a read from a finite stream.</summary>
+    public Task<T> LimitAsync<T>(Func<CancellationToken, Task<T>> step, CancellationToken cancellationToken) =>
+        LimitAsync(step, options.CallTimeout, cancellationToken);
 
     /// <summary>Calls the engine, returning the default value if the target object does not exist.</summary>
     public async Task<T?> CallIfExistsAsync<T>(
@@ -189,13 +201,17 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         return e.ResponseBody is { Length: > 0 } plain ? plain.Trim().ReplaceLineEndings(" ") : e.Message;
     }
 
+    /// <summary>Returns whether an error comes from the connection. Retrying any other error would only repeat it.</summary>
     public static bool IsUnreachable(Exception e) =>
         e switch
         {
-            HttpRequestException or IOException or SocketException or TimeoutException or ObjectDisposedException => true,
+            HttpRequestException or SocketException or TimeoutException or ObjectDisposedException => true,
 
-            // The response is incomplete, or it does not come from an engine.
-            JsonException => true,
+            // TLS streams and named pipes report a broken connection as a plain IOException.
+            IOException => !EngineMessages.IsErrorFrame(e.Message),
+
+            // A syntax error means that the response is incomplete, or that it does not come from an engine.
+            JsonException => e.InnerException is JsonException || e.GetType() != typeof(JsonException),
 
             // Contains one exception for each address of the engine's host.
             AggregateException several => several.InnerExceptions.All(IsUnreachable),
@@ -221,6 +237,8 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
 
     public SwarmException CreateUnreachableError(string why, Exception? cause = null) =>
         new(SwarmErrorCode.Unavailable, $"the Docker Engine at {_address} cannot be reached: {why}", cause);
+
+    public SwarmException CreateTimeoutError(TimeSpan limit) => CreateUnreachableError($"no response within {limit.TotalSeconds:0} s");
 
     public SwarmException CreateUnreachableError(Exception cause) =>
         CreateUnreachableError(cause is DockerApiException api ? GetMessage(api) : ConnectionErrors.Describe(_address, cause), cause);
@@ -300,14 +318,16 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            throw CreateUnreachableError(
-                clock.IsCancellationRequested ? $"no response within {limit.TotalSeconds:0} s" : "it is not accepting connections"
-            );
+            throw clock.IsCancellationRequested ? CreateTimeoutError(limit) : CreateUnreachableError("it is not accepting connections");
         }
         catch (Exception e) when (IsUnreachable(e))
         {
             cancellationToken.ThrowIfCancellationRequested();
             throw CreateUnreachableError(e);
+        }
+        catch (JsonException e)
+        {
+            throw new DockerApiException(HttpStatusCode.BadGateway, $"the Docker Engine's response has an unexpected format: {e.Message}");
         }
     }
 }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Text.Json;
 using System.Threading.Channels;
-using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
-using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Engine;
@@ -21,10 +20,15 @@ internal sealed class EngineEvents(
     Func<CancellationToken, Task> connected
 ) : IAsyncDisposable
 {
+    // The engine sends no heartbeats, so a stream that a proxy has stopped forwarding looks idle. It is replaced after this many call
+    // timeouts.
+    private const int MaxIdleTimeouts = 5;
+
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
     private readonly Dictionary<string, List<ContainerWatch>> _watches = new(StringComparer.Ordinal);
     private Task? _loop;
+    private CancellationTokenSource? _reopen;
     private int _outages;
 
     /// <summary>Gets a counter that is incremented whenever the engine connection fails.</summary>
@@ -62,6 +66,17 @@ internal sealed class EngineEvents(
         }
     }
 
+    /// <summary>Reopens the stream soon. This reruns the connection callback, and so retries any of its work that has failed.</summary>
+    public void Reopen()
+    {
+        lock (_lock)
+        {
+            _reopen?.CancelAfter(options.ReconnectDelay);
+        }
+
+        Start();
+    }
+
     public async ValueTask DisposeAsync()
     {
         Task? loop;
@@ -81,22 +96,30 @@ internal sealed class EngineEvents(
         bool lost = false;
         while (!stop.IsCancellationRequested)
         {
+            using var reopen = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, reopen.Token);
             try
             {
-                await FollowOnceAsync(lost, stop);
+                await FollowOnceAsync(lost, reopen, either.Token);
             }
-            catch (OperationCanceledException) when (stop.IsCancellationRequested)
+            catch (OperationCanceledException) when (either.IsCancellationRequested)
             {
-                return;
+                lost = false;
+                continue;
             }
             catch (Exception e)
-                when (e is SwarmException or DockerApiException or OperationCanceledException or TaskControllerException
-                    || EngineAccess.IsUnreachable(e)
-                )
             {
-                if (!lost)
+                // Every wait depends on this loop, so no error may end it.
+                if (!lost && !stop.IsCancellationRequested)
                 {
                     DockerLog.EventsStopped(logger, access.Endpoint, e.Message);
+                }
+            }
+            finally
+            {
+                lock (_lock)
+                {
+                    _reopen = null;
                 }
             }
 
@@ -114,13 +137,17 @@ internal sealed class EngineEvents(
         }
     }
 
-    private async Task FollowOnceAsync(bool lost, CancellationToken stop)
+    private async Task FollowOnceAsync(bool lost, CancellationTokenSource reopen, CancellationToken stop)
     {
-        EngineSession session = await access.ConnectAsync(stop);
         var desired = new ContainerEventsParameters { Filters = EngineAccess.Filters(("type", ["container"])) };
 #pragma warning disable CS0618 // The other overload does not signal when the stream opens, so early events could be missed.
-        await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
+        await using Stream stream = await access.CallAsync<Stream>((client, token) => client.System.MonitorEventsAsync(desired, token), stop);
 #pragma warning restore CS0618
+        lock (_lock)
+        {
+            _reopen = reopen;
+        }
+
         if (lost)
         {
             DockerLog.EngineReconnected(logger, access.Endpoint);
@@ -155,18 +182,21 @@ internal sealed class EngineEvents(
         await Task.Yield();
         try
         {
+            TimeSpan maxIdle = options.CallTimeout * MaxIdleTimeouts;
+            await using ITimer idle = time.CreateTimer(_ => Reopen(), null, maxIdle, Timeout.InfiniteTimeSpan);
             using var reader = new StreamReader(stream);
             while (await reader.ReadLineAsync(both.Token) is { } line)
             {
+                idle.Change(maxIdle, Timeout.InfiniteTimeSpan);
                 if (line.Length > 0 && EngineEvent.Parse(line) is { ContainerId: { } id } change)
                 {
-                    Signal(id, change.IsKill);
-                    if (change is { IsStart: true, TaskId: { } taskId })
+                    Signal(id, change.Action == "kill");
+                    if (change is { Action: "start", TaskId: { } taskId })
                     {
                         OnContainerStarted(id, taskId);
                     }
 
-                    if (change.IsRename)
+                    if (change.Action == "rename")
                     {
                         OnContainerRenamed();
                     }
@@ -218,29 +248,21 @@ internal sealed class EngineEvents(
 
 /// <summary>An event from the engine's event stream.</summary>
 /// <param name="ContainerId">The container ID, or null if the event has none.</param>
-/// <param name="IsStart">True for a container start event.</param>
+/// <param name="Action">What happened, such as <c>start</c> or <c>die</c>.</param>
 /// <param name="TaskId">The container's task ID, or null if no node created it.</param>
-internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = false, string? TaskId = null)
+/// <param name="ExitCode">The exit code of a <c>die</c> event; otherwise, null.</param>
+internal readonly record struct EngineEvent(string? ContainerId, string? Action, string? TaskId, int? ExitCode)
 {
-    public bool IsKill { get; private init; }
-
-    public bool IsRename { get; private init; }
-
     /// <exception cref="JsonException">The line is not valid JSON.</exception>
     public static EngineEvent Parse(string line)
     {
         using JsonDocument message = JsonDocument.Parse(line);
         JsonElement actor = Find(message.RootElement, "Actor");
-        JsonElement labels = Find(actor, "Attributes");
-        return new EngineEvent(
-            Text(actor, "ID"),
-            Text(message.RootElement, "Action") == "start",
-            Text(labels, ContainerLabels.Owner) is null ? null : Text(labels, ContainerLabels.TaskId)
-        )
-        {
-            IsKill = Text(message.RootElement, "Action") == "kill",
-            IsRename = Text(message.RootElement, "Action") == "rename",
-        };
+        JsonElement attributes = Find(actor, "Attributes");
+        string? action = Text(message.RootElement, "Action");
+        bool hasCode = int.TryParse(Text(attributes, "exitCode"), CultureInfo.InvariantCulture, out int code) && action == "die";
+        string? taskId = Text(attributes, ContainerLabels.Owner) is null ? null : Text(attributes, ContainerLabels.TaskId);
+        return new EngineEvent(Text(actor, "ID"), action, taskId, hasCode ? code : null);
     }
 
     private static JsonElement Find(JsonElement parent, string name) =>

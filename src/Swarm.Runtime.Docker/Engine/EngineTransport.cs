@@ -160,7 +160,27 @@ internal sealed class EngineRequestHandlerFactory : IDockerHandlerFactory<Native
                 request.RequestUri = new UriBuilder(uri) { Query = uri.Query + "&details=1" }.Uri;
             }
 
-            return base.SendAsync(request, cancellationToken);
+            return BufferErrorAsync(base.SendAsync(request, cancellationToken), cancellationToken);
+        }
+
+        // When it opens a stream, the client library reads the body of an error without the caller's deadline.
+        private static async Task<HttpResponseMessage> BufferErrorAsync(Task<HttpResponseMessage> sending, CancellationToken stop)
+        {
+            HttpResponseMessage response = await sending;
+            try
+            {
+                if (response.StatusCode >= HttpStatusCode.BadRequest)
+                {
+                    await response.Content.LoadIntoBufferAsync(maxBufferSize: 1 << 20, stop);
+                }
+
+                return response;
+            }
+            catch
+            {
+                response.Dispose();
+                throw;
+            }
         }
     }
 }

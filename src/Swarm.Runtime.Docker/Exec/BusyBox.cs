@@ -135,7 +135,7 @@ internal sealed class BusyBox(DockerServices services, string nodeId)
             await services.Puller.EnsureAsync(image, registryAuth: null, PullPolicy.Missing, transfer.Token);
             await UseHelperAsync(
                 image.Familiar,
-                [],
+                mounts: null,
                 async id => cache.Program ??= await ArchiveDownload.ReadFileAsync(services.Access, id, SourcePath, transfer),
                 transfer.Token
             );
@@ -145,21 +145,13 @@ internal sealed class BusyBox(DockerServices services, string nodeId)
     }
 
     // The container never starts. Its name is fixed, so that the next use cleans up after a crash.
-    private async Task UseHelperAsync(string image, List<Mount> mounts, Func<string, Task> use, CancellationToken stop)
+    private async Task UseHelperAsync(string image, List<Mount>? mounts, Func<string, Task> use, CancellationToken stop)
     {
         string name = $"swarm-tools-{nodeId}";
         await services.Tools.HelperLock.WaitAsync(stop);
         try
         {
-            await services.CreateProbeAsync(name, image, mounts, CancellationToken.None);
-            try
-            {
-                await use(name);
-            }
-            finally
-            {
-                await services.RemoveAsync(name, CancellationToken.None);
-            }
+            await services.ProbeAsync(name, image, stop, mounts, () => use(name));
         }
         finally
         {

@@ -23,7 +23,11 @@ internal sealed class DockerCommand(
     /// </summary>
     public const char FragileInputMark = '!';
 
+    // Docker 20.10 replaces the exit code with this one if it could not deliver the output.
+    private const int OutputLost = 126;
+
     private volatile bool _isKilled;
+    private volatile bool _isDisconnected = connection is null;
 
     public string Id => hasFragileInput ? FragileInputMark + process.Handle : process.Handle;
 
@@ -36,25 +40,34 @@ internal sealed class DockerCommand(
         CancellationToken stop
     )
     {
-        ExecProcess created = await ExecProcess.CreateAsync(target, start, stop);
-        ExecConnection streams = await ExecConnection.OpenAsync(target.Services.Access, created.ExecId, null, stop);
+        ExecProcess created;
         try
         {
-            if (!await created.WaitForStartAsync(stop))
-            {
-                // The engine reports the reason as output.
-                string reason = await streams.ReadAsync(stop) is { } chunk ? Encoding.UTF8.GetString(chunk.Data.Span) : "";
-                throw new TaskControllerException(
-                    EngineMessages.ExplainMissingProgram(reason) ?? $"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}"
-                );
-            }
+            created = await ExecProcess.CreateAsync(target, start, stop);
+        }
+        catch (SwarmException e)
+        {
+            // Even if the exec exists, nothing will start it.
+            throw new TaskControllerException($"cannot start the command: {e.Message}", e);
+        }
 
+        ExecConnection? streams = null;
+        try
+        {
+            streams = await ExecConnection.OpenAsync(target.Services.Access, created.ExecId, null, stop);
+            await RequireStartAsync(created, streams, stop);
             bool isBuffered = await ExecConnection.IsBufferedAsync(streams.SendInputAsync(input), input.Length, target.Services.Time);
             return new DockerCommand(created, transfers, streams, maxOutputBytes, !isBuffered);
         }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
+        {
+            // The command may be running. Treat it like one found after a restart, so that it gets its timeout and reports its exit code.
+            streams?.Dispose();
+            return new DockerCommand(created, transfers, connection: null, maxOutputBytes, hasFragileInput: !input.IsEmpty);
+        }
         catch
         {
-            streams.Dispose();
+            streams?.Dispose();
             await created.StopAsync();
             throw;
         }
@@ -63,9 +76,9 @@ internal sealed class DockerCommand(
     public async IAsyncEnumerable<ExecChunk> ReadOutputAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         ExecConnection streams = connection
-            ?? throw new SwarmException(SwarmErrorCode.Unavailable, "Docker cannot reattach to a command's output after a node restart");
+            ?? throw new SwarmException(SwarmErrorCode.Unavailable, "Docker cannot reattach to a command's output");
         var throttle = new OutputThrottle(maxOutputBytes, isLogged: false, process.Services.Time);
-        while (await streams.ReadAsync(cancellationToken) is { } chunk)
+        while (await ReadAsync(streams, cancellationToken) is { } chunk)
         {
             if (throttle.Keep(chunk) is { } kept)
             {
@@ -81,13 +94,23 @@ internal sealed class DockerCommand(
 
     public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
     {
-        if (connection is null && hasFragileInput)
+        if (connection is null && !await process.ResolveStartAsync(cancellationToken))
+        {
+            throw new TaskExitException("the connection to the Docker Engine was lost, and the command did not start");
+        }
+
+        if (_isDisconnected && hasFragileInput)
         {
             await KillAsync(cancellationToken);
             throw new TaskExitException(ExecConnection.InputLost);
         }
 
         int exitCode = await process.WaitAsync(cancellationToken);
+        if (_isDisconnected && exitCode == OutputLost)
+        {
+            throw new TaskExitException("the connection to the command was lost, and so was its exit code");
+        }
+
         return exitCode == ContainerExitStatus.Killed && !_isKilled && await process.ExplainKillAsync(cancellationToken) is { } cause
             ? throw cause
             : exitCode;
@@ -103,5 +126,41 @@ internal sealed class DockerCommand(
     {
         connection?.Dispose();
         return ValueTask.CompletedTask;
+    }
+
+    private static async Task RequireStartAsync(ExecProcess created, ExecConnection streams, CancellationToken stop)
+    {
+        try
+        {
+            if (await created.WaitForStartAsync(stop))
+            {
+                return;
+            }
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
+        {
+            // The connection may still work. A failed start would show in the output and the exit code.
+            return;
+        }
+
+        // The engine reports the reason as output.
+        ExecChunk? first = await created.Services.Access.LimitAsync(streams.ReadAsync, stop);
+        string reason = first is { } chunk ? Encoding.UTF8.GetString(chunk.Data.Span) : "";
+        throw new TaskControllerException(
+            EngineMessages.ExplainMissingProgram(reason) ?? $"cannot start the command: {reason.Trim().ReplaceLineEndings(" ")}"
+        );
+    }
+
+    private async Task<ExecChunk?> ReadAsync(ExecConnection streams, CancellationToken stop)
+    {
+        try
+        {
+            return await process.WaitForOutputAsync(streams.ReadAsync(stop), stop);
+        }
+        catch (SwarmException)
+        {
+            _isDisconnected = true;
+            throw;
+        }
     }
 }

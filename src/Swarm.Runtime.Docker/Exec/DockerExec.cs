@@ -24,7 +24,7 @@ internal sealed class DockerExec(DockerServices services, ExecProcess process, E
         EngineAccess access = target.Services.Access;
         EngineSession session = await access.ConnectAsync(cancellationToken);
         ExecProcess process = await ExecProcess.CreateAsync(target, start, cancellationToken);
-        ExecConnection connection = await ExecConnection.OpenAsync(access, process.ExecId, start.TerminalSize, cancellationToken);
+        ExecConnection connection = await process.StartAsync(start.TerminalSize, cancellationToken);
         var exec = new DockerExec(target.Services, process, start, connection);
         if (start.TerminalSize is { } size && session.Version < new Version(1, 42))
         {

@@ -26,7 +26,7 @@ internal sealed class ExecConnection(
 ) : IDisposable
 {
     public const int ChunkBytes = 32 * 1024;
-    public const string InputLost = "the node or its Docker Engine restarted, so the program may not have received all of its input";
+    public const string InputLost = "the node restarted or lost its Docker Engine, so the program may not have received all of its input";
 
     private const int PipeBytes = 64 * 1024;
 
@@ -54,12 +54,18 @@ internal sealed class ExecConnection(
                 CultureInfo.InvariantCulture,
                 $$"""{"Detach":false,"Tty":true,"ConsoleSize":[{{terminal.Rows}},{{terminal.Columns}}]}"""
             );
-        return UpgradeAsync(access, $"exec/{execId}/start", "", body, terminal is not null, cancellationToken);
+        return access.CallAsync<ExecConnection>(
+            (_, token) => UpgradeAsync(access, $"exec/{execId}/start", "", body, terminal is not null, token),
+            cancellationToken
+        );
     }
 
     /// <summary>Attaches to a container's main program, which has no terminal.</summary>
     public static Task<ExecConnection> AttachAsync(EngineAccess access, string containerId, string streams, CancellationToken stop) =>
-        UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", false, stop);
+        access.CallAsync<ExecConnection>(
+            (_, token) => UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", false, token),
+            stop
+        );
 
     /// <summary>Waits for a write that fits in the program's pipe, and returns whether it succeeded. False for larger writes.</summary>
     public static async Task<bool> IsBufferedAsync(Task<bool> sending, int length, TimeProvider time)

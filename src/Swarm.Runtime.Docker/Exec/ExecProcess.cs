@@ -23,6 +23,8 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     // The engine intercepts the detach keys, so pick an unlikely sequence. The default, Ctrl-P Ctrl-Q, conflicts with shell shortcuts.
     private const string UnusedKeys = "ctrl-@,ctrl-@,ctrl-@";
 
+    private const int MaxStopAttempts = 3;
+
     private static readonly TimeSpan MaxPollDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan OutOfMemoryWindow = TimeSpan.FromSeconds(5);
@@ -52,7 +54,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     public static ExecProcess? Parse(ExecTarget target, string handle) =>
         handle.Split(':', 3) is [string id, string variable, string owner] ? new ExecProcess(target, id, variable, owner) : null;
 
-    /// <summary>Creates an exec, which <see cref="ExecConnection.OpenAsync"/> starts.</summary>
+    /// <summary>Creates an exec, which <see cref="StartAsync"/> starts.</summary>
     /// <exception cref="DockerApiException">The engine rejected the exec.</exception>
     /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
     public static async Task<ExecProcess> CreateAsync(ExecTarget target, ExecStart start, CancellationToken stop)
@@ -93,15 +95,83 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         }
     }
 
+    /// <summary>Starts the process. If that fails, it may be running anyway, so it is stopped in the background.</summary>
+    public async Task<ExecConnection> StartAsync(TerminalSize? terminal, CancellationToken stop)
+    {
+        try
+        {
+            return await ExecConnection.OpenAsync(Services.Access, execId, terminal, stop);
+        }
+        catch (Exception e) when (e is not DockerApiException)
+        {
+            _ = StopAsync();
+            throw;
+        }
+    }
+
     /// <summary>
     /// Waits for the process to start, which happens after the engine accepts the connection. Returns false if it fails to start.
     /// </summary>
-    public async Task<bool> WaitForStartAsync(CancellationToken stop) =>
-        await PollAsync(static state => state.Pid != 0 || state.ExitCode is not null, stop) is not { Pid: 0, ExitCode: 126 or 127 or 128 };
+    public async Task<bool> WaitForStartAsync(CancellationToken stop) => HasStarted(await PollUntilSettledAsync(stop));
 
-    // Poll, because the output can close just before the engine has the exit code.
-    public async Task<int> WaitAsync(CancellationToken stop) =>
-        (int)((await PollAsync(static s => s is { Running: false, ExitCode: not null }, stop))?.ExitCode ?? ContainerExitStatus.Killed);
+    /// <summary>Finds out whether the process has started, after its start request went unanswered.</summary>
+    public async Task<bool> ResolveStartAsync(CancellationToken stop) => HasStarted(await SettleAsync(stop));
+
+    /// <summary>Waits for a read. A running program may be silent for any time, but the output of one that has exited must end.</summary>
+    /// <exception cref="SwarmException">Unavailable: the connection has stalled.</exception>
+    public async Task<ExecChunk?> WaitForOutputAsync(Task<ExecChunk?> read, CancellationToken stop)
+    {
+        while (true)
+        {
+            try
+            {
+                return await read.WaitAsync(Services.Options.CallTimeout, Services.Time, stop);
+            }
+            catch (TimeoutException)
+            {
+                if (await HasExitedAsync(stop))
+                {
+                    return await Services.Access.LimitAsync(read.WaitAsync, stop);
+                }
+            }
+        }
+    }
+
+    /// <summary>Waits for the exit code. Polls, because the output can close just before the engine has it.</summary>
+    /// <exception cref="TaskExitException">The engine has forgotten the process, which has therefore been killed.</exception>
+    public async Task<int> WaitAsync(CancellationToken stop)
+    {
+        if (await PollAsync(static s => s is { Running: false, ExitCode: not null }, stop) is { ExitCode: { } exitCode })
+        {
+            return (int)exitCode;
+        }
+
+        return await KillForgottenAsync(stop)
+            ? throw new TaskExitException("the Docker Engine restarted and lost track of the command")
+            : ContainerExitStatus.Killed;
+    }
+
+    /// <summary>
+    /// Kills a process whose exec no longer exists, as after an engine restart with live restore.
+    /// Returns false if the container has stopped.
+    /// </summary>
+    public async Task<bool> KillForgottenAsync(CancellationToken stop)
+    {
+        try
+        {
+            if (await Services.InspectAsync(target.Container.ID, stop) is not { State.Running: true })
+            {
+                return false;
+            }
+
+            await SignalAsync("KILL", stop);
+            return true;
+        }
+        catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Explains an exit code of 137, or returns null unless the container ran out of memory, stopped or was removed.</summary>
     public async Task<TaskExitException?> ExplainKillAsync(CancellationToken stop)
@@ -109,19 +179,9 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         // OOM events do not identify the process, so consider only recent ones.
         DateTimeOffset now = Services.Time.GetUtcNow();
         DateTimeOffset since = now - _knownSince < OutOfMemoryWindow ? _knownSince : now - OutOfMemoryWindow;
-        EngineSession session = await Services.Access.ConnectAsync(stop);
-        using var limit = new CancellationTokenSource(OutOfMemoryWindow, Services.Time);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-        try
+        if (await EngineHistory.FindAsync(Services.Access, target.Container.ID, ["oom"], since, now, stop) is not null)
         {
-            if (await OutOfMemory.OccurredAsync(session, target.Container.ID, since, now, either.Token))
-            {
-                return new TaskExitException(ContainerExitStatus.Killed, "the sandbox ran out of memory") { IsOutOfMemory = true };
-            }
-        }
-        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
-        {
-            // The engine's clock is behind, so it is still waiting for the period to end.
+            return new TaskExitException(ContainerExitStatus.Killed, "the sandbox ran out of memory") { IsOutOfMemory = true };
         }
 
         // A container stops a moment after its commands. The wait above has given it that time.
@@ -144,29 +204,29 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     /// <summary>Sends SIGHUP to the process, then SIGKILL to whatever remains. Failures are logged.</summary>
     public async Task StopAsync(bool linger = false)
     {
-        CancellationToken never = CancellationToken.None;
-        try
+        for (int attempt = 1; ; attempt++)
         {
-            if (linger ? !await WaitBrieflyAsync(never) : await InspectAsync(never) is { Running: true })
+            try
             {
-                await SignalAsync("HUP", never);
-                _ = await WaitBrieflyAsync(never);
-
-                // Children can outlive the program.
-                await SignalAsync("KILL", never);
-                await RequireExitAsync(never);
+                await StopOnceAsync(linger, CancellationToken.None);
+                return;
             }
-        }
-        catch (Exception e) when (e is DockerApiException or SwarmException)
-        {
-            string reason = e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message;
-            DockerLog.ExecNotStopped(Services.Logger, target.Container.ID, reason);
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable && attempt < MaxStopAttempts)
+            {
+                await Task.Delay(Services.Options.ReconnectDelay, Services.Time);
+            }
+            catch (Exception e) when (e is DockerApiException or SwarmException or ObjectDisposedException or OperationCanceledException)
+            {
+                string reason = e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message;
+                DockerLog.ExecNotStopped(Services.Logger, target.Container.ID, reason);
+                return;
+            }
         }
     }
 
     public async Task KillAsync(CancellationToken stop)
     {
-        if (await InspectAsync(stop) is not { Running: true } state)
+        if (await SettleAsync(stop) is not { Running: true } state)
         {
             return;
         }
@@ -188,6 +248,51 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
 
         await RequireExitAsync(stop);
     }
+
+    private static bool HasStarted(ContainerExecInspectResponse? state) => state is not { Pid: 0, ExitCode: null or 126 or 127 or 128 };
+
+    private async Task<bool> HasExitedAsync(CancellationToken stop)
+    {
+        try
+        {
+            return await InspectAsync(stop) is not { Running: true };
+        }
+        catch (Exception e) when (e is SwarmException or DockerApiException)
+        {
+            return false;
+        }
+    }
+
+    private async Task StopOnceAsync(bool linger, CancellationToken stop)
+    {
+        if (await SettleAsync(stop) is { Running: true } && !(linger && await WaitBrieflyAsync(stop)))
+        {
+            await SignalAsync("HUP", stop);
+            _ = await WaitBrieflyAsync(stop);
+
+            // Children can outlive the program.
+            await SignalAsync("KILL", stop);
+            await RequireExitAsync(stop);
+        }
+    }
+
+    // Gets the state once the start has succeeded or failed, or its request is known to be lost.
+    private async Task<ContainerExecInspectResponse?> SettleAsync(CancellationToken stop)
+    {
+        ContainerExecInspectResponse? state = await InspectAsync(stop);
+        if (state is { Running: false, ExitCode: null })
+        {
+            // A start request can be waiting for the container's lock, as this inspection does. The exec then counts as running.
+            _ = await Services.InspectAsync(target.Container.ID, stop);
+            long begun = Services.Time.GetTimestamp();
+            state = await PollAsync(s => s.Running || s.ExitCode is not null || Services.Time.GetElapsedTime(begun) > GracePeriod, stop);
+        }
+
+        return state is { Running: true, Pid: 0 } ? await PollUntilSettledAsync(stop) : state;
+    }
+
+    private Task<ContainerExecInspectResponse?> PollUntilSettledAsync(CancellationToken stop) =>
+        Services.Access.LimitAsync(token => PollAsync(static state => state.Pid != 0 || state.ExitCode is not null, token), stop);
 
     private async Task RequireExitAsync(CancellationToken stop)
     {

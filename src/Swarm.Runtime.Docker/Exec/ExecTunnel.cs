@@ -4,6 +4,7 @@ using System.Text;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Exec;
 
@@ -41,11 +42,12 @@ internal sealed class ExecTunnel(ExecProcess process, ExecConnection connection)
             Command = { BusyBox.Program, "sh", "-c", ConnectScript, BusyBox.Program, address.ToString(), $"{port}", RelayScript },
             Dir = "/",
         };
+        EngineAccess access = target.Services.Access;
         ExecProcess relay = await ExecProcess.CreateAsync(target, start, stop);
-        ExecTunnel? tunnel = new(relay, await ExecConnection.OpenAsync(target.Services.Access, relay.ExecId, null, stop));
+        ExecTunnel? tunnel = new(relay, await relay.StartAsync(terminal: null, stop));
         try
         {
-            ReadOnlyMemory<byte> first = await tunnel.ReadChunkAsync(stop);
+            ReadOnlyMemory<byte> first = await access.LimitAsync(tunnel.ReadChunkAsync, stop);
             if (first.Span is [(byte)'+', ..])
             {
                 ExecTunnel opened = tunnel;
@@ -54,7 +56,7 @@ internal sealed class ExecTunnel(ExecProcess process, ExecConnection connection)
                 return opened;
             }
 
-            int? exitCode = first.IsEmpty ? await relay.WaitAsync(stop) : null;
+            int? exitCode = first.IsEmpty ? await access.LimitAsync(relay.WaitAsync, stop) : null;
             if (exitCode == Refused)
             {
                 return null;

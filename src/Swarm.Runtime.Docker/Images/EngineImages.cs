@@ -18,6 +18,9 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
     // Older engines report this name for untagged images.
     private const string NoName = "<none>:<none>";
 
+    // The engine is silent while it unpacks or exports a large image.
+    private TimeSpan MaxSilence => access.CallTimeout * 10;
+
     public async Task<IReadOnlyList<NodeImage>> ListAsync(
         string? name = null,
         bool withLayers = false,
@@ -121,11 +124,29 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
         return info.DriverStatus?.Any(static s => s.Any(static v => v.StartsWith("io.containerd.", StringComparison.Ordinal))) == true;
     }
 
-    // No timeout, because the duration depends on the archive's size and the sender's speed.
+    // The duration depends on the archive's size and the sender's speed, so the timer runs only while the engine is the one to act.
     private async Task LoadAsync(Stream archive, LoadMessages messages, CancellationToken cancellationToken)
     {
         EngineSession session = await access.ConnectAsync(cancellationToken);
-        await session.Client.Images.LoadImageAsync(new ImageLoadParameters { Quiet = true }, archive, messages, cancellationToken);
+        using var silence = new CancellationTokenSource(MaxSilence, access.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, silence.Token);
+        try
+        {
+            var source = new InterceptedStream(archive, ReadAsync);
+            await session.Client.Images.LoadImageAsync(new ImageLoadParameters { Quiet = true }, source, messages, either.Token);
+        }
+        catch (OperationCanceledException) when (silence.IsCancellationRequested)
+        {
+            throw access.CreateTimeoutError(MaxSilence);
+        }
+
+        async Task<int> ReadAsync(Memory<byte> buffer, CancellationToken token)
+        {
+            silence.CancelAfter(Timeout.InfiniteTimeSpan);
+            int count = await archive.ReadAsync(buffer, token);
+            silence.CancelAfter(MaxSilence);
+            return count;
+        }
     }
 
     private async Task LoadCompleteAsync(Stream archive, LoadMessages messages, CancellationToken cancellationToken)
@@ -179,8 +200,12 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
                 SwarmErrorCode.FailedPrecondition,
                 $"the Docker Engine does not have the layer {layers.First()}. Send the complete archive"
             );
-        EngineSession session = await access.ConnectAsync(cancellationToken);
-        return await session.Client.Images.SaveImageAsync(image.Id, cancellationToken);
+        Stream saved = await access.CallAsync<Stream>(
+            (client, token) => client.Images.SaveImageAsync(image.Id, token),
+            cancellationToken,
+            extra: MaxSilence
+        );
+        return new InterceptedStream(saved, (buffer, stop) => access.LimitAsync(token => saved.ReadAsync(buffer, token).AsTask(), stop));
     }
 
     private async Task<IEnumerable<string>> GetLayersAsync(string id, CancellationToken cancellationToken)

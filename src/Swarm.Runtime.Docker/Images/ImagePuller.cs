@@ -171,7 +171,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         }
     }
 
-    private async Task<bool> IsLocalAsync(ImageReference image, CancellationToken stop)
+    public async Task<bool> IsLocalAsync(ImageReference image, CancellationToken stop)
     {
         try
         {

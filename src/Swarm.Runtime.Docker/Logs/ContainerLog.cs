@@ -39,14 +39,16 @@ internal static class ContainerLog
             Since = since is { } from ? EngineAccess.FormatTime(from) : null,
             Tail = after is null && LogSelection.Tail(options) is { } last ? last.ToString(CultureInfo.InvariantCulture) : "all",
         };
-        using MultiplexedStream stream = await session.Client.Containers.GetContainerLogsAsync(containerId, desired, cancellationToken);
+        using MultiplexedStream stream = await OpenAsync(access, containerId, desired, cancellationToken);
         var output = new LineSplitter(LogStream.Stdout, maxLineBytes, MayOmitLineBreaks(session));
         var errors = new LineSplitter(LogStream.Stderr, maxLineBytes, MayOmitLineBreaks(session));
         byte[] buffer = new byte[BufferBytes];
         Dictionary<LineSplitter, PodmanLogFrames> frames = new() { [output] = new(), [errors] = new() };
         while (true)
         {
-            MultiplexedStream.ReadResult read = await stream.ReadOutputAsync(buffer, 0, buffer.Length, cancellationToken);
+            MultiplexedStream.ReadResult read = await (
+                options.Follow ? ReadChunkAsync(cancellationToken) : access.LimitAsync(ReadChunkAsync, cancellationToken)
+            );
             if (read.EOF)
             {
                 break;
@@ -64,5 +66,14 @@ internal static class ContainerLog
         {
             yield return line;
         }
+
+        Task<MultiplexedStream.ReadResult> ReadChunkAsync(CancellationToken token) => stream.ReadOutputAsync(buffer, 0, buffer.Length, token);
     }
+
+    public static Task<MultiplexedStream> OpenAsync(
+        EngineAccess access,
+        string containerId,
+        ContainerLogsParameters parameters,
+        CancellationToken stop
+    ) => access.CallAsync<MultiplexedStream>((client, token) => client.Containers.GetContainerLogsAsync(containerId, parameters, token), stop);
 }

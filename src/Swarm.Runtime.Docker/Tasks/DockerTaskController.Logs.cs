@@ -83,7 +83,10 @@ internal sealed partial class DockerTaskController
             }
 
             ContainerInspectResponse? now = options.Follow ? await _container.WaitUntilAsync(static _ => true, cancellationToken) : null;
-            if (now is null || ContainerExitStatus.HasExited(now))
+
+            // The start replaces a container that was pruned before it ran.
+            bool isOver = now is null ? !(options.Follow && IsReplaceable) : ContainerExitStatus.HasExited(now);
+            if (isOver)
             {
                 // The log ended in the middle of a line, so the notice is still pending.
                 if (rotation is { MayHaveDropped: true })
@@ -129,9 +132,17 @@ internal sealed partial class DockerTaskController
             // Throw, so that a caller that is not following the log does not mistake truncated output for complete output.
             throw e as SwarmException ?? services.Access.CreateUnreachableError(e);
         }
+        catch (DockerContainerNotFoundException) when (goesOn)
+        {
+            return false;
+        }
         catch (DockerApiException e)
         {
             throw Fatal($"has output that cannot be read: {EngineAccess.GetMessage(e)}");
+        }
+        catch (IOException)
+        {
+            throw Fatal("has output that cannot be read: the Docker Engine's log may be corrupt");
         }
     }
 }

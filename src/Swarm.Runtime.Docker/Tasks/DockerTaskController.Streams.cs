@@ -40,9 +40,16 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         var attachment = new RunAttachment(services, _container, !input.IsEmpty, maxOutputBytes);
         if (_justCreated is null)
         {
-            await _container.WaitUntilFoundAsync(cancellationToken);
-            ContainerInspectResponse? state = await _container.WaitUntilAsync(static _ => true, cancellationToken);
-            if (state is null || ContainerExitStatus.WasStarted(state) || _task.Status?.State.IsTerminal() == true)
+            if (!await _container.WaitUntilFoundAsync(cancellationToken) && !IsReplaceable)
+            {
+                throw ContainerExitStatus.Removed(_container.Name);
+            }
+
+            ContainerInspectResponse? state = _container.Id is null
+                ? null
+                : await _container.WaitUntilAsync(static _ => true, cancellationToken);
+            bool willStart = state is null ? IsReplaceable : !ContainerExitStatus.WasStarted(state);
+            if (!willStart || _task.Status?.State.IsTerminal() == true)
             {
                 attachment.Settle();
             }
@@ -76,19 +83,44 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
     public async Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default)
     {
         CheckOpen();
-        return
-            await _container.FindAsync(cancellationToken) is { } state
-            && ExecProcess.Parse(new ExecTarget(services, state, _tools), id.TrimStart(DockerCommand.FragileInputMark)) is { } process
-            && (await process.InspectAsync(cancellationToken))?.ContainerID == state.ID
+        if (
+            await _container.FindAsync(cancellationToken) is not { } state
+            || ExecProcess.Parse(new ExecTarget(services, state, _tools), id.TrimStart(DockerCommand.FragileInputMark)) is not { } process
+        )
+        {
+            return null;
+        }
+
+        if (await process.InspectAsync(cancellationToken) is not { } exec)
+        {
+            // Nothing could enforce its timeout later.
+            await process.KillForgottenAsync(cancellationToken);
+            return null;
+        }
+
+        return exec.ContainerID == state.ID
             ? new DockerCommand(process, _transfers, connection: null, maxOutputBytes: 0, id.StartsWith(DockerCommand.FragileInputMark))
             : null;
     }
 
     public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {
-        using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
-        using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
-        await archive.WriteAsync(files);
+        try
+        {
+            using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
+            using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
+            await archive.WriteAsync(files);
+            _hasInputFiles = true;
+        }
+        catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable && IsReplaceable)
+        {
+            if (await TryRestoreAsync(cancellationToken))
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "the container was pruned during the upload. Send the files again", e);
+            }
+
+            throw;
+        }
     }
 
     public async IAsyncEnumerable<TaskFile> ReadFilesAsync(

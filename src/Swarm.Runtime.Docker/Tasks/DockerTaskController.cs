@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
@@ -62,7 +63,20 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         return Task.CompletedTask;
     }
 
-    public Task PrepareAsync(CancellationToken cancellationToken = default) =>
+    public async Task PrepareAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            await PrepareContainerAsync(cancellationToken);
+        }
+        catch (TaskControllerException e) when (e.InnerException is DockerApiException { StatusCode: HttpStatusCode.NotFound })
+        {
+            await CallAsync(stop => ThrowIfPrunedAsync(e, stop), cancellationToken);
+            throw;
+        }
+    }
+
+    private Task PrepareContainerAsync(CancellationToken cancellationToken) =>
         CallAsync(
             async stop =>
             {
@@ -110,7 +124,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     {
         try
         {
-            await StartContainerAsync(cancellationToken);
+            await StartOrRestoreAsync(cancellationToken);
         }
         catch (Exception e) when (e is TaskExitException or TaskControllerException { Kind: TaskControllerErrorKind.Fatal })
         {
@@ -181,7 +195,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         CallAsync(
             async stop =>
             {
-                await _container.WaitUntilFoundAsync(stop);
+                if (!await _container.WaitUntilFoundAsync(stop))
+                {
+                    await ReportRemovedAsync(stop);
+                    return;
+                }
+
                 if (_input.IsLost)
                 {
                     await _transfers.PreemptAsync(_container.KillAsync(stop));
@@ -201,7 +220,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 ThrowIfEvicted();
                 if (end is not null && !ContainerExitStatus.WasStarted(end))
                 {
-                    throw Fatal("was never started");
+                    // The agent will tell the caller that the run never started, so a delayed start request must find no container.
+                    if (IsStandalone && _container.IsStopped)
+                    {
+                        await _container.RemoveAsync(mayHaveData: false, stop);
+                    }
+
+                    throw new TaskControllerException($"task {_task.Id} was never started") { Reason = StatusReason.ContainerNotStarted };
                 }
 
                 if (end is not null && !ContainerExitStatus.HasExited(end))
@@ -227,26 +252,21 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     throw new TaskExitException(ExecConnection.InputLost);
                 }
 
-                // A program that handles SIGTERM may exit with 0, although its work is incomplete.
-                if (IsStandalone && end is not null && _container.WasInterrupted)
+                if (end is null)
                 {
-                    throw Interrupted();
+                    await ReportRemovedAsync(stop);
+                    return;
                 }
 
-                bool outOfMemory =
-                    end is not null
-                    && !_container.IsStopped
-                    && await OutOfMemory.WasKilledAsync(await services.Access.ConnectAsync(stop), end, stop);
-
-                // If no one was watching, the exit code is the only sign that the engine stopped the container or lost track of it.
-                if (IsStandalone && _container.ExitedUnobserved && !outOfMemory && ContainerExitStatus.HasEngineRestartCode(end))
+                bool outOfMemory = !_container.IsStopped && await EngineHistory.WasOutOfMemoryAsync(services.Access, end, stop);
+                if (!outOfMemory && await WasInterruptedAsync(end, stop))
                 {
                     throw Interrupted();
                 }
 
                 RecordExit(end);
                 ContainerExitStatus.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
-                if (IsFromEarlierBoot(end!))
+                if (IsFromEarlierBoot(end))
                 {
                     throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
                 }
@@ -269,6 +289,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     bool mayHaveData =
                         !ContainerVolumes.IsShortLived(_task) && services.EarlyExits.Add(_task.ServiceId, _task.Id, _hasExitedEarly);
                     await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, stop));
+                }
+                else if (_container.MayStillAppear)
+                {
+                    throw new TaskControllerException(TaskControllerErrorKind.Temporary, "the Docker Engine may still be creating the container");
                 }
 
                 // A node with cluster networking removes unused networks in the background instead.
@@ -343,6 +367,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             },
             cancellationToken
         );
+
+    // A program that handles SIGTERM may exit with 0, although its work is incomplete. A service's task would then never be restarted on
+    // failure. As in Docker, it does count as complete after `docker stop`.
+    private async Task<bool> WasInterruptedAsync(ContainerInspectResponse end, CancellationToken stop) =>
+        IsStandalone
+            ? _container.WasKilledExternally || await _container.WasEndedByEngineAsync(end, stop)
+            : end.State is { ExitCode: 0 } && !_container.IsStopped && await _container.WasEndedByEngineAsync(end, stop);
 
     private IDisposable? WatchDisk() => IsStandalone ? services.Eviction.Watch(services, _container.Id!, EvictAsync) : null;
 
@@ -433,7 +464,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         if (now is null || ContainerExitStatus.HasExited(now))
         {
             // If a container without a health check has already exited, WaitAsync reports the result.
-            if (now is null || now.State?.Health is { Status: not "none" and not "" and not null })
+            if (now is null)
+            {
+                _container.KeepStopped();
+                await ReportRemovedAsync(stop);
+            }
+            else if (now.State?.Health is { Status: not "none" and not "" and not null })
             {
                 _container.KeepStopped();
                 RecordExit(now);

@@ -17,6 +17,9 @@ internal sealed class FinishedTaskGuard(Func<string, CancellationToken, Task<boo
     private readonly HashSet<string> _taskIds = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Task> _checks = new(StringComparer.Ordinal);
 
+    /// <summary>Called when a check has failed because the engine was unreachable.</summary>
+    public Action OnEngineLost { get; init; } = static () => { };
+
     /// <summary>Gets whether any finished task still has a container.</summary>
     public bool HasTasks
     {
@@ -94,6 +97,7 @@ internal sealed class FinishedTaskGuard(Func<string, CancellationToken, Task<boo
         catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
         {
             // All containers are rechecked after reconnecting to the engine.
+            OnEngineLost();
         }
         catch (DockerApiException e)
         {

@@ -46,10 +46,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         if (_connection is null && !_isDetached)
         {
             string streams = hasInput ? "stdout=1&stderr=1" : "stdin=1&stdout=1&stderr=1";
-            ExecConnection connection = await services.Access.CallAsync<ExecConnection>(
-                (_, token) => ExecConnection.AttachAsync(services.Access, container.Id!, streams, token),
-                CancellationToken.None
-            );
+            ExecConnection connection = await ExecConnection.AttachAsync(services.Access, container.Id!, streams, CancellationToken.None);
             _connection = connection;
             await (hasInput ? Task.CompletedTask : connection.CloseInputAsync());
         }
@@ -83,6 +80,13 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
         }
     }
 
+    /// <summary>Closes the connection to a container that did not start, so that the next attempt attaches again.</summary>
+    public void Disconnect()
+    {
+        _connection?.Dispose();
+        _connection = null;
+    }
+
     public void Detach()
     {
         _isDetached = true;
@@ -107,7 +111,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                     // An engine that shuts down also closes the connection cleanly.
                     if (chunk is null)
                     {
-                        isComplete = container.HasExited || (await container.FindAsync(stop) is not null && container.HasExited);
+                        isComplete = await HasExitedAsync(stop);
                         break;
                     }
                 }
@@ -154,7 +158,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                         break;
                     }
                 }
-                catch (Exception e) when (!isComplete && EngineAccess.IsUnreachable(e))
+                catch (Exception e) when (!isComplete && (e is SwarmException || EngineAccess.IsUnreachable(e)))
                 {
                     await Task.Delay(services.Options.ReconnectDelay, services.Time, stop);
                     break;
@@ -163,6 +167,18 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                 yield return replay.Current;
             }
         }
+    }
+
+    private async Task<bool> HasExitedAsync(CancellationToken stop)
+    {
+        if (container.HasExited)
+        {
+            return true;
+        }
+
+        return await container.FindAsync(stop) is { } state
+            ? ContainerExitStatus.HasExited(state)
+            : await container.FindPrunedExitCodeAsync(stop) is not null;
     }
 
     // Yields the part of the log that has not been delivered yet.
@@ -204,11 +220,11 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
             ShowStderr = true,
             Follow = follow,
         };
-        using MultiplexedStream log = await session.Client.Containers.GetContainerLogsAsync(state.ID, parameters, stop);
+        using MultiplexedStream log = await ContainerLog.OpenAsync(services.Access, state.ID, parameters, stop);
         var rotation = new LogRotation(state.HostConfig?.LogConfig);
         byte[] buffer = new byte[ExecConnection.ChunkBytes];
         Dictionary<LogStream, int> lineLengths = [];
-        while (await ExecConnection.ReadChunkAsync(log, buffer, stop) is { } chunk)
+        while (await (follow ? ReadChunkAsync(stop) : services.Access.LimitAsync(ReadChunkAsync, stop)) is { } chunk)
         {
             rotation.Add(chunk.Data.Span, chunk.Data.Span.Count((byte)'\n'));
             if (rotation.MayHaveDropped)
@@ -223,6 +239,8 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
 
             yield return chunk;
         }
+
+        Task<ExecChunk?> ReadChunkAsync(CancellationToken token) => ExecConnection.ReadChunkAsync(log, buffer, token);
     }
 
     private static bool HasLongLine(ExecChunk chunk, Dictionary<LogStream, int> lineLengths)

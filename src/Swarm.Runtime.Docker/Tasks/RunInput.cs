@@ -33,10 +33,7 @@ internal sealed class RunInput(InputProgress saved, Func<InputProgress, Task<boo
             // Even a failed attempt may have reached the engine.
             _hasBegun = true;
             _isLost = true;
-            ExecConnection connection = await services.Access.CallAsync<ExecConnection>(
-                (_, token) => ExecConnection.AttachAsync(services.Access, container.Id!, "stdin=1", token),
-                CancellationToken.None
-            );
+            ExecConnection connection = await ExecConnection.AttachAsync(services.Access, container.Id!, "stdin=1", CancellationToken.None);
             _connection = connection;
             _isLost = false;
             _ = DiscardOutputAsync(connection);

@@ -24,9 +24,14 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private readonly TaskCompletionSource _found = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isStopped;
     private volatile bool _wasKilled;
-    private volatile bool _exitedDuringOutage;
+    private volatile bool _mayHaveStarted = task.Status?.State >= Api.TaskState.Starting;
+
+    // The engine's outage count when the container was last known not to have exited, and when it was first known to have.
     private int? _outagesWhenAlive;
-    private int? _outagesWhenStarted;
+    private int? _outagesWhenExited;
+
+    // When a create request failed without an answer. The container can still appear.
+    private long? _unconfirmedSince;
     private readonly Lock _lock = new();
     private volatile ContainerInspectResponse? _lastState;
 
@@ -56,11 +61,17 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether the program is known to have exited.</summary>
     public bool HasExited => _lastState is { } state && ContainerExitStatus.HasExited(state);
 
-    /// <summary>Gets whether something other than this node or the program itself stopped the container.</summary>
-    public bool WasInterrupted => _exitedDuringOutage || (_wasKilled && !_isStopped);
+    /// <summary>Gets whether something other than this node has sent the container a signal.</summary>
+    public bool WasKilledExternally => _wasKilled && !_isStopped;
 
-    /// <summary>Gets whether the program may have exited while this node was down or could not reach the engine.</summary>
-    public bool ExitedUnobserved { get; private set; }
+    /// <summary>Gets whether the container is still wanted, and replacing it cannot run its program twice.</summary>
+    public bool IsReplaceable => !_mayHaveStarted && !_isStopped && !IsBeingRemoved;
+
+    /// <summary>Gets whether the engine may still be working on a create request that was canceled or timed out.</summary>
+    public bool MayStillAppear => _unconfirmedSince is { } since && services.Time.GetElapsedTime(since) < services.Options.CallTimeout;
+
+    // A container that replaces a pruned one has the same name, but a new ID.
+    private string Key => _unconfirmedSince is null ? Id ?? Name : Name;
 
     /// <summary>Gets whether any inspection has found the program running.</summary>
     public bool WasSeenRunning { get; private set; }
@@ -70,7 +81,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     public async Task<ContainerInspectResponse?> FindAsync(CancellationToken stop)
     {
         // Looking up by name takes only one request, even for a new controller.
-        ContainerInspectResponse? found = await InspectAsync(Id ?? Name, stop);
+        ContainerInspectResponse? found = await InspectAsync(Key, stop);
         return found is null ? null : Adopt(found);
     }
 
@@ -100,7 +111,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     {
         try
         {
-            return Id is not null || await FindAsync(stop) is not null;
+            return Key == Id || await FindAsync(stop) is not null;
         }
         catch (SwarmException e) when (IsUnreadable(e))
         {
@@ -116,23 +127,22 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     }
 
     /// <summary>Finds the container, retrying while the engine is unreachable.</summary>
-    /// <exception cref="TaskExitException">The container does not exist.</exception>
-    public async Task WaitUntilFoundAsync(CancellationToken stop)
+    /// <returns>False if the container does not exist.</returns>
+    public async Task<bool> WaitUntilFoundAsync(CancellationToken stop)
     {
         while (Id is null)
         {
             try
             {
-                if (!await FindIdAsync(stop))
-                {
-                    throw ContainerExitStatus.Removed(Name);
-                }
+                return await FindIdAsync(stop);
             }
             catch (SwarmException)
             {
                 await Task.Delay(services.Options.ReconnectDelay, services.Time, stop);
             }
         }
+
+        return true;
     }
 
     /// <summary>Inspects the container immediately and after each of its events, until a condition is met.</summary>
@@ -196,7 +206,13 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 (client, token) => client.Containers.CreateContainerAsync(parameters, token),
                 stop
             );
+            _lastState = null;
             SetId(created.ID);
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException)
+        {
+            _unconfirmedSince = services.Time.GetTimestamp();
+            throw;
         }
         catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.Conflict)
         {
@@ -218,9 +234,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             await (attachment?.ConnectAsync() ?? Task.CompletedTask);
             lock (_lock)
             {
-                _outagesWhenStarted = services.Events.Outages;
+                _outagesWhenAlive = services.Events.Outages;
             }
 
+            _mayHaveStarted = true;
             await services.Access.CallAsync<bool>((client, token) => client.Containers.StartContainerAsync(Id!, null, token), stop);
         }
         catch (SwarmException)
@@ -230,10 +247,14 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
         catch (DockerApiException e)
         {
-            attachment?.Detach();
+            attachment?.Disconnect();
 
             // The error for a container that is removed while starting varies, so check its state instead.
-            if (ContainerExitStatus.IsRemoved(await InspectAsync(Id!, stop)))
+            ContainerInspectResponse? state = await InspectAsync(Id!, stop);
+            _mayHaveStarted = state is null
+                ? e.StatusCode is not (HttpStatusCode.NotFound or HttpStatusCode.Conflict)
+                : ContainerExitStatus.WasStarted(state);
+            if (ContainerExitStatus.IsRemoved(state))
             {
                 throw ContainerExitStatus.Removed(Name);
             }
@@ -246,6 +267,36 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         {
             services.Starts.Release();
         }
+    }
+
+    /// <summary>Checks whether an engine restart, rather than the program, may have decided the exit code.</summary>
+    public async Task<bool> WasEndedByEngineAsync(ContainerInspectResponse exited, CancellationToken stop)
+    {
+        if (_outagesWhenAlive == _outagesWhenExited)
+        {
+            return WasKilledExternally && await IsEngineStoppingAsync(stop);
+        }
+
+        // Without live restore, a restarting engine stops its containers, and a program that handles SIGTERM can exit with any code. An
+        // engine that remembers the container's start has not restarted, so only the connection was lost.
+        bool mayHaveStoppedAll = _outagesWhenAlive is not null && services.Info?.LiveRestoreEnabled != true;
+        return ContainerExitStatus.IsEngineRestartCode(exited.State?.ExitCode ?? 0)
+            || (mayHaveStoppedAll && !await EngineHistory.OccurredAsync(services.Access, exited, "start", stop));
+    }
+
+    /// <summary>Finds the exit code of a program that exited by itself before a prune removed its container, or returns null.</summary>
+    public async Task<int?> FindPrunedExitCodeAsync(CancellationToken stop)
+    {
+        if (IsBeingRemoved)
+        {
+            return null;
+        }
+
+        // A forced removal kills the program first, and the destroy event ends the search at once if it never ran.
+        string[] actions = ["kill", "oom", "die", "destroy"];
+        DateTimeOffset now = services.Time.GetUtcNow();
+        EngineEvent? first = await EngineHistory.FindAsync(services.Access, Key, actions, DateTimeOffset.UnixEpoch.AddSeconds(1), now, stop);
+        return first is { ExitCode: { } code } exit && exit.TaskId == task.Id && !ContainerExitStatus.IsEngineRestartCode(code) ? code : null;
     }
 
     /// <summary>Asks the container to stop, kills it after the grace period, and waits for it to exit.</summary>
@@ -310,6 +361,22 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
+    // Docker 20.10 keeps serving open connections while it shuts down, but accepts no new ones. With socket activation, a new connection
+    // waits for the next engine instead.
+    private async Task<bool> IsEngineStoppingAsync(CancellationToken stop)
+    {
+        try
+        {
+            services.Access.Invalidate();
+            await services.Access.ConnectAsync(stop);
+            return services.Events.Outages != _outagesWhenExited;
+        }
+        catch (SwarmException)
+        {
+            return true;
+        }
+    }
+
     // An inspection error, such as a disk failure, does not mean that the container has stopped, so report it as retryable.
     private async Task<ContainerInspectResponse?> InspectAsync(string container, CancellationToken stop)
     {
@@ -324,12 +391,15 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 {
                     _lastState = found;
                     WasSeenRunning |= found?.State is { Running: true };
-                    ExitedUnobserved = HasExited && (_outagesWhenAlive ?? _outagesWhenStarted) != services.Events.Outages;
-
-                    // Without live restore, an engine stops its containers when it restarts.
-                    _exitedDuringOutage |=
-                        HasExited && _outagesWhenAlive < services.Events.Outages && services.Info?.LiveRestoreEnabled != true;
-                    _outagesWhenAlive = outages;
+                    _mayHaveStarted |= found is not null && ContainerExitStatus.WasStarted(found);
+                    if (HasExited)
+                    {
+                        _outagesWhenExited = services.Events.Outages;
+                    }
+                    else
+                    {
+                        _outagesWhenAlive = outages;
+                    }
                 }
             }
 
@@ -456,6 +526,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private void SetId(string id)
     {
         Id = id;
+        _unconfirmedSince = null;
         _found.TrySetResult();
     }
 }

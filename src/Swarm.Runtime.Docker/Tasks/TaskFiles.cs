@@ -170,13 +170,15 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
         SecretsFiles.Write(root, task.Id, [file], given);
         try
         {
-            await services.CreateProbeAsync(container, image, [mount], stop);
             var path = new ContainerPathStatParameters { Path = $"{target}/{name}" };
-            return await services.Access.CallIfExistsAsync<ContainerArchiveResponse>(
-                (client, token) => client.Containers.GetArchiveFromContainerAsync(container, path, statOnly: true, token),
-                stop
-            )
-                is not null;
+            ContainerArchiveResponse? found = null;
+            await services.ProbeAsync(container, image, stop, [mount], async () =>
+                found = await services.Access.CallIfExistsAsync<ContainerArchiveResponse>(
+                    (client, token) => client.Containers.GetArchiveFromContainerAsync(container, path, statOnly: true, token),
+                    stop
+                )
+            );
+            return found is not null;
         }
         catch (DockerApiException e)
             when (e.StatusCode == HttpStatusCode.Forbidden || EngineMessages.MentionsPath(EngineAccess.GetMessage(e), given ?? root))
@@ -186,7 +188,6 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
         finally
         {
             SecretsFiles.Delete(root, task.Id);
-            await services.RemoveAsync(container, CancellationToken.None);
         }
     }
 

@@ -133,7 +133,7 @@ public class TaskEndTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Start_ContainerIsRemovedBeforeOrMeanwhile_SaysSo(bool meanwhile)
+    public async Task Start_ContainerIsRemovedEveryTime_GivesUpAfterThreeReplacements(bool meanwhile)
     {
         bool exists = false;
         await using var fake = new FakeEngine(call =>
@@ -155,8 +155,10 @@ public class TaskEndTests
         await controller.PrepareAsync(Cancel);
         exists = meanwhile;
 
-        Assert.Equal(Removed, (await Assert.ThrowsAsync<TaskExitException>(() => controller.StartAsync(Cancel))).Message);
-        Assert.Equal(meanwhile, fake.Calls.Any(static call => call.Path == "/containers/c1/start"));
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.StartAsync(Cancel));
+
+        Assert.Equal(TaskControllerErrorKind.Fatal, error.Kind);
+        Assert.Equal(4, fake.Calls.Count(static call => call.Path == "/containers/create"));
     }
 
     [Fact]
@@ -514,10 +516,11 @@ public class TaskEndTests
         return await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel));
     }
 
-    private static bool IsAboutMemory(FakeCall call) => call.Query.Contains("\"oom\"", StringComparison.Ordinal);
+    private static bool IsAboutMemory(FakeCall call) => call.Query.Contains("{\"oom\":true}", StringComparison.Ordinal);
 
     // Requests for past events complete, while requests for future events stay open.
-    private static Task EventsAsync(FakeCall call) => IsAboutMemory(call) ? call.JsonAsync("") : HangAsync(call);
+    private static Task EventsAsync(FakeCall call) =>
+        call.Query.Contains("until=", StringComparison.Ordinal) ? call.JsonAsync("") : HangAsync(call);
 
     private static async Task HangAsync(FakeCall call)
     {

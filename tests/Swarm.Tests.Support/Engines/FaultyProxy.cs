@@ -52,7 +52,7 @@ public sealed partial class FaultyProxy : IAsyncDisposable
     /// <returns>A task that completes when the first affected request arrives.</returns>
     public Task Inject(string kind, ProxyFault fault, int count = 1, int skip = 0)
     {
-        var injection = new Injection(kind, fault) { Remaining = count, Skip = skip };
+        var injection = new Injection(kind, fault) { Remaining = count, Unaffected = skip };
         lock (_injections)
         {
             _injections.Add(injection);
@@ -130,7 +130,7 @@ public sealed partial class FaultyProxy : IAsyncDisposable
         }
 
         await engine.DiscardAsync();
-        await Task.Delay(Timeout.Infinite, client.Closing);
+        await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, client.Closing);
         return false;
     }
 
@@ -194,8 +194,9 @@ public sealed partial class FaultyProxy : IAsyncDisposable
         Task<bool> sending = ForwardRequestAsync(client, engine, head, fault);
         Task<bool> responding = ForwardResponseAsync(client, engine, request.Method, fault);
 
-        // A program can stop reading the input of an upgraded connection while its output is still on the way.
-        if (FindHeader(head, "Upgrade") is null)
+        // A program can stop reading the input of an upgraded connection while its output is still on the way. And behind a hung
+        // proxy, the engine does not learn that the client has given up.
+        if (FindHeader(head, "Upgrade") is null && fault != ProxyFault.Hang)
         {
             await await Task.WhenAny(sending, responding);
         }
@@ -207,7 +208,7 @@ public sealed partial class FaultyProxy : IAsyncDisposable
     {
         lock (_injections)
         {
-            if (_injections.Find(i => i.Kind == kind && i.Remaining > 0) is not { } injection || injection.Skip-- > 0)
+            if (_injections.Find(i => i.Kind == kind && i.Remaining > 0) is not { } injection || injection.Unaffected-- > 0)
             {
                 return null;
             }
@@ -224,7 +225,7 @@ public sealed partial class FaultyProxy : IAsyncDisposable
 
         public int Remaining { get; set; }
 
-        public int Skip { get; set; }
+        public int Unaffected { get; set; }
     }
 
     /// <summary>One side of a connection.</summary>

@@ -143,7 +143,7 @@ internal sealed class MainProgram(
     }
 
     /// <summary>
-    /// Kills an unconfirmed run. If it turns out to have exited on its own, sets <see cref="Exit"/> so that the result is not lost.
+    /// Kills an unconfirmed run. Sets <see cref="Exit"/> if it turns out to have exited on its own, or never to have started.
     /// </summary>
     public async Task StopUnconfirmedAsync(CancellationToken cancellationToken)
     {
@@ -162,8 +162,14 @@ internal sealed class MainProgram(
 
         // Treating the kill as graceful makes the watchdog trust an exit code only if the executor also reports a run time.
         record.KillReason ??= Outcome.Canceled;
-        TaskExit? exit = await CreateWatchdog(isGraceful: true).RunAsync(() => cancellationToken.IsCancellationRequested);
+        ProgramWatchdog watchdog = CreateWatchdog(isGraceful: true);
+        TaskExit? exit = await watchdog.RunAsync(() => cancellationToken.IsCancellationRequested);
         Exit = exit is { Outcome: Outcome.Exited } ? exit : null;
+        if (watchdog.Error is TaskControllerException { Reason: StatusReason.ContainerNotStarted } notStarted)
+        {
+            _mayHaveRun = false;
+            Exit = TaskExits.Create(Outcome.FailedToStart, notStarted.Message);
+        }
     }
 
     /// <summary>Collects the remaining output, and completes the record. Returns false if the agent stopped first.</summary>

@@ -1,0 +1,118 @@
+// SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet.Models;
+using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Internal;
+
+namespace Swarm.Runtime.Docker;
+
+/// <content>Recovery from <c>docker system prune</c>, which removes every container that is not running, and whatever it used.</content>
+internal sealed partial class DockerTaskController
+{
+    private const int MaxRestores = 3;
+
+    private readonly bool _wasPrepared = task.Status?.State == Api.TaskState.Ready;
+    private volatile bool _hasInputFiles;
+
+    // Files that a client has uploaded exist only in the container.
+    private bool IsReplaceable => _container.IsReplaceable && !_hasInputFiles && (_wasPrepared || _container.Id is not null);
+
+    private static bool IsPermanent(Exception error) =>
+        TaskOutcome.From(TaskOperation.Start, error).Kind is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
+
+    // A prune can remove the image after its pull, or the container before it is fully prepared. The next attempt starts over.
+    private async Task ThrowIfPrunedAsync(TaskControllerException notFound, CancellationToken stop)
+    {
+        bool isContainerGone = _container.Id is not null && _task.Networks.Count > 1 && await _container.FindAsync(stop) is null;
+        if (isContainerGone || (_image is { } image && !await services.Puller.IsLocalAsync(image, stop)))
+        {
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, notFound.Message, notFound);
+        }
+    }
+
+    private async Task StartOrRestoreAsync(CancellationToken stop)
+    {
+        for (int restores = 0; ; restores++)
+        {
+            try
+            {
+                await StartContainerAsync(stop);
+                return;
+            }
+            catch (Exception e) when (_container.IsReplaceable && IsPermanent(e))
+            {
+                if (restores < MaxRestores && await TryRestoreAsync(stop))
+                {
+                    continue;
+                }
+
+                // TaskExitException would say that the program may have run.
+                if (e is TaskExitException)
+                {
+                    throw new TaskControllerException($"container {_container.Name} was removed externally before it started", e);
+                }
+
+                throw;
+            }
+        }
+    }
+
+    // Returns false if nothing is missing, or if it cannot be replaced.
+    private async Task<bool> TryRestoreAsync(CancellationToken cancellationToken)
+    {
+        bool isRestored = false;
+        await CallAsync(
+            async stop =>
+            {
+                ContainerInspectResponse? found = await _container.FindAsync(stop);
+                if (!ContainerExitStatus.IsRemoved(found))
+                {
+                    isRestored = await TryRestoreNetworksAsync(found!, stop);
+                }
+                else if (IsReplaceable)
+                {
+                    await ReplaceContainerAsync(found, stop);
+                    isRestored = true;
+                }
+            },
+            cancellationToken
+        );
+        return isRestored;
+    }
+
+    private async Task<bool> TryRestoreNetworksAsync(ContainerInspectResponse container, CancellationToken stop)
+    {
+        string[] own = [.. container.NetworkSettings?.Networks?.Keys ?? []];
+        if (own.Length == 0 || !own.Except((await services.Networks.ListAsync(stop)).Select(static n => n.Name)).Any())
+        {
+            return false;
+        }
+
+        // The start itself creates the other kinds of network.
+        await services.Egress.PrepareAsync(_task, new CreateContainerParameters { HostConfig = new HostConfig() }, stop);
+        return true;
+    }
+
+    private async Task ReplaceContainerAsync(ContainerInspectResponse? remains, CancellationToken stop)
+    {
+        if (remains is not null && !await services.RemoveAsync(remains.ID, stop))
+        {
+            await _container.WaitUntilAsync(static c => c is null, stop);
+        }
+
+        DockerLog.ContainerRestored(services.Logger, _task.Id);
+        try
+        {
+            await PrepareAsync(stop);
+        }
+        catch (TaskControllerException e) when (e.Kind == TaskControllerErrorKind.AlreadyPrepared)
+        {
+            // An earlier attempt, whose response was lost, has created it.
+        }
+    }
+
+    private async Task ReportRemovedAsync(CancellationToken stop)
+    {
+        int exitCode = await _container.FindPrunedExitCodeAsync(stop) ?? throw ContainerExitStatus.Removed(_container.Name);
+        ContainerExitStatus.ThrowIfFailed(new ContainerInspectResponse { State = new State { ExitCode = exitCode } }, _container.Name);
+    }
+}
