@@ -107,7 +107,10 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         await Cluster.Engines[0].StopAsync(Cancel);
         Service service = await Cluster.Client.Services.CreateAsync(EngineFailureCluster.Spec("waits", 1), cancellationToken: Cancel);
 
-        ClusterTask waits = await Cluster.UntilTaskAsync(service, "a task reports what it waits for", static t => t.Status.Err.Length > 0);
+        // The managers may reject the first task, to try another node.
+        ClusterTask waits = await Cluster.UntilTaskAsync(service, "a task reports what it waits for", static t =>
+            t.Status.Err.Length > 0 && t.Status.GetReason() != StatusReason.TaskRejected
+        );
         Assert.Equal(TaskState.Preparing, waits.Status.State);
         Assert.Equal(
             $"the Docker Engine at {Cluster.Engines[0].Endpoint.OriginalString} cannot be reached: the socket does not exist. Start the engine. "

@@ -20,6 +20,8 @@ internal sealed class EmbeddedApplication(string home, PrivateEngine engine) : L
     /// <summary>Gets the callback that changes the executor's options.</summary>
     public Action<DockerExecutorOptions>? Configure { get; init; }
 
+    public IEnumerable<string> Lines => _log;
+
     public override SwarmClient Client => _host!.Services.GetRequiredService<SwarmClient>();
 
     public override bool IsRunning => _host is not null;

@@ -1,0 +1,279 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Swarm.Client;
+using Swarm.Tests.Engines;
+using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>Runs the conformance scenario through a proxy that disturbs one request to a real engine.</summary>
+public sealed class EngineFaultTests
+{
+    private const string EgressStep = "egress";
+    private const string UsageStep = "usage";
+    private const string ContainerStart = "POST /containers/{id}/start";
+    private const string ExecStart = "POST /exec/{id}/start";
+    private const int Parallelism = 8;
+
+    private static readonly TimeSpan CaseLimit = TimeSpan.FromSeconds(150);
+
+    // These requests start a command or carry a stream, which cannot be repeated, so the step may fail. It must survive any other fault.
+    private static readonly string[] Unrepeatable =
+    [
+        "POST /containers/{id}/exec",
+        ExecStart,
+        "POST /containers/{id}/attach",
+        "GET /containers/{id}/archive",
+        "GET /containers/{id}/stats",
+    ];
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public Task Scenario_StartsAndStreamsAreDisturbed_EndsWithoutRepeatsOrLeftovers() =>
+        RunAsync(static async lab =>
+            await RunCasesAsync(
+                lab,
+                await lab.StartEngineAsync(),
+                [
+                    new("run", ContainerStart, 0, ProxyFault.DropResponse),
+                    new("exec", ExecStart, 0, ProxyFault.DropResponse),
+                    new("files", "PUT /containers/{id}/archive", 0, ProxyFault.Hang),
+                ]
+            )
+        );
+
+    // Set SWARM_FAULTS to part of a case's name, such as "/exec/" or "Hang", to run only those cases.
+    [Fact]
+    public Task Scenario_EveryKindOfRequestIsDisturbed_EndsWithoutRepeatsOrLeftovers() =>
+        RunAsync(
+            static async lab =>
+            {
+                PrivateEngine engine = await lab.StartEngineAsync();
+                string[] filters = (Environment.GetEnvironmentVariable("SWARM_FAULTS") ?? "").Split(',');
+                IEnumerable<FaultCase> cases =
+                    from place in await DiscoverAsync(lab, engine)
+                    from fault in Enum.GetValues<ProxyFault>()
+
+                    // While a program is running, stalled output looks like silence. These steps would wait for it.
+                    let isAwaited = place is (_, "GET /containers/{id}/logs", _) or ("restart", "POST /containers/{id}/attach", _)
+                    where !(isAwaited && fault == ProxyFault.Stall)
+                    let test = new FaultCase(place.Step, place.Kind, place.Skip, fault)
+                    where filters.Any(filter => test.ToString().Contains(filter, StringComparison.Ordinal))
+                    select test;
+
+                await RunCasesAsync(lab, engine, [.. cases]);
+            },
+            TestLimits.LongRun
+        );
+
+    [Theory]
+    [InlineData("sleep 7777")]
+    [InlineData("while :; do echo 7777; sleep 0.1; done")]
+    public Task Command_StartIsDisturbed_IsKilledAtItsTimeout(string script) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
+            await app.StartAsync();
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle"));
+            foreach (ProxyFault fault in Enum.GetValues<ProxyFault>())
+            {
+                _ = app.Proxy.Inject(ExecStart, fault);
+
+                RunResult result = await sandbox.ExecAsync(
+                    ["sh", "-c", $"echo >>/shared/{fault}; echo started; trap '' PIPE; {script}"],
+                    new() { Timeout = TimeSpan.FromSeconds(3) }
+                );
+
+                bool hasRun = fault != ProxyFault.DropRequest;
+                result.Expect(r => r.Outcome == RunOutcome.TimedOut || (!hasRun && r.Outcome == RunOutcome.NodeLost), $"a timeout after {fault}");
+                Assert.Equal(hasRun ? 1 : 0, lab.CountMarks($"{fault}"));
+                Assert.DoesNotContain("7777", (await sandbox.ExecAsync(["ps"])).StandardOutput.Text, StringComparison.Ordinal);
+            }
+        });
+
+    [Fact]
+    public Task Run_NoStartRequestArrives_FailsToStart() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
+            Task dropped = app.Proxy.Inject(ContainerStart, ProxyFault.DropRequest, count: int.MaxValue);
+            await app.StartAsync();
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("true").StartTimeout(TimeSpan.FromSeconds(10)));
+
+            result.Expect(r => r.Outcome == RunOutcome.FailedToStart && dropped.IsCompleted);
+            await app.WaitForNoLeftoversAsync();
+        });
+
+    [Fact]
+    public Task Run_ExitsWhileTheEventStreamIsDown_KeepsItsResult() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
+            int streams = 0;
+
+            // The container's first event cuts the stream. The run exits only after the node has failed to reopen it.
+            _ = app.Proxy.Inject("GET /events", ProxyFault.Cut);
+            app.Proxy.BeforeRequest = async request =>
+            {
+                if (request.Kind == "GET /events" && Interlocked.Increment(ref streams) == 2)
+                {
+                    await Eventually.TrueAsync(() => lab.CountMarks("started") > 0);
+                    lab.Mark("go");
+                    await Eventually.TrueAsync("the run has exited", async () =>
+                        (await lab.ListEngineObjectsAsync()).Contains("Exited", StringComparison.Ordinal)
+                    );
+                    _ = app.Proxy.Inject("GET /events", ProxyFault.DropResponse);
+                }
+            };
+            await app.StartAsync();
+
+            RunResult result = await app.Client.RunAsync(
+                lab.Shell("sleep 1; echo >>/shared/started; until [ -e /shared/go ]; do sleep 0.1; done; exit 3")
+            );
+
+            result.ExpectExit(3);
+        });
+
+    [Fact]
+    public Task Run_IsRemovedWhileItsCreateRequestIsDelayed_LeavesNoContainer() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
+            _ = app.Proxy.Inject("POST /containers/create", ProxyFault.Hang);
+            var creating = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            app.Proxy.BeforeRequest = async request =>
+            {
+                if (request.Kind == "POST /containers/create")
+                {
+                    int lookups = app.Proxy.Count("GET /containers/{id}/json");
+                    creating.SetResult();
+
+                    // The node looks for the container to stop it, to report its status and to remove it.
+                    await Eventually.TrueAsync(() => app.Proxy.Count("GET /containers/{id}/json") >= lookups + 3);
+                }
+            };
+            await app.StartAsync();
+            Task<RunResult> run = app.Client.RunAsync(lab.Shell("true"), new RunOptions { Id = "run" });
+            await creating.Task;
+
+            await app.Client.Sandboxes.RemoveAsync("run");
+
+            (await run).Expect(static r => r.Outcome == RunOutcome.Canceled);
+            await Eventually.TrueAsync(() => app.Proxy.Count("DELETE /containers/{id}") > 0);
+            await app.WaitForNoLeftoversAsync();
+        });
+
+    // Finds the kinds of request in an undisturbed pass, and picks the first, middle and last use of each.
+    private static async Task<List<(string Step, string Kind, int Skip)>> DiscoverAsync(SandboxLab lab, PrivateEngine engine)
+    {
+        string[] steps = [.. Scenario.Steps, UsageStep, EgressStep];
+        List<(string Step, string Kind, int Skip)>[] uses = await Task.WhenAll(steps.Select(RecordAsync));
+        return
+        [
+            .. uses.SelectMany(static use => use)
+                .GroupBy(static use => use.Kind)
+                .SelectMany(static kind => new[] { kind.First(), kind.ElementAt(kind.Count() / 2), kind.Last() }.Distinct()),
+        ];
+
+        async Task<List<(string Step, string Kind, int Skip)>> RecordAsync(string step)
+        {
+            await using var app = new ProxiedApplication(lab, engine, isBesideEngine: step == EgressStep);
+            await app.StartAsync();
+            await RunStepAsync(lab, app, engine, step);
+            await app.WaitForNoLeftoversAsync();
+
+            // Starting a process for each case is slow, so the egress step covers only its networks.
+            return
+            [
+                .. app
+                    .Proxy.Forwarded.Where(request => step != EgressStep || request.Path.StartsWith("/networks", StringComparison.Ordinal))
+                    .GroupBy(static request => request.Kind)
+                    .SelectMany(kind => kind.Select((_, skip) => (step, kind.Key, skip))),
+            ];
+        }
+    }
+
+    private static async Task RunCasesAsync(SandboxLab lab, PrivateEngine engine, FaultCase[] cases)
+    {
+        var failures = new ConcurrentQueue<string>();
+        var applied = new ConcurrentQueue<FaultCase>();
+        await Parallel.ForEachAsync(cases, new ParallelOptions { MaxDegreeOfParallelism = Parallelism }, async (test, _) =>
+        {
+            await using var app = new ProxiedApplication(lab, engine, isBesideEngine: test.Step == EgressStep);
+            Task hit = app.Proxy.Inject(test.Kind, test.Fault, skip: test.Skip);
+            var watch = Stopwatch.StartNew();
+            string outcome;
+            try
+            {
+                outcome = await RunCaseAsync(app, test).WaitAsync(CaseLimit, CancellationToken.None);
+            }
+            catch (Exception e)
+            {
+                outcome = $"FAILED: {e.Message}";
+                string left = await TryReadAsync(async () => string.Join('\n', await app.ListLeftoversAsync()));
+                failures.Enqueue($"{test}: {e}\nLeft:\n{left}\n{await app.DescribeAsync()}");
+            }
+
+            // The number of polls varies, so a later use may not occur again.
+            if (hit.IsCompleted)
+            {
+                applied.Enqueue(test);
+                TestContext.Current.TestOutputHelper?.WriteLine($"{test}, {watch.Elapsed.TotalSeconds:0} s: {outcome.Split('\n')[0]}");
+            }
+        });
+
+        Assert.True(failures.IsEmpty, $"{failures.Count} of {cases.Length} cases failed:\n\n{string.Join("\n\n", failures)}");
+        Assert.Empty(cases.Select(static c => (c.Kind, c.Fault)).Except(applied.Select(static c => (c.Kind, c.Fault))));
+        Assert.All(Directory.GetFiles(lab.Shared, "started-*"), static marks => Assert.Equal(1, new FileInfo(marks).Length));
+        Assert.Equal("", await lab.ListEngineObjectsAsync());
+
+        async Task<string> RunCaseAsync(ProxiedApplication app, FaultCase test)
+        {
+            string outcome = "passed";
+            await app.StartAsync();
+            try
+            {
+                await RunStepAsync(lab, app, engine, test.Step);
+            }
+            catch (Exception e) when (Unrepeatable.Contains(test.Kind) && e is not (TimeoutException or OperationCanceledException))
+            {
+                outcome = $"ended with {e.GetType().Name}: {e.Message}";
+            }
+
+            await app.WaitForNoLeftoversAsync();
+            return outcome;
+        }
+    }
+
+    private static async Task RunStepAsync(SandboxLab lab, ProxiedApplication app, PrivateEngine engine, string step)
+    {
+        if (step == EgressStep)
+        {
+            SandboxBuilder run = lab.Shell($"echo >>/shared/started-{app.Name}; printf done").AllowEgress("192.0.2.1/32");
+            (await app.Client.RunAsync(run)).ExpectExit(0, "done");
+        }
+        else if (step == UsageStep)
+        {
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync(step, lab.Shell("exec idle"));
+            try
+            {
+                Assert.InRange((await sandbox.GetUsageAsync()).MemoryBytes, 1, long.MaxValue);
+            }
+            finally
+            {
+                await sandbox.RemoveAsync();
+            }
+        }
+        else
+        {
+            await new Scenario(lab, app, engine).RunAsync(step);
+        }
+    }
+
+    private sealed record FaultCase(string Step, string Kind, int Skip, ProxyFault Fault)
+    {
+        public override string ToString() => $"{Fault} {Kind} #{Skip + 1} in {Step}";
+    }
+}

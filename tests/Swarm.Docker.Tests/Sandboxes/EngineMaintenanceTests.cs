@@ -1,0 +1,254 @@
+// SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Tests.Engines;
+using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>Prunes and restarts a real engine at the worst moments.</summary>
+public sealed class EngineMaintenanceTests
+{
+    private const string Create = "POST /containers/create";
+    private const string Start = "POST /containers/{id}/start";
+    private const string Inspect = "GET /containers/{id}/json";
+    private const string Upload = "PUT /containers/{id}/archive";
+
+    [Fact]
+    public Task Scenario_PruneBeforeARequest_Passes() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            (string Step, string Kind, int Skip)[] moments =
+            [
+                ("run", Upload, 0),
+                ("run-timeout", "POST /containers/{id}/attach", 0),
+                ("run-timeout", Start, 0),
+                ("exec", "HEAD /containers/{id}/archive", 0),
+                ("exec", Start, 0),
+                ("connect", Upload, 0),
+                ("secrets", Inspect, 1),
+                ("secrets", Inspect, 3),
+                ("secrets", Start, 0),
+                ("port", Start, 0),
+            ];
+            foreach ((string step, string kind, int skip) in moments)
+            {
+                await using var app = new ProxiedApplication(lab, engine);
+                await app.StartAsync();
+                Task pruned = PruneBefore(app, kind, skip);
+                var scenario = new Scenario(lab, app, engine);
+
+                Exception? error = await Record.ExceptionAsync(() => scenario.RunAsync(step));
+
+                Assert.True(error is null, $"{step}, pruned before {kind} #{skip + 1}: {error}\n{await app.DescribeAsync()}");
+                Assert.True(pruned.IsCompletedSuccessfully, $"{step} sent no {kind}");
+                Assert.All(scenario.CountStarts(), static count => Assert.Equal(1, count.Value));
+                await app.WaitForNoLeftoversAsync();
+            }
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task Service_PruneBeforeItsStart_KeepsItsTask(bool hasNetwork) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            ServiceBuilder spec = ServiceBuilder.Replicated("web").Image(PrivateEngine.Image).NeverRestart();
+            if (hasNetwork)
+            {
+                await app.Client.Networks.CreateAsync(
+                    new NetworkSpec { Annotations = new() { Name = "local" }, DriverConfig = new() { Name = "bridge" } }
+                );
+                spec = spec.Network("local");
+            }
+
+            Task pruned = PruneBefore(app, Start, containers: !hasNetwork);
+
+            await app.Client.Services.CreateAsync(spec);
+
+            Assert.Equal(TaskState.Running, (await WaitForTaskAsync(app, TaskState.Running)).Status.State);
+            Assert.True(pruned.IsCompletedSuccessfully);
+        });
+
+    [Theory]
+    [InlineData(Create, true)]
+    [InlineData(Start, true)]
+    [InlineData(Start, false)]
+    public Task RunWithEgressPolicy_Prune_RunsAndLeavesNoRules(string kind, bool containers) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab, isBesideEngine: true);
+            Task pruned = PruneBefore(app, kind, containers: containers);
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("ip -o -4 address | grep -c 198.19").AllowEgress("192.0.2.1/32"));
+
+            result.ExpectExit(0, "1\n");
+            Assert.True(pruned.IsCompletedSuccessfully);
+            await app.WaitForNoLeftoversAsync();
+        });
+
+    [Fact]
+    public Task Run_PruneRemovesItsUploadedFiles_FailsToStartInsteadOfRunningWithoutThem() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            _ = PruneBefore(app, Start);
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("echo >>/shared/run").File("/in", "data"));
+
+            result.Expect(static r => r.Outcome == RunOutcome.FailedToStart);
+            Assert.Equal(0, lab.CountMarks("run"));
+        });
+
+    [Fact]
+    public Task Run_ImageIsPrunedAfterItsPull_PullsItAgain() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            await app.Docker.Images.TagImageAsync(SandboxLab.Image, new() { RepositoryName = "pruned", Tag = "1" });
+            int creates = 0;
+            app.Proxy.BeforeRequest = async request =>
+            {
+                if (request.Kind == Create && ++creates == 1)
+                {
+                    await app.Docker.Images.DeleteImageAsync("pruned:1", new());
+                }
+                else if (request.Kind == Inspect && creates == 1)
+                {
+                    // There is no registry, so bring the image back when the node starts over.
+                    await app.Docker.Images.TagImageAsync(SandboxLab.Image, new() { RepositoryName = "pruned", Tag = "1" });
+                }
+            };
+
+            (await app.Client.RunAsync(Sandbox.Image("pruned:1").Command("printf", "done"))).ExpectExit(0, "done");
+        });
+
+    [Fact]
+    public Task Run_PruneBeforeTheNodeSeesItsExit_KeepsItsExitCodeAndOutput() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            var prune = new Lazy<Task>(async () =>
+            {
+                await WaitForExitAsync(lab);
+                await PruneAsync(app.Docker);
+            });
+            app.Proxy.BeforeRequest = request => request.Kind == Inspect && app.Proxy.Count(Start) > 0 ? prune.Value : Task.CompletedTask;
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("printf done; exit 3").Collect("/data"));
+
+            result.ExpectExit(3, "done").Expect(static r => r.SkippedFiles.ContainsKey("/data"));
+        });
+
+    [Fact]
+    public Task BatchJob_FinishesAndIsPrunedWhileTheNodeIsDown_DoesNotRunAgain() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            await app.Client.Services.CreateAsync(BatchJob(lab, "until [ -e /shared/go ]; do sleep 0.1; done"));
+            await WaitForTaskAsync(app, TaskState.Running);
+            await app.StopAsync();
+            lab.Mark("go");
+            await WaitForExitAsync(lab);
+
+            await PruneAsync(app.Docker);
+            await app.StartAsync();
+
+            Assert.Equal(TaskState.Complete, (await WaitForTaskAsync(app, TaskState.Complete)).Status.State);
+        });
+
+    [Fact]
+    public Task EngineRestart_WithoutLiveRestore_DoesNotCountAStoppedJobAsComplete() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            await app.Client.Services.CreateAsync(BatchJob(lab, "trap 'exit 0' TERM; echo >>/shared/job; sleep 200 & wait"));
+            await WaitForTaskAsync(app, TaskState.Running);
+            await Eventually.TrueAsync(() => lab.CountMarks("job") > 0);
+
+            await engine.StopAsync();
+            await engine.RestartAsync();
+
+            Assert.Equal(TaskState.Failed, (await WaitForTaskAsync(app, TaskState.Complete)).Status.State);
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task EngineRestart_WithLiveRestore_KeepsRunsAndSandboxesAndLeavesNoCommand(bool isCrash) =>
+        RunAsync(async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync(new() { LiveRestore = true });
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle"));
+            Task<RunResult> command = sandbox.ExecAsync(["sh", "-c", "echo >>/shared/command; sleep 7777; true"]);
+            Task<RunResult> run = app.Client.RunAsync(
+                lab.Shell("echo before; echo >>/shared/run; until [ -e /shared/go ]; do sleep 0.1; done; echo after; exit 7")
+            );
+            await Eventually.TrueAsync(() => lab.CountMarks("command") > 0 && lab.CountMarks("run") > 0);
+
+            await (isCrash ? engine.KillAsync() : engine.StopAsync());
+            await engine.RestartAsync();
+            lab.Mark("go");
+
+            (await run).ExpectExit(7, "before\nafter\n");
+            (await command).Expect(static r => r.Outcome == RunOutcome.NodeLost);
+            (await sandbox.ExecAsync(["ps"])).Expect(static r => r.IsSuccess && !r.StandardOutput.Text.Contains("7777", StringComparison.Ordinal));
+        });
+
+    private static async Task<ProxiedApplication> StartAsync(SandboxLab lab, bool isBesideEngine = false)
+    {
+        ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync(), isBesideEngine));
+        await app.StartAsync();
+        return app;
+    }
+
+    private static ServiceBuilder BatchJob(SandboxLab lab, string script) =>
+        ServiceBuilder
+            .ReplicatedBatchJob("job")
+            .NeverRestart()
+            .Image(SandboxLab.Image)
+            .Container(c => c.Command("sh", "-c", script).Bind(lab.Shared, "/shared"));
+
+    // Returns the only task, once it has reached or passed the state.
+    private static async Task<ClusterTask> WaitForTaskAsync(LabApplication app, TaskState state)
+    {
+        await Eventually.TrueAsync($"a task is {state}", async () => (await app.Client.Tasks.ListAsync()).Any(t => t.Status.State >= state));
+        return Assert.Single(await app.Client.Tasks.ListAsync());
+    }
+
+    private static Task WaitForExitAsync(SandboxLab lab) =>
+        Eventually.TrueAsync("a container has exited", async () =>
+            (await lab.ListEngineObjectsAsync()).Contains("Exited", StringComparison.Ordinal)
+        );
+
+    private static Task PruneBefore(ProxiedApplication app, string kind, int skip = 0, bool containers = true)
+    {
+        var pruned = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int seen = 0;
+        app.Proxy.BeforeRequest = async request =>
+        {
+            if (request.Kind == kind && Interlocked.Increment(ref seen) == skip + 1)
+            {
+                await PruneAsync(app.Docker, containers);
+                pruned.SetResult();
+            }
+        };
+        return pruned.Task;
+    }
+
+    // Like `docker system prune --volumes`. The tagged images stay, because there is no registry to pull them from.
+    private static async Task PruneAsync(DockerClient docker, bool containers = true)
+    {
+        await (containers ? docker.Containers.PruneContainersAsync() : Task.CompletedTask);
+        await docker.Networks.PruneNetworksAsync();
+        await docker.Volumes.PruneAsync(null, CancellationToken.None);
+        await docker.Images.PruneImagesAsync();
+    }
+}
