@@ -464,6 +464,8 @@ public sealed class SwarmAgent : IAsyncDisposable
 
     private sealed class Events(SwarmAgent agent) : ISessionEvents
     {
+        public bool IsExecutorDown => agent._executors.IsExecutorDown;
+
         public Task<NodeDescription?> DescribeAsync() => agent._executors.DescribeAsync();
 
         public void OnOpened(SessionConnection connection, string manager)

@@ -42,6 +42,10 @@ public interface IExecutor
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A new description object.</returns>
+    /// <remarks>
+    /// If this throws, the agent retries every second and tasks wait. If waiting cannot help, throw a <c>SwarmException</c> with the code
+    /// <c>FailedPrecondition</c> and a message that says what to change. Callers that are waiting for a task then fail with that message.
+    /// </remarks>
     Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default);
 
     /// <summary>

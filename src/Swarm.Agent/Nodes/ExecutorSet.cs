@@ -67,6 +67,9 @@ internal sealed partial class ExecutorSet(
     /// <summary>Returns the reason the node cannot currently run new tasks, or an empty string if it can.</summary>
     internal Func<string> Problem { get; init; } = static () => "";
 
+    /// <summary>Gets whether an executor failed to describe the node, for example because its engine has not started.</summary>
+    internal bool IsExecutorDown => Array.Exists(_entries, static entry => entry.Problem is { Length: > 0 });
+
     /// <summary>
     /// Describes the node, reusing an executor's previous description if it fails or times out. The same timeout applies to networks and
     /// storage plugins.
@@ -201,6 +204,14 @@ internal sealed partial class ExecutorSet(
             own.Engine.Labels[NodeProblems.Label] = problem;
         }
 
+        foreach (Entry entry in _entries)
+        {
+            if (entry.SetupProblem is { } setupProblem)
+            {
+                own.Engine.Labels[NodeProblems.GetSetupLabel(entry.Name)] = setupProblem;
+            }
+        }
+
         own.Engine.Plugins.AddRange(_entries.Select(static entry => RuntimePlugins.Describe(entry.Name)));
         return own;
     }
@@ -263,15 +274,10 @@ internal sealed partial class ExecutorSet(
 
         /// <summary>Refreshes <see cref="Description"/>, yielding the error message or an empty string on success.</summary>
         public LatestValue<string> Describing =>
-            field ??= new(async () =>
-                await calls.CallAsync(
-                    "describe the node",
-                    async (executor, token) =>
-                        Description = await executor.DescribeAsync(token)
-                            ?? throw new InvalidOperationException("DescribeAsync returned null"),
-                    describeTimeout
-                )
-            );
+            field ??= new(async () => await calls.CallAsync("describe the node", DescribeAsync, describeTimeout));
+
+        /// <summary>Why the latest <see cref="Describing"/> failed, if waiting will not help.</summary>
+        public string? SetupProblem { get; private set; }
 
         public NodeDescription? Description { get; private set; }
 
@@ -290,6 +296,25 @@ internal sealed partial class ExecutorSet(
             string? described = Description?.Engine?.Labels.GetValueOrDefault(NodeProblems.Label);
             string?[] problems = [Problem, described, calls.Problem, monitored.Problem, CleanupProblem];
             return Array.Find(problems, static problem => problem?.Length > 0) ?? Problem;
+        }
+
+        private async Task DescribeAsync(IExecutor executor, CancellationToken cancellationToken)
+        {
+            string? setupProblem = null;
+            try
+            {
+                Description = await executor.DescribeAsync(cancellationToken)
+                    ?? throw new InvalidOperationException("DescribeAsync returned null");
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.FailedPrecondition)
+            {
+                setupProblem = e.Message.ReplaceLineEndings(" ");
+                throw;
+            }
+            finally
+            {
+                SetupProblem = setupProblem;
+            }
         }
     }
 }

@@ -32,7 +32,7 @@ internal abstract record SessionInput
     internal sealed record ManagerReady(string Address) : SessionInput;
 
     /// <summary>The node description was read. It is null if a component has not supplied its part yet.</summary>
-    internal sealed record Described(NodeDescription? Description) : SessionInput;
+    internal sealed record Described(NodeDescription? Description, bool IsExecutorDown = false) : SessionInput;
 
     /// <summary>A message arrived on the session stream.</summary>
     internal sealed record MessageReceived(int Epoch, SessionMessage Message) : SessionInput;

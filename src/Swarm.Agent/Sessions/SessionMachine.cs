@@ -27,6 +27,9 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     private const int DescriptionIntervalsAsleep = 3;
 
+    // Tasks are not scheduled until the managers learn that the executor works, so notice its recovery quickly.
+    private static readonly TimeSpan ExecutorRetryInterval = TimeSpan.FromSeconds(1);
+
     private readonly List<SessionOutput> _outputs = [];
 
     // Addresses that have failed since a session last opened, oldest failure first.
@@ -41,6 +44,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private TimeSpan _period;
     private DateTimeOffset? _openSince;
     private NodeDescription? _lastDescription;
+    private bool _isExecutorDown;
     private bool _reopen;
     private bool _isAsleep;
 
@@ -118,7 +122,9 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 OnManagerReady(ready.Address, now);
                 break;
             case SessionInput.Described described:
+                _isExecutorDown = described.IsExecutorDown;
                 OnDescribed(described.Description, now);
+                RetryExecutorSoon(now);
                 break;
             case SessionInput.MessageReceived received when received.Epoch == _epoch && _phase is Phase.Opening or Phase.Open:
                 OnMessage(received.Message, now);
@@ -300,6 +306,15 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
             // An incomplete description can now be filled in from the managers' stored copy.
             _describeAt = _lastDescription is null ? now : now + options.DescriptionInterval;
+            RetryExecutorSoon(now);
+        }
+    }
+
+    private void RetryExecutorSoon(DateTimeOffset now)
+    {
+        if (_isExecutorDown && _phase == Phase.Open)
+        {
+            _describeAt = Earliest(_describeAt, now + ExecutorRetryInterval);
         }
     }
 

@@ -202,7 +202,7 @@ internal sealed partial class SessionRunner
         _isDescribing = true;
         NodeDescription? description = await _events.DescribeAsync();
         _isDescribing = false;
-        Step(new SessionInput.Described(description));
+        Step(new SessionInput.Described(description, _events.IsExecutorDown));
     }
 
     private void Open(SessionOutput.Open open)
@@ -371,6 +371,9 @@ internal sealed partial class SessionRunner
 /// <summary>The callbacks that a <see cref="SessionRunner"/> uses.</summary>
 internal interface ISessionEvents
 {
+    /// <summary>Gets whether an executor failed to supply its part of the latest description.</summary>
+    bool IsExecutorDown { get; }
+
     /// <summary>Gets the node description, or null if a component has not supplied its part yet. Does not throw.</summary>
     Task<NodeDescription?> DescribeAsync();
 

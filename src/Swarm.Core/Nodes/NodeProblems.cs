@@ -20,6 +20,15 @@ public static class NodeProblems
     /// <summary>The engine label indicating that the container engine's disk is full. No containers are scheduled on such a node.</summary>
     public const string EngineFullLabel = "swarm.ext.v1.engine-full";
 
+    private const string SetupPrefix = "swarm.ext.v1.needs-setup.";
+
+    /// <summary>Gets the engine label that explains why a runtime's executor cannot work until the node is set up differently.</summary>
+    public static string GetSetupLabel(string runtime) => SetupPrefix + runtime;
+
+    /// <summary>Gets whether a node has a <see cref="GetSetupLabel"/> label.</summary>
+    public static bool HasSetupProblem(this Node? node) =>
+        node?.Description?.Engine?.Labels.Keys.Any(static key => key.StartsWith(SetupPrefix, StringComparison.Ordinal)) == true;
+
     /// <summary>Gets the problem that a node has reported.</summary>
     /// <param name="description">The node description, or null.</param>
     /// <returns>A human-readable message, or an empty string if no problem was reported.</returns>

@@ -451,6 +451,24 @@ public sealed class SessionMachineTests
         Assert.Contains(TickAt(TimeSpan.FromSeconds(1)), static o => o is SessionOutput.Lost);
     }
 
+    [Fact]
+    public void Step_ExecutorIsDown_DescribesEverySecondUntilItWorks()
+    {
+        Step(new SessionInput.Started());
+        var down = new SessionInput.Described(Description, IsExecutorDown: true);
+        var open = Assert.IsType<SessionOutput.Open>(Assert.Single(Step(down)));
+        Step(new SessionInput.MessageReceived(open.Epoch, Message("s1")));
+
+        foreach (SessionInput.Described described in (SessionInput.Described[])[down, new(Description)])
+        {
+            _now += TimeSpan.FromSeconds(1);
+            Assert.IsType<SessionOutput.ReadDescription>(Assert.Single(Step(new SessionInput.Ticked())));
+            Step(described);
+        }
+
+        Assert.True(_machine.NextDue > _now + TimeSpan.FromSeconds(1));
+    }
+
     private static SessionMachine Make(string? manager, ulong seed = 1) =>
         new(Samples.Options(), manager is null ? Samples.Managers() : Samples.Managers(manager), Samples.Random(seed));
 
