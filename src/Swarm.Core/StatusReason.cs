@@ -43,6 +43,9 @@ public enum StatusReason
     /// <summary>Like <see cref="ImageMissing"/>, but the registry may require different credentials.</summary>
     ImageDenied,
 
+    /// <summary>The node cannot run the task until it is set up differently, for example with a newer engine or as root.</summary>
+    Unsupported,
+
     /// <summary>The task's container failed to start.</summary>
     ContainerNotStarted,
 

@@ -29,6 +29,7 @@ public static class StatusText
         [StatusReason.DataGone] = "data-gone",
         [StatusReason.ImageMissing] = "image-missing",
         [StatusReason.ImageDenied] = "image-denied",
+        [StatusReason.Unsupported] = "unsupported",
         [StatusReason.ContainerUnhealthy] = "container-unhealthy",
         [StatusReason.CanariesStarting] = "canaries-start",
         [StatusReason.CanariesAwaitingPromotion] = "canaries-wait",

@@ -150,6 +150,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             // This request can block while the engine waits for a registry. Containers keep running, so a ping is enough.
             await _services.Access.CallAsync((client, token) => client.System.PingAsync(token), cancellationToken);
         }
+        catch (SwarmException e) when (ConnectionErrors.IsAccessDenied(e))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, e.Message, e);
+        }
 
         NodeDescription description = _services.Description?.Clone() ?? EngineDescriptions.Unknown;
         if (_services.Networks.Problem is { Length: > 0 } problem)

@@ -333,4 +333,21 @@ public sealed class SwarmClientTests
     {
         public void Report(ServiceProgress value) => report(value);
     }
+
+    [Fact]
+    public async Task CreateOrUpdate_Repeated_WritesOnlyAChange()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        ServiceOperations services = manager.Client.Services;
+        await manager.Client.Secrets.CreateAsync(new() { Annotations = new() { Name = "key" }, Data = Google.Protobuf.ByteString.CopyFromUtf8("1") });
+        static ServiceSpec Web(int replicas) => ServiceBuilder.Replicated("web", replicas).Image("nginx").Container(static c => c.Secret("key"));
+
+        ServiceHandle[] first = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => services.CreateOrUpdateAsync(Web(3), Cancellation)));
+        Service same = await services.CreateOrUpdateAsync(Web(3), Cancellation);
+        Service scaled = await services.CreateOrUpdateAsync(Web(4), Cancellation);
+
+        Assert.All(first, handle => Assert.Equal(same.Id, handle.Id));
+        Assert.Null(same.PreviousSpec);
+        Assert.Equal((same.Id, 3UL, 4UL), (scaled.Id, scaled.PreviousSpec.Replicated.Replicas, scaled.Spec.Replicated.Replicas));
+    }
 }

@@ -10,7 +10,7 @@ public sealed partial class ExecutorsDocumentTests
     [Fact]
     public void Versions_AreThoseThatAreChecked() =>
         Assert.Equal(
-            VersionGates.All.Select(g => $"{g.Feature} {g.Since}"),
+            VersionGates.All.Select(g => $"{g.Name} {g.Since}"),
             VersionRow().Matches(ReadmeOf(typeof(DockerExecutor))).Select(m => $"{m.Groups["what"].Value} {m.Groups["version"].Value}")
         );
 

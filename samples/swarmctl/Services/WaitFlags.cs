@@ -65,28 +65,13 @@ internal sealed class WaitFlags
         TimeSpan timeout = run.Get(_timeout) ?? new ServiceWaitOptions().Timeout;
         Cli.Require(timeout > TimeSpan.Zero, "--wait-timeout must be greater than 0s");
         string[] ids = [.. serviceIds.Distinct(StringComparer.Ordinal)];
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
         SwarmException?[] results;
         try
         {
             // Wait concurrently so that all services share the same deadline.
-            results = await ReportAsync(run, ids, progress => Task.WhenAll(
-                    ids.Select(id =>
-                        TryAsync(() =>
-                            run.Client.Services.WaitAsync(
-                                id,
-                                new ServiceWaitOptions
-                                {
-                                    Timeout = timeout,
-                                    StableFor = _stableFor,
-                                    AllowRollback = isUnchanged(id),
-                                },
-                                progress,
-                                run.Cancellation
-                            )
-                        )
-                    )
-                ));
-            string[] converged = [.. ids.Where((_, index) => results[index] is null)];
+            results = await ReportAsync(run, ids, progress => Task.WhenAll(ids.Select(id => WaitForAsync(id, progress))));
+            string[] converged = stop.IsCancellationRequested ? [] : [.. ids.Where((_, index) => results[index] is null)];
             results = [.. results, await TryAsync(() => WarnAboutTasksAsync(run, converged))];
         }
         catch (OperationCanceledException)
@@ -104,6 +89,31 @@ internal sealed class WaitFlags
         if (errors.Length > 0)
         {
             throw errors[^1];
+        }
+
+        async Task<SwarmException?> WaitForAsync(string id, IProgress<ServiceProgress>? progress)
+        {
+            var options = new ServiceWaitOptions
+            {
+                Timeout = timeout,
+                StableFor = _stableFor,
+                AllowRollback = isUnchanged(id),
+            };
+            try
+            {
+                SwarmException? error = await TryAsync(() => run.Client.Services.WaitAsync(id, options, progress, stop.Token));
+                if (error?.Reason == ServiceOperations.UnsupportedReason)
+                {
+                    // The services that depend on this one would wait until the timeout.
+                    await stop.CancelAsync();
+                }
+
+                return error;
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested && !run.Cancellation.IsCancellationRequested)
+            {
+                return null;
+            }
         }
     }
 

@@ -15,9 +15,15 @@ namespace Swarm.Client;
 /// <summary>Manages and watches services. Specs can reference secrets, configs and networks by name or ID. Thread-safe.</summary>
 public class ServiceOperations : ObjectOperations<Service, Filters>
 {
+    /// <summary>
+    /// The <see cref="SwarmException.Reason"/> from <see cref="WaitAsync"/> if the nodes can never run the service as they are set up.
+    /// </summary>
+    public const string UnsupportedReason = "unsupported-on-these-nodes";
+
     private readonly ObjectOperations<ClusterTask, TaskFilters> _tasks;
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
+    private long _connections;
 
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected ServiceOperations()
@@ -65,6 +71,42 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             this,
             (await CallAsync(Control.CreateServiceAsync(request, cancellationToken: cancellationToken))).Service
         );
+    }
+
+    /// <summary>Creates a service, or updates the one with the same name. Call this for a service that every start declares.</summary>
+    /// <remarks>
+    /// An unchanged spec restarts no tasks. As with <see cref="UpdateIfChangedAsync"/>, it resumes a paused update and reruns a batch job.
+    /// Several instances of an application can make this call at the same time.
+    /// </remarks>
+    /// <param name="spec">The complete service spec. It replaces any changes made to the service since, except by autoscaling.</param>
+    /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
+    /// <returns>A handle that you can use to wait until the service is running.</returns>
+    /// <exception cref="SwarmException">The spec is invalid, it changes the service's mode, or a call failed.</exception>
+    public virtual async Task<ServiceHandle> CreateOrUpdateAsync(ServiceSpec spec, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        var byName = new Filters { Names = { spec.Annotations?.Name ?? "" } };
+        if (await ListAsync(byName, cancellationToken) is not [var stored])
+        {
+            try
+            {
+                return await CreateAsync(spec, cancellationToken);
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.AlreadyExists)
+            {
+                if (await ListAsync(byName, cancellationToken) is not [var concurrent])
+                {
+                    throw;
+                }
+
+                stored = concurrent;
+            }
+        }
+
+        ServiceSpec desired = await _references.ResolveAsync(NodeCapabilities.WithConstraints(spec), cancellationToken);
+        return NeedsUpdate(stored, Redeploy(desired, stored.Spec))
+            ? await UpdateAsync(stored.Id, current => Redeploy(desired, current), cancellationToken)
+            : new ServiceHandle(this, stored);
     }
 
     /// <summary>Edits a service's spec. If a concurrent update conflicts, rereads the service and retries, for up to 20 attempts.</summary>
@@ -169,10 +211,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         ArgumentNullException.ThrowIfNull(change);
         ServiceSpec desired = service.Spec.Clone();
         change(desired);
-        bool isPaused =
-            service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
-        bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
-        if (desired.Equals(service.Spec) && (!service.IsBatchJob() || IsRunOnceJob(service)) && !isPaused && !isRolledBack)
+        if (!NeedsUpdate(service, desired))
         {
             return false;
         }
@@ -508,8 +547,8 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     /// manual promotion. An automatic promotion delay does not count toward the timeout.
     /// </returns>
     /// <exception cref="SwarmException">
-    /// The update is paused (FailedPrecondition), the wait timed out (DeadlineExceeded, with the last known reason), the service was
-    /// removed, or a call failed.
+    /// The update is paused or no node can ever run the service (FailedPrecondition), the wait timed out (DeadlineExceeded, with the last
+    /// known reason), the service was removed, or a call failed. A service that no node can run starts once a node is set up for it.
     /// </exception>
     public virtual async Task<ServiceProgress> WaitAsync(
         string id,
@@ -523,6 +562,43 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             progress,
             cancellationToken
         );
+
+    /// <summary>Connects to a TCP port of one of a service's running tasks, in round-robin order.</summary>
+    /// <remarks>The port does not have to be published, and the node does not need root. The connection is relayed by the nodes.</remarks>
+    /// <param name="id">The service ID or name.</param>
+    /// <param name="port">The port that the tasks listen on, from 1 to 65,535.</param>
+    /// <param name="cancellationToken">Cancels the attempt. It has no effect on an established connection.</param>
+    /// <returns>The connection, which the caller disposes.</returns>
+    /// <exception cref="SwarmException">
+    /// The service does not exist, no task is running (Unavailable), or up to three tasks were tried and none accepted the connection.
+    /// </exception>
+    public virtual async Task<TaskConnection> ConnectAsync(string id, int port, CancellationToken cancellationToken = default)
+    {
+        const int MaxAttempts = 3;
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue);
+        var filters = new TaskFilters { ServiceIds = { await FindIdAsync(id, cancellationToken) }, DesiredStates = { TaskState.Running } };
+        ClusterTask[] running =
+        [
+            .. (await _tasks.ListAsync(filters, cancellationToken)).Where(static t => t.ObservedState() == TaskState.Running),
+        ];
+
+        long first = Interlocked.Increment(ref _connections);
+        int attempts = Math.Min(running.Length, MaxAttempts);
+        for (int i = 0; i < attempts; i++)
+        {
+            try
+            {
+                return await new TaskOperations(Calls).ConnectAsync(running[(first + i) % running.Length].Id, port, cancellationToken);
+            }
+            catch (SwarmException) when (i < attempts - 1)
+            {
+                // The task may have just stopped. No data was sent to it.
+            }
+        }
+
+        throw new SwarmException(SwarmErrorCode.Unavailable, $"service {id} has no running task. Wait for it with WaitAsync");
+    }
 
     /// <summary>
     /// Watches services. The watch resumes after a lost connection or leader change without missing or duplicating changes.
@@ -603,6 +679,34 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     // As in Docker, managers start a new run for every update, even one that changes nothing.
     private static bool IsRunOnceJob(Service service) =>
         service.IsBatchJob() && service.Spec.Task?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None;
+
+    private static bool NeedsUpdate(Service service, ServiceSpec desired)
+    {
+        bool isPaused =
+            service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
+        bool isRolledBack = service is { PreviousSpec: null, UpdateStatus.State: UpdateStatus.Types.UpdateState.RollbackCompleted };
+        return !desired.Equals(service.Spec) || (service.IsBatchJob() && !IsRunOnceJob(service)) || isPaused || isRolledBack;
+    }
+
+    // Carries over what the cluster maintains in a spec, so that it does not count as a change.
+    private static ServiceSpec Redeploy(ServiceSpec desired, ServiceSpec stored)
+    {
+        ServiceSpec spec = ScaledReplicas
+            .Resolve(DeployedReplicas.Deploy(BatchJobSchedule.PreservePausedState(desired, stored), stored), stored)
+            .Clone();
+        if (stored.Annotations.Labels.TryGetValue(TraceLabel.Name, out string? trace))
+        {
+            spec.Annotations.Labels[TraceLabel.Name] = trace;
+        }
+
+        if (spec.Task is { ForceUpdate: 0 } task)
+        {
+            task.ForceUpdate = stored.Task.ForceUpdate;
+        }
+
+        SpecNormalizer.Keep(spec, stored);
+        return spec;
+    }
 
     private static bool IsUnchanged(ServiceSpec requested, ServiceSpec stored)
     {

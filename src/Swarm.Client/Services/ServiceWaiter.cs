@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Scheduler.Internal;
 using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
@@ -48,6 +49,9 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             _ => [WaitCache.Entry("service", new SelectBy { Id = id }), WaitCache.Entry("task", new SelectBy { ServiceId = id })]
         );
         await cache.ReadAsync(cancellationToken);
+        HashSet<string> oldFailures = [.. cache.All<ClusterTask>().Where(static t => t.ObservedState().IsTerminal()).Select(static t => t.Id)];
+        TimeSpan nextSetupCheck = SetupCheck.Delay;
+        (string Reason, int Failures) lastChecked = ("", 0);
         while (true)
         {
             Service service = cache.All<Service>()[0];
@@ -87,6 +91,15 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 reported = seen;
             }
 
+            bool isStuck = seen.Phase == ServicePhase.Converging && seen.Reason.Length > 0;
+            (string Reason, int Failures) symptoms = (seen.Reason, all.Count(static t => t.ObservedState() == TaskState.Rejected));
+            if (isStuck && now - start >= nextSetupCheck)
+            {
+                nextSetupCheck = now - start + SetupCheck.Delay;
+                lastChecked = symptoms;
+                await ThrowIfUnsupportedAsync(service, all.ExceptBy(oldFailures, static t => t.Id), cancellationToken);
+            }
+
             if (seen is { Phase: ServicePhase.Canary, IsGrowing: false })
             {
                 if (seen.PromoteAfter is null)
@@ -118,6 +131,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 GetRemaining(options.Timeout, now - start - canaryTime),
                 convergedAt is { } since ? GetRemaining(options.StableFor, now - since) : TimeSpan.MaxValue,
                 NeedsExplanation(last) ? GetRemaining(nextExplanation, now - changedAt) : TimeSpan.MaxValue,
+                isStuck && symptoms != lastChecked ? GetRemaining(nextSetupCheck, now - start) : TimeSpan.MaxValue,
             ];
 
             // During a canary update, the wait can complete while most tasks are still outdated.
@@ -177,6 +191,28 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     // Task statuses do not show why a node has not started a task, or why a global service has no tasks.
     private static bool NeedsExplanation(ServiceProgress seen) =>
         seen.Phase == ServicePhase.Converging && (seen.Reason.Length == 0 || seen.Desired == 0);
+
+    private async Task ThrowIfUnsupportedAsync(Service service, IEnumerable<ClusterTask> known, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<Node> nodes;
+        try
+        {
+            nodes = await new NodeOperations(calls).ListAsync(cancellationToken: cancellationToken);
+        }
+        catch (SwarmException)
+        {
+            // The check is retried, and the wait reports a lasting outage itself.
+            return;
+        }
+
+        if (SetupCheck.FindProblem(service, known, nodes) is { } problem)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"service {ObjectNaming.GetName(service)}: {problem}")
+            {
+                Reason = ServiceOperations.UnsupportedReason,
+            };
+        }
+    }
 
     private async Task<ServiceExplanation?> ExplainAsync(string id, CancellationToken cancellationToken)
     {

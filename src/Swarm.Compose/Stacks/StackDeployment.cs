@@ -49,15 +49,8 @@ public sealed class StackDeployment
     )
     {
         // Start all waits together so that they share a deadline.
-        Task[] waits =
-        [
-            .. Services.Select(service =>
-            {
-                ServiceWaitOptions own = options?.Copy() ?? new ServiceWaitOptions();
-                own.AllowRollback |= IsUnchanged(service.Id);
-                return service.WaitAsync(own, progress, cancellationToken);
-            }),
-        ];
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task[] waits = [.. Services.Select(WaitForAsync)];
         var errors = new List<SwarmException>();
         foreach (Task wait in waits)
         {
@@ -69,11 +62,34 @@ public sealed class StackDeployment
             {
                 errors.Add(e);
             }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                // Another service's error explains why.
+            }
         }
 
         if (errors.Count > 0)
         {
-            throw new SwarmException(errors[0].Code, string.Join(". ", errors.Select(static e => e.Message).Distinct()), errors[0]);
+            throw new SwarmException(errors[0].Code, string.Join(". ", errors.Select(static e => e.Message).Distinct()), errors[0])
+            {
+                Reason = stop.IsCancellationRequested ? ServiceOperations.UnsupportedReason : null,
+            };
+        }
+
+        async Task WaitForAsync(ServiceHandle service)
+        {
+            ServiceWaitOptions own = options?.Copy() ?? new ServiceWaitOptions();
+            own.AllowRollback |= IsUnchanged(service.Id);
+            try
+            {
+                await service.WaitAsync(own, progress, stop.Token);
+            }
+            catch (SwarmException e) when (e.Reason == ServiceOperations.UnsupportedReason)
+            {
+                // The services that depend on this one would wait until the timeout.
+                await stop.CancelAsync();
+                throw;
+            }
         }
     }
 

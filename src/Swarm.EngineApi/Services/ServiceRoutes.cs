@@ -12,6 +12,7 @@ using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Secrets;
 using Swarm.EngineApi.Services.Specs;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
 using PullOptions = Swarm.Api.ContainerSpec.Types.PullOptions;
@@ -71,7 +72,19 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         StoreView state = await cluster.ReadAsync(request);
         Service service = ClusterObjects.Find<Service>(state, Kind, request.Path("id"));
         DockerService shown = ToResponse(state, service, insertDefaults);
-        if (shown.UpdateStatus is { State: not "completed" } update)
+        if (FindSetupProblem(service, state) is { } problem)
+        {
+            // A paused update is the only state for which the Docker CLI stops waiting and prints a reason. Nothing is stored, so the
+            // service starts once a node can run it.
+            var paused = new UpdateStatus
+            {
+                State = UpdateState.Paused,
+                StartedAt = service.Meta.UpdatedAt,
+                Message = problem,
+            };
+            shown = ToResponse(state, service.WithUpdateStatus(paused), insertDefaults);
+        }
+        else if (shown.UpdateStatus is { State: not "completed" } update)
         {
             update.Message += FindReason(service, [.. state.TasksByService(service.Id)]) is { Length: > 0 } reason ? $": {reason}" : "";
         }
@@ -85,6 +98,19 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         VersionNames.ApplyDisplayNames(state, shown.Spec);
         VersionNames.ApplyDisplayNames(state, shown.PreviousSpec);
         return shown;
+    }
+
+    private string? FindSetupProblem(Service service, StoreView state)
+    {
+        if (time.GetUtcNow() - service.Meta?.UpdatedAt?.ToDateTimeOffset() < SetupCheck.Delay)
+        {
+            return null;
+        }
+
+        ClusterTask[] tasks = [.. state.TasksByService(service.Id)];
+        return ServiceProgress.Of(service, tasks).Phase == ServicePhase.Converging
+            ? SetupCheck.FindProblem(service, tasks.Where(static t => t.DesiredState <= TaskState.Complete), [.. state.All<Node>()])
+            : null;
     }
 
     // The Docker CLI shows only the update's message, so the reason has to be appended to it.

@@ -4,6 +4,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 using State = Swarm.Api.Ext.SandboxInfo.Types.State;
 
@@ -66,6 +68,14 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
                 break;
             case ClusterTask { ServiceId.Length: 0 } task:
                 OnTaskChanged(task.Id, head);
+                break;
+            case Node when change.New is Node after && after.HasSetupProblem() && !(change.Old as Node).HasSetupProblem():
+                // Tasks that are waiting for this node's executor do not change.
+                foreach (string taskId in _keysByTask.Keys.Order(StringComparer.Ordinal))
+                {
+                    OnTaskChanged(taskId, head);
+                }
+
                 break;
             case Node node when _keysByTask.Count > 0 && !HasSameStatus(change.Old as Node, change.New as Node):
                 foreach (ClusterTask placed in head.TasksByServiceAndNode("", node.Id))
@@ -268,13 +278,24 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
             SandboxLifecycle.TimeOut(record, now);
         }
 
+        DateTimeOffset? giveUpAt = null;
+        if (SandboxLifecycle.FindSetupProblem(record, context.Head) is { } problem)
+        {
+            giveUpAt = GetDeadline(record.StateSince, SetupCheck.Delay, TimeSpan.Zero);
+            if (giveUpAt <= context.Now)
+            {
+                SandboxLifecycle.FailToStart(record, problem, now);
+                giveUpAt = null;
+            }
+        }
+
         if (SandboxRecords.IsUnclaimed(record) && record.Info.State is State.Unreachable or State.Stopped or State.Lost)
         {
             GetPool(record.SpecHash).OnFailure($"an instance failed: {record.Info.Message}", context.Now);
             return context.TryUpdate(tx => SandboxRecords.Remove(tx, key));
         }
 
-        if (new[] { GetTimeout(), GetExpiry() }.Min() is { } due)
+        if (new[] { GetTimeout(), GetExpiry(), giveUpAt }.Min() is { } due)
         {
             context.SetTimer(key, due);
         }

@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 using State = Swarm.Api.Ext.SandboxInfo.Types.State;
@@ -84,7 +85,34 @@ internal static class SandboxLifecycle
             return;
         }
 
-        record.StartFailure = $"it was not {(info.State == State.Pending ? "placed" : "started")} within {limit}: {info.Message}";
+        FailToStart(record, $"it was not {(info.State == State.Pending ? "placed" : "started")} within {limit}: {info.Message}", now);
+    }
+
+    /// <summary>Explains why a run or a sandbox will never start on this cluster's nodes, or returns null if it may.</summary>
+    public static string? FindSetupProblem(SandboxRecord record, IStoreReader state)
+    {
+        // A pool's instances keep waiting, so that the pool fills as soon as a node is fixed.
+        SandboxInfo info = record.Info;
+        if (info.Id.Length == 0 || record.StartFailure.Length > 0 || state.Get<ClusterTask>(info.TaskId) is not { } task)
+        {
+            return null;
+        }
+
+        // The scheduler uses a node with a broken executor as a last resort.
+        bool isStuck = info.State switch
+        {
+            State.Pending => task.Status.Err.Length > 0,
+            State.Starting => state.Get<Node>(info.NodeId).HasSetupProblem(),
+            _ => false,
+        };
+        return isStuck ? SetupCheck.FindProblem(task, state.All<Node>()) : null;
+    }
+
+    /// <summary>Gives up on a record that is pending or starting.</summary>
+    public static void FailToStart(SandboxRecord record, string message, Timestamp now)
+    {
+        SandboxInfo info = record.Info;
+        record.StartFailure = message;
 
         // Only the node knows whether a placed run has started in the meantime.
         if (info.State == State.Pending || !info.IsRun)

@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -102,7 +103,13 @@ internal sealed class WarmPool(string specHash)
     {
         SetSandboxPoolRequest settings = Settings!;
         int ready = Get(Readiness.Ready).Count;
-        string problem = Get(Readiness.Pending).Min is { } pending ? state.Get<ClusterTask>(pending)!.Status.Err : "";
+        string problem = "";
+        if ((Get(Readiness.Pending).Min ?? Get(Readiness.Starting).Min) is { } waiting)
+        {
+            ClusterTask task = state.Get<ClusterTask>(waiting)!;
+            problem = SetupCheck.FindProblem(task, state.All<Node>()) ?? (task.NodeId.Length == 0 ? task.Status.Err : "");
+        }
+
         if (problem.Length == 0 && ready < settings.Size)
         {
             problem = _lastFailure;

@@ -159,7 +159,7 @@ internal static class MountPlanner
     }
 
     /// <summary>Returns whether a tmpfs mount has options. Docker managers store the string "null" when there are none.</summary>
-    public static bool HasOptions(Api.Mount.Types.TmpfsOptions options) => options.Options is not ("" or "null");
+    private static bool HasOptions(Api.Mount.Types.TmpfsOptions options) => options.Options is not ("" or "null");
 
     private static EngineTmpfsOptions Tmpfs(Api.Mount.Types.TmpfsOptions options) =>
         new()

@@ -40,6 +40,7 @@ internal static class EngineDescriptions
             engine.Labels[parts[0]] = parts.Length > 1 ? parts[1] : "";
         }
 
+        engine.Labels[EngineFeature.VersionLabel] = version.ToString();
         if (info.ID is { Length: > 0 } id)
         {
             engine.Labels[EngineVolumes.EngineIdLabel] = id;

@@ -124,10 +124,14 @@ internal static partial class ProcessPlanner
         UserAccount user = UserAccount.Find(text);
         if (!LibC.IsRoot)
         {
-            Require(
-                user.Uid == LibC.geteuid() && user.Gid == LibC.getegid(),
-                $"cannot run as user {user.Name} because this node's agent is not running as root"
-            );
+            if (user.Uid != LibC.geteuid() || user.Gid != LibC.getegid())
+            {
+                throw new TaskControllerException($"cannot run as user {user.Name} because this node's agent is not running as root")
+                {
+                    Reason = StatusReason.Unsupported,
+                };
+            }
+
             return null;
         }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Swarm.Core.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -64,7 +65,10 @@ internal sealed class TaskCgroup(string path)
             {
                 throw new TaskControllerException(
                     $"this node does not support a {controller} limit: it has no writable cgroup v2 with the {controller} controller"
-                );
+                )
+                {
+                    Reason = StatusReason.Unsupported,
+                };
             }
         }
     }

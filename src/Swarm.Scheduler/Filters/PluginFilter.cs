@@ -98,6 +98,54 @@ internal sealed class RequiredDrivers
         return string.Join(" or ", _logDriver.Length > 0 ? missing.Prepend($"no log driver {_logDriver}") : missing);
     }
 
+    /// <summary>Says what a node lacks and how to provide it, or returns null if it has the task's runtime.</summary>
+    public string? FindMissingRuntime(Node node)
+    {
+        RepeatedField<PluginDescription> plugins = node.Description?.Engine?.Plugins ?? [];
+        if (Lists(plugins, RuntimeNames.PluginType, _runtime) || (_isContainer && !ListsAny(plugins, RuntimeNames.PluginType)))
+        {
+            return null;
+        }
+
+        string fix = _runtime switch
+        {
+            RuntimeNames.Docker => "call UseDockerExecutor(), or run swarmd --executor docker",
+            RuntimeNames.Process => "call UseProcessExecutor(), or run swarmd --executor process",
+            RuntimeNames.InProcess => "register the work with AddReplicated or UseInProcessExecutor",
+            _ => "register one with UseExecutor",
+        };
+        return $"no executor for runtime {_runtime} ({fix})";
+    }
+
+    /// <summary>Says what a node lacks and how to provide it, or returns null if it has all of the task's drivers.</summary>
+    public string? FindMissingDriver(Node node)
+    {
+        if (node.Description?.Engine is not { } engine)
+        {
+            return null;
+        }
+
+        foreach ((string type, string name) in _drivers.Where(d => !Lists(engine.Plugins, d.Type, d.Name)))
+        {
+            if (type != NetworkDrivers.PluginType || name != NetworkObjects.Overlay)
+            {
+                return DescribePlugin(type, name);
+            }
+
+            string cause = engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? problem)
+                ? problem.TrimEnd('.')
+                : "call UseNetworks() and run as root on Linux";
+            return $"no cluster networking, which Publish and overlay networks need ({cause}). "
+                + "To publish a port without it, use PublishOnHost or mode=host";
+        }
+
+        bool logs = _logDriver.Length == 0 || Lists(engine.Plugins, "Log", _logDriver) || !ListsAny(engine.Plugins, "Log");
+        return logs ? null : DescribePlugin("Log", _logDriver);
+
+        static string DescribePlugin(string type, string name) =>
+            $"no {type.ToLowerInvariant()} driver {name} (install its Docker plugin, or use another driver)";
+    }
+
     private bool AreListed(RepeatedField<PluginDescription> plugins)
     {
         foreach ((string type, string name) in _drivers)

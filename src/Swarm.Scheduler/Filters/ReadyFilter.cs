@@ -9,6 +9,9 @@ internal sealed class ReadyFilter : IFilterPlugin
     /// <summary>The reason for a rejection.</summary>
     public const string Reason = "not available for new tasks";
 
+    /// <summary>The reason for a node that has not connected to this leader yet.</summary>
+    public const string Connecting = "still connecting";
+
     private const string EngineIsFull = "with no space left on device in the Docker Engine";
 
     public string Name => "ready";

@@ -135,7 +135,8 @@ internal sealed class GroupContext
     {
         if (Nodes.Unready.Count > 0)
         {
-            _rejections.Add(0, ReadyFilter.Reason, Nodes.Unready.Count);
+            bool isStarting = Nodes.Ready.Count == 0 && Nodes.Unready.Nodes.All(static n => n.IsConnecting);
+            _rejections.Add(0, isStarting ? ReadyFilter.Connecting : ReadyFilter.Reason, Nodes.Unready.Count);
         }
 
         if (_constrained is { } selected)

@@ -17,6 +17,7 @@ public sealed class PlacementFailure
         {
             [] => "no suitable node",
             [{ Reason: PlacementReason.DataNotAvailable }, ..] => reasons,
+            [{ Reason: PlacementReason.NodeNotDescribed } or { NodeMessage: ReadyFilter.Connecting }] => reasons,
             _ => $"no suitable node ({reasons})",
         };
         Code =

@@ -9,6 +9,7 @@ using Swarm.Client.Tests.Backup;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
+using Swarm.Scheduler.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Client.Tests.Waiting;
@@ -88,6 +89,7 @@ public sealed class WaitTests
     {
         var world = new BlockedService();
         Task wait = world.BeginWait();
+        world.Cluster.Loop.RunFor(SetupCheck.Delay);
         int before = world.Calls.Count;
 
         world.Cluster.Loop.RunFor(WaitCache.ResyncInterval - (2 * Second));
@@ -146,6 +148,7 @@ public sealed class WaitTests
     {
         var world = new BlockedService();
         Task wait = world.BeginWait();
+        world.Cluster.Loop.RunFor(SetupCheck.Delay);
 
         world.Calls.IsUnreachable = true;
         world.Cluster.Loop.RunFor(WaitCache.ResyncInterval + (5 * Second));

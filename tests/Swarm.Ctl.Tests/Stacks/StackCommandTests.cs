@@ -214,6 +214,20 @@ public sealed class StackCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Deploy_OneServiceCanNeverRun_DoesNotWaitForTheOthers()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        string path = Write("c.yml", "services: { a: { image: nginx }, b: { image: nginx, privileged: true, deploy: { mode: global } } }");
+
+        CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "--wait", "--wait-timeout", "100000h", "st");
+
+        Assert.Equal(1, result.Exit);
+        Assert.Contains("--allow-privileged", result.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("st_a", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Deploy_ServiceFailsAndPortsOfAnotherCannotBeChecked_NamesBoth()
     {
         await using TestManager manager = await TestManager.StartAsync();

@@ -280,6 +280,23 @@ public sealed class ServiceRoutesTests : IAsyncLifetime
     }
 
     [Fact]
+    [Level(TestLevel.Long)]
+    public async Task Service_ThatCanNeverRun_IsShownAsPausedSoThatTheCliStopsWaiting()
+    {
+        const string Spec = """
+            {"Name":"huge","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Resources":{"Reservations":{"MemoryBytes":1000000000000000}}}}
+            """;
+        await App.PostAsync("/services/create", Spec);
+
+        await Eventually.TrueAsync("the service is shown as paused", async () =>
+            (await App.GetAsync("/services/huge")).Json.TryGetProperty("UpdateStatus", out JsonElement update)
+            && update.GetProperty("State").GetString() == "paused"
+        );
+
+        Assert.Null(_cluster.State.GetByName<Service>("huge")!.UpdateStatus);
+    }
+
+    [Fact]
     public async Task Service_WithTwoWritersOnAVolume_HasAWarning()
     {
         const string Spec = """

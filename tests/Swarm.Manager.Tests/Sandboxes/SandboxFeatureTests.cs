@@ -272,4 +272,50 @@ public sealed class SandboxFeatureTests
 
         Assert.Equal(SandboxRecords.PoolKind, Assert.Single(saved).Kind);
     }
+
+    [Theory]
+    [InlineData(NodeState.Ready, true)]
+    [InlineData(NodeState.Unknown, false)]
+    [InlineData(NodeState.Down, false)]
+    public void Run_NeedsWhatNoNodeSupports_FailsLongBeforeThePlacementTimeout(NodeState state, bool fails)
+    {
+        DescribeManagerWithoutDocker();
+        _world.SetNodeState(state);
+        SandboxSpec spec = RunSpec().WithPlacementTimeout(Seconds(60));
+        NodeCapabilities.Require(spec.Task, "teleportation");
+        _world.Create("run", spec);
+
+        _world.Wait(4);
+        Assert.Null(_world.Get("run").Exit);
+        _world.Wait(2);
+
+        Assert.Equal(fails ? Outcome.FailedToStart : null, _world.Get("run").Exit?.Outcome);
+    }
+
+    [Fact]
+    public void Sandbox_ItsNodeLosesAccessToTheEngine_FailsBeforeTheStartTimeout()
+    {
+        DescribeManagerWithoutDocker();
+        Assert.Equal(State.Starting, _world.Create("alice", Spec()).State);
+
+        _world.ChangeNode(static node =>
+        {
+            Node changed = node.Clone();
+            changed.Description.Engine.Labels[NodeProblems.GetSetupLabel(RuntimeNames.Docker)] = "denied";
+            return changed;
+        });
+        _world.Wait(6);
+
+        Assert.Equal(Outcome.FailedToStart, _world.Get("alice").Exit?.Outcome);
+        Assert.EndsWith("denied", _world.Get("alice").Message, StringComparison.Ordinal);
+    }
+
+    // A node that has never described itself might be able to run anything.
+    private void DescribeManagerWithoutDocker() =>
+        _world.Write(tx =>
+        {
+            var engine = new EngineDescription { Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = "process" } } };
+            Node manager = tx.All<Node>().Single(n => n.Id != _world.Worker.Id);
+            tx.Update(manager.WithDescription(new NodeDescription { Engine = engine }).WithStatus(new NodeStatus { State = NodeState.Down }));
+        });
 }

@@ -3,6 +3,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using MountType = Swarm.Api.Mount.Types.Type;
 
@@ -75,12 +76,12 @@ public class VersionGatesTests
     [Fact]
     public void Plan_EachGate_RejectsTheVersionBeforeAndTakesTheFirstThatHasIt()
     {
-        Assert.Equal(_users.Keys.Order(), VersionGates.All.Select(static gate => gate.Feature).Order());
-        foreach (VersionGate gate in VersionGates.All)
+        Assert.Equal(_users.Keys.Order(), VersionGates.All.Select(static gate => gate.Name).Order());
+        foreach (EngineFeature gate in VersionGates.All)
         {
             for (int minor = 24; minor <= 52; minor++)
             {
-                ClusterTask task = _users[gate.Feature]();
+                ClusterTask task = _users[gate.Name]();
                 if (minor >= gate.Since.Minor)
                 {
                     Assert.NotNull(Tasks.Plan(task, $"1.{minor}"));
@@ -89,7 +90,7 @@ public class VersionGatesTests
 
                 TaskControllerException error = Tasks.Rejection(task, $"1.{minor}");
                 Assert.Contains(
-                    $"{gate.Feature} requires Docker Engine API {gate.Since} or newer",
+                    $"{gate.Name} requires Docker Engine API {gate.Since} or newer",
                     error.Message,
                     StringComparison.Ordinal
                 );
