@@ -5,6 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler;
+using Swarm.Scheduler.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -112,6 +113,53 @@ internal sealed class ReplacementFit(PlacementOptions options)
                 AddOrUpdate(old, now);
             }
         }
+    }
+
+    /// <summary>
+    /// Checks whether a pending task will fit beside its slot's old task once nodes have reconnected, and the tasks that are already
+    /// stopping or being replaced are gone.
+    /// </summary>
+    public bool FitsSoon(ClusterTask pending, IStoreReader head, DateTimeOffset now)
+    {
+        _lastCheck = now;
+        _placer.Objects = new ObjectReader(head);
+        LoadAll(head, now);
+        bool hasNode = pending.NodeId.Length > 0;
+        IEnumerable<ClusterTask> tasks = hasNode ? head.TasksByNode(pending.NodeId) : head.All<ClusterTask>();
+        ClusterTask[] leaving = [.. tasks.Where(t => t.HoldsResources() && IsLeaving(t, head))];
+        try
+        {
+            Array.ForEach(leaving, t => _placer.Nodes.RemoveTask(t.Id));
+            PlacementDecision decision = hasNode ? _placer.Check(pending) : _placer.Place([pending], now)[0];
+            return decision.Failure is null || IsPluginError(decision.Failure);
+        }
+        finally
+        {
+            _placer.Nodes.RemoveTask(pending.Id);
+            Array.ForEach(leaving, t => AddOrUpdate(t, now));
+        }
+    }
+
+    /// <summary>Explains why a slot's new task can never run on these nodes, or returns null if it might later.</summary>
+    public string? FindSetupProblem(Service service, SlotKey key, IStoreReader head, DateTimeOffset now) =>
+        SetupCheck.FindProblem(GetNewTask(service, head, now), head.All<Node>().Where(n => key.NodeId.Length == 0 || n.Id == key.NodeId));
+
+    private static bool IsLeaving(ClusterTask task, IStoreReader head)
+    {
+        if (task.DesiredState > TaskState.Complete)
+        {
+            return true;
+        }
+
+        if (head.Get<Service>(task.ServiceId) is not { } service || !UpdateRules.IsActive(service))
+        {
+            return false;
+        }
+
+        IEnumerable<ClusterTask> slot =
+            task.Slot == 0 ? head.TasksByServiceAndNode(service.Id, task.NodeId) : head.TasksBySlot(service.Id, task.Slot);
+        return task.ObservedState() == TaskState.Running
+            && slot.Any(t => t.Id != task.Id && t.MustRun() && t.ObservedState() >= TaskState.Assigned);
     }
 
     /// <summary>Checks whether a plugin threw. That says nothing about the new spec, so the update retries instead of failing.</summary>

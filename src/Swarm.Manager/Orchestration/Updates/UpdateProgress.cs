@@ -19,6 +19,12 @@ internal sealed class UpdateProgress
     /// <summary>The slots that count toward the parallelism limit.</summary>
     public HashSet<SlotKey> InFlight { get; } = [];
 
+    /// <summary>The start-first slots whose new task is waiting for something that the old task may be holding.</summary>
+    public SortedSet<SlotKey> Blocked { get; } = [];
+
+    /// <summary>When an old task was last stopped to make room for its replacement.</summary>
+    public DateTimeOffset? LastEarlyStop { get; set; }
+
     /// <summary>The unpromoted canary slots, each mapped to the time its task started running, or null if it isn't running.</summary>
     public Dictionary<SlotKey, DateTimeOffset?> Canaries { get; } = [];
 

@@ -29,6 +29,9 @@ internal sealed class UpdateSupervisor(
     // The retry interval for in-process services, whose new application version rolls out node by node.
     private static readonly TimeSpan NoApplicationRetryInterval = TimeSpan.FromSeconds(5);
 
+    // How often a blocked slot checks whether other services' updates have left room for it.
+    private static readonly TimeSpan BlockedRetryInterval = TimeSpan.FromSeconds(5);
+
     /// <summary>Records a slot's update progress after it has been reconciled.</summary>
     /// <param name="slot">The tasks in the slot.</param>
     /// <param name="main">The main task, or null if there is none or it must not be updated.</param>
@@ -49,6 +52,12 @@ internal sealed class UpdateSupervisor(
         progress.SetDirty(key, isDirty);
         progress.InFlight.Remove(key);
         progress.Canaries.Remove(key);
+        progress.Blocked.Remove(key);
+        if (main is not null && !isDirty && FindBlockingTask(slot, main) is not null)
+        {
+            progress.Blocked.Add(key);
+        }
+
         if (main is not null && !isDirty && entry.Service.HasActiveCanaries())
         {
             bool works = main.ObservedState() == TaskState.Running || CompletedAsExpected(main);
@@ -60,6 +69,71 @@ internal sealed class UpdateSupervisor(
 
     /// <summary>Plans the next step of an update. All of the service's queued slots must have been checked first.</summary>
     public Step Next(ServiceEntry entry, IStoreReader head, DateTimeOffset now)
+    {
+        Step step = Advance(entry, head, now);
+        if (step.Write is not null || entry.Update.Blocked.Count == 0 || UpdateRules.IsPaused(entry.Service))
+        {
+            return step;
+        }
+
+        DateTimeOffset retry = now.After(BlockedRetryInterval);
+        return new Step(MakeRoom(entry, head, now), step.Due < retry ? step.Due : retry);
+    }
+
+    // A drain or a stop-first update marks the task that it is replacing, and has its own rules for stopping it.
+    private static ClusterTask? FindBlockingTask(SlotTasks slot, ClusterTask main)
+    {
+        if (slot.Runnable.Length != 2 || main.DesiredState != TaskState.Running || main.ObservedState() != TaskState.Pending)
+        {
+            return null;
+        }
+
+        ClusterTask old = slot.Runnable[0].Id == main.Id ? slot.Runnable[1] : slot.Runnable[0];
+        return old.ObservedState() == TaskState.Running && !old.IsBeingReplaced() && !PullBeforeStop.IsPreparing(main) ? old : null;
+    }
+
+    // Falls back to stop-first for a slot whose new task fits only in the old task's place, for example because of a host port.
+    private Action<IStoreTransaction>? MakeRoom(ServiceEntry entry, IStoreReader head, DateTimeOffset now)
+    {
+        Service service = entry.Service;
+        UpdateProgress progress = entry.Update;
+
+        // Start-first asks for availability, so only one replica is down at a time. A global service follows its parallelism.
+        bool isGlobal = progress.Blocked.Min.NodeId.Length > 0;
+        if (!isGlobal && !progress.InFlight.IsSubsetOf(progress.Blocked))
+        {
+            return null;
+        }
+
+        foreach (SlotKey key in progress.Blocked)
+        {
+            SlotTasks slot = readSlot(head, service.Id, key);
+            if (Array.Find(slot.Runnable, static t => t.ObservedState() == TaskState.Pending) is not { } pending)
+            {
+                continue;
+            }
+
+            if (fit.FitsSoon(pending, head, now))
+            {
+                if (isGlobal)
+                {
+                    continue;
+                }
+
+                return null;
+            }
+
+            if (FindBlockingTask(slot, pending) is { } old && fit.Check(service, key, slot, head, now) is null)
+            {
+                progress.LastEarlyStop = now;
+                return SlotPlanner.Write(old, TaskState.Shutdown);
+            }
+        }
+
+        return null;
+    }
+
+    private Step Advance(ServiceEntry entry, IStoreReader head, DateTimeOffset now)
     {
         Service service = entry.Service;
         UpdateProgress progress = entry.Update;
@@ -163,7 +237,8 @@ internal sealed class UpdateSupervisor(
 
             SlotTasks slot = readSlot(head, service.Id, key);
             bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
-            if (!runs || rules.StartFirst || fit.Check(service, key, slot, head, now) is not { } failure)
+            PlacementFailure? failure = runs ? fit.Check(service, key, slot, head, now) : null;
+            if (failure is null || (rules.StartFirst && MayFitLater(service, key, failure, head, now)))
             {
                 progress.WithoutNode.Remove(key);
                 return new Step(Replace(service, progress, key, slot, rules, head));
@@ -172,7 +247,9 @@ internal sealed class UpdateSupervisor(
             bool waitsForApplication = WaitsForApplication(service, failure) || ReplacementFit.IsPluginError(failure);
             if (!waitsForApplication)
             {
-                progress.Failed.TryAdd(key, new UpdateFailure(failure.Text));
+                // Only the first failure is reported.
+                string? problem = progress.Failed.Count == 0 ? fit.FindSetupProblem(service, key, head, now) : null;
+                progress.Failed.TryAdd(key, new UpdateFailure(problem is null ? failure.Text : $"{failure.Text}: {problem}"));
                 if (GetFailure(progress, rules) is { } reason)
                 {
                     return Fail(service, rules, reason) with { Due = due };
@@ -186,6 +263,11 @@ internal sealed class UpdateSupervisor(
         progress.AllWaitUntil = due;
         return new Step(Write: null, due);
     }
+
+    // With start-first, the old task keeps running, so its replacement can wait for a node that is unavailable now.
+    private bool MayFitLater(Service service, SlotKey key, PlacementFailure failure, IStoreReader head, DateTimeOffset now) =>
+        failure.Counts.Any(static c => c.Reason is PlacementReason.NodeNotReady or PlacementReason.NodeNotDescribed)
+        && fit.FindSetupProblem(service, key, head, now) is null;
 
     // The update may begin before any node, even this manager's, has reported the new application version.
     private static bool WaitsForApplication(Service service, PlacementFailure failure) =>
@@ -276,7 +358,10 @@ internal sealed class UpdateSupervisor(
                 return null; // The task was evicted before it ran, and there is no replacement to wait for.
             }
 
-            DateTimeOffset limit = time.GetStart(starting.CreatedAt()).After(options.UpdateStartTimeout);
+            // Blocked slots start one after another, so the time that they wait for each other does not count.
+            DateTimeOffset created = time.GetStart(starting.CreatedAt());
+            DateTimeOffset since = progress.LastEarlyStop > created ? progress.LastEarlyStop.Value : created;
+            DateTimeOffset limit = since.After(options.UpdateStartTimeout);
             if (limit > time.Now)
             {
                 progress.InFlight.Add(key);
