@@ -140,6 +140,7 @@ public sealed class SwarmNodeOptions
         copy.Peers = [.. Peers];
         copy.Cluster = Cluster.Copy();
         copy.Addresses = Addresses.Copy();
+        copy.Addresses.Advertise = GetAdvertiseWithPort();
         copy.Storage = Storage.Copy();
         copy.NewCluster = NewCluster.Copy();
         copy.Recovery = Recovery.Copy();
@@ -230,9 +231,9 @@ public sealed class SwarmNodeOptions
 
         RequireAddress(Addresses.Listen, "Addresses.Listen", "--listen-remote-api");
 
-        if (!string.IsNullOrEmpty(Addresses.Advertise))
+        if (GetAdvertiseWithPort() is { Length: > 0 } advertise)
         {
-            RequireAddress(Addresses.Advertise, "Addresses.Advertise", "--advertise-remote-api");
+            RequireAddress(advertise, "Addresses.Advertise", "--advertise-remote-api");
         }
 
         if (!string.IsNullOrEmpty(Storage.UnlockKey))
@@ -267,6 +268,8 @@ public sealed class SwarmNodeOptions
             "SwarmNodeOptions.Cluster.Timeout must be greater than zero, or infinite"
         );
     }
+
+    private string? GetAdvertiseWithPort() => NodeAddresses.AddDefaultPort(Addresses.Advertise, Addresses.Listen, Peers);
 
     private static void RequireAddress(string address, string property, string flag) =>
         NodeAddresses.RequireHostAndPort(address, $"{flag}, in C#: SwarmNodeOptions.{property}");

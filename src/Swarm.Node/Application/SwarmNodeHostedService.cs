@@ -183,6 +183,8 @@ internal sealed class SwarmNodeHostedService : IHostedLifecycleService, IAsyncDi
         _lifetime.ApplicationStopping.Register(_abortStart.Cancel);
         try
         {
+            // If the application was stopped while it waited for its state directory, the node has only a placeholder.
+            cancellationToken.ThrowIfCancellationRequested();
             await _node.StartAsync(cancellationToken);
             await CallAllAsync(feature => feature.OnNodeStartedAsync(cancellationToken));
         }

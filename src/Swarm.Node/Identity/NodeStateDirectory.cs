@@ -91,6 +91,9 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// <summary>Gets the absolute path of the directory.</summary>
     public string Path { get; }
 
+    /// <summary>Gets whether this is a temporary directory, because the application was stopped while it waited for the real one.</summary>
+    internal bool IsPlaceholder { get; private init; }
+
     internal string GatewayFile => File("gateway");
 
     /// <summary>Gets the path of a file in the directory.</summary>
@@ -185,6 +188,10 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
         Open.TryRemove(KeyValuePair.Create(Path, this));
         _directoryLock.Dispose();
+        if (IsPlaceholder && Directory.Exists(Path))
+        {
+            Directory.Delete(Path, recursive: true);
+        }
     }
 
     /// <summary>
@@ -217,7 +224,8 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
             if (stop.IsCancellationRequested)
             {
-                throw new OperationCanceledException("The application was stopped while waiting for its state directory.", stop);
+                // The host cannot exit cleanly if creating a service throws. The node will not start, so any empty directory will do.
+                return new NodeStateDirectory(Directory.CreateTempSubdirectory("swarm-").FullName, issuer, logger) { IsPlaceholder = true };
             }
 
 #pragma warning disable RS0030 // Dependency injection creates its services synchronously.

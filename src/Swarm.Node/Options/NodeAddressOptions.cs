@@ -16,7 +16,8 @@ public sealed class NodeAddressOptions
     /// </value>
     public string Listen { get; set; } = DefaultListen;
 
-    /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST:PORT.</summary>
+    /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST or HOST:PORT.</summary>
+    /// <remarks>Without a port, it uses the one in <see cref="Listen"/> or <see cref="SwarmNodeOptions.Peers"/>, which must then have one.</remarks>
     /// <value>The default is null, which uses the listen address or, if that is a wildcard, the machine's first address.</value>
     public string? Advertise { get; set; }
 

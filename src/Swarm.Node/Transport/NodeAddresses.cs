@@ -11,6 +11,9 @@ namespace Swarm.Hosting;
 /// <summary>Helpers for choosing a manager's advertised and local addresses.</summary>
 internal static class NodeAddresses
 {
+    /// <summary>The port of a peer that is listed without one.</summary>
+    public const int DefaultPeerPort = 4242;
+
     /// <summary>
     /// Gets the configured advertise address, falling back to the listen address. A wildcard is replaced with this machine's first address.
     /// </summary>
@@ -40,6 +43,39 @@ internal static class NodeAddresses
         return IsWildcard(endpoint.Address)
             ? new IPEndPoint(FirstAddress(endpoint.AddressFamily), endpoint.Port).ToString()
             : endpoint.ToString();
+    }
+
+    /// <summary>Completes an advertised host with the port on which the node will listen, if that is known.</summary>
+    public static string? AddDefaultPort(string? advertise, string listen, IEnumerable<string> peers)
+    {
+        string host = advertise ?? "";
+        UriHostNameType type = Uri.CheckHostName(host);
+        if (type == UriHostNameType.Unknown)
+        {
+            return advertise;
+        }
+
+        if (type == UriHostNameType.IPv6 && !host.StartsWith('['))
+        {
+            host = $"[{host}]";
+        }
+
+        int? port = FindPort(listen);
+        if (port is null or 0)
+        {
+            string? peer = peers.FirstOrDefault(p => p?.StartsWith(host + ":", StringComparison.OrdinalIgnoreCase) == true)
+                ?? (peers.Contains(host, StringComparer.OrdinalIgnoreCase) ? host : peers.FirstOrDefault());
+            port = peer is null ? null : FindPort(peer) ?? DefaultPeerPort;
+        }
+
+        return port is null ? advertise : string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
+
+        static int? FindPort(string? address)
+        {
+            int colon = address?.LastIndexOf(':') ?? -1;
+            bool hasPort = colon > 0 && Uri.CheckHostName(address) == UriHostNameType.Unknown;
+            return hasPort && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, null, out ushort port) ? port : null;
+        }
     }
 
     /// <summary>Checks whether these settings advertise the given address.</summary>

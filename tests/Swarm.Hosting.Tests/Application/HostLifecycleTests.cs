@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Jobs;
 using Swarm.Rpc;
 
@@ -162,7 +163,12 @@ public sealed class HostLifecycleTests : IDisposable
 
         lifetime.StopApplication();
 
-        await Assert.ThrowsAsync<OperationCanceledException>(() => start.WaitAsync(TestLimits.Hang));
+        await start.WaitAsync(TestLimits.Hang);
+        await host.StopAsync();
+        string placeholder = host.Services.GetRequiredService<NodeStateDirectory>().Path;
+        await ((IAsyncDisposable)host).DisposeAsync();
+        Assert.False(Directory.Exists(placeholder));
+        Assert.Equal([other.Name], Directory.GetFileSystemEntries(directory));
     }
 
     [Fact]

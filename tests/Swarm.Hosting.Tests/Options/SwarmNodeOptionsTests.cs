@@ -148,4 +148,26 @@ public sealed class SwarmNodeOptionsTests
             "data path port" => new() { NewCluster = { DataPathPort = 80 } },
             _ => throw new ArgumentOutOfRangeException(nameof(what), what, null),
         };
+
+    [Theory]
+    [InlineData("10.0.0.1", "0.0.0.0:7000", "", "10.0.0.1:7000")]
+    [InlineData("fd00::1", "[::]:7000", "", "[fd00::1]:7000")]
+    [InlineData("b", "127.0.0.1:0", "a,b", "b:4242")]
+    [InlineData("b", "127.0.0.1:0", "a:7000,b:7001", "b:7001")]
+    [InlineData("10.0.0.1", "127.0.0.1:0", "app:7000", "10.0.0.1:7000")]
+    [InlineData("[fd00::1]:7001", "[::]:7000", "", "[fd00::1]:7001")]
+    [InlineData("b:7001", "0.0.0.0:7000", "", "b:7001")]
+    public void Advertise_WithoutAPort_UsesTheListeningPort(string advertise, string listen, string peers, string expected)
+    {
+        var options = new SwarmNodeOptions
+        {
+            Addresses = { Advertise = advertise, Listen = listen },
+            Peers = [.. peers.Split(',', StringSplitOptions.RemoveEmptyEntries)],
+            Secret = peers.Length > 0 ? "b7a1c9e04f3d48e2a6c5d1f08e9b2c47" : null,
+        };
+
+        options.Validate();
+
+        Assert.Equal(expected, options.Copy().Addresses.Advertise);
+    }
 }

@@ -13,7 +13,7 @@ namespace Swarm.Hosting;
 /// <param name="time">The clock for DNS timeouts.</param>
 internal sealed class PeerList(IReadOnlyList<string> peers, MachineNetwork network, TimeProvider time) : IManagerDiscovery
 {
-    private const int DefaultPort = 4242;
+    private const int DefaultPort = NodeAddresses.DefaultPeerPort;
     private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string[] _entries = [.. peers.Select(Normalize).Order(StringComparer.Ordinal)];
