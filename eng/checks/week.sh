@@ -36,7 +36,8 @@ done
 [[ " ${steps[*]:1} " != *" upgrade "* ]] || { echo "Error: upgrade must be the first step." >&2; exit 2; }
 [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run this script with sudo." >&2; exit 1; }
 . "$root/eng/lib/docker.sh"
-need_engine && need nftables nft faketime faketime openssl openssl python3 /usr/bin/python3 && need_server prometheus || exit 1
+# The shop's health checks have a start interval, which Debian's engine does not support.
+need_engine && need_current_docker && need nftables nft faketime faketime openssl openssl python3 /usr/bin/python3 && need_server prometheus || exit 1
 if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   mkdir -p artifacts
   exec 9>artifacts/week.lock
