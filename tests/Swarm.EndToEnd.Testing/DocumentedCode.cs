@@ -28,6 +28,8 @@ public static partial class DocumentedCode
         {
             private static readonly StringWriter Printed = new();
 
+            public static bool IsFirstRun { get; set; }
+
             public static string Output { get { lock (Printed) { return Printed.ToString(); } } }
 
             public static void WriteLine(object value) { lock (Printed) { Printed.WriteLine(value); } }
@@ -55,11 +57,12 @@ public static partial class DocumentedCode
     public static string GetCompileErrors(string document) =>
         string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m))));
 
-    /// <summary>Runs a C# code block.</summary>
+    /// <summary>Runs a C# code block. One that keeps state, in a cluster or on disk, runs a second time on that state.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
     /// <param name="words">A substring that uniquely identifies the block.</param>
     /// <param name="replaced">Substitutions to apply to the code, such as paths, ports and images.</param>
-    /// <returns>The program's console output.</returns>
+    /// <remarks>Substituted code can read <c>Console.Output</c>, and <c>Console.IsFirstRun</c> to do its own setup only once.</remarks>
+    /// <returns>The console output of the first run.</returns>
     public static async Task<string> RunAsync(string document, string words, params (string From, string To)[] replaced)
     {
         Match block = Block().Matches(Read(document)).Single(m => m.Groups["code"].Value.Contains(words, StringComparison.Ordinal));
@@ -76,7 +79,32 @@ public static partial class DocumentedCode
 
         using var image = new MemoryStream();
         string problems = string.Join('\n', Emit(image, source, CapturedConsole));
-        Assembly program = problems.Length == 0 ? Assembly.Load(image.ToArray()) : throw new InvalidOperationException(problems);
+        if (problems.Length > 0)
+        {
+            throw new InvalidOperationException(problems);
+        }
+
+        string printed = await RunMainAsync(image.ToArray(), isFirstRun: true);
+        if (State().IsMatch(block.Value))
+        {
+            try
+            {
+                await RunMainAsync(image.ToArray(), isFirstRun: false);
+            }
+            catch (Exception e)
+            {
+                throw new InvalidOperationException($"The example in {document} fails when it runs a second time: {e.Message}", e);
+            }
+        }
+
+        return printed;
+    }
+
+    // Each run loads its own copy of the program, so that static fields start empty, as in a new process.
+    private static async Task<string> RunMainAsync(byte[] image, bool isFirstRun)
+    {
+        Assembly program = Assembly.Load(image);
+        program.GetType("Console")!.GetProperty("IsFirstRun")!.SetValue(null, isFirstRun);
         MethodInfo main = program.GetType("Program")!.GetMethod("Main", BindingFlags.Static | BindingFlags.NonPublic)!;
         await (Task)main.Invoke(null, [(string[])["--Logging:LogLevel:Default=Warning"]])!;
         return (string)program.GetType("Console")!.GetProperty("Output")!.GetValue(null)!;
@@ -125,6 +153,9 @@ public static partial class DocumentedCode
 
     [GeneratedRegex(@"(<!-- given:(?<given>(?:(?!-->)[\s\S])*)-->\s*)?```csharp\r?\n(?<code>[\s\S]*?)```")]
     private static partial Regex Block();
+
+    [GeneratedRegex(@"SwarmClient|AddSwarm(?!Cluster)|AddRaftGroup|Directory|Storage|\.Save\(|""/(tmp|var)/")]
+    private static partial Regex State();
 
     [GeneratedRegex(@"^using [\w.= ]+;\s*$")]
     private static partial Regex Using();

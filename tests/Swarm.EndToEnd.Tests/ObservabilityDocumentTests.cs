@@ -26,6 +26,7 @@ public sealed class ObservabilityDocumentTests : IDisposable
                 using var http = new HttpClient();
                 Console.WriteLine(await http.GetStringAsync(app.Urls.First() + "/metrics"));
                 await app.StopAsync();
+                await app.DisposeAsync();
                 """
             )
         );

@@ -138,6 +138,7 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
                 await app.StartAsync();
                 Console.WriteLine("listens");
                 await app.StopAsync();
+                await app.DisposeAsync();
                 """
             ),
         ];

@@ -17,11 +17,8 @@ public sealed class SandboxProxyDocumentTests
     {
         var options = new TestClusterOptions { Workers = 0, ConfigureNode = node => node.UseFakeImage("python:3.13", Serve) };
         await using TestCluster cluster = await TestCluster.StartAsync(options);
-        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton(cluster.Client).AddAuthorization();
-        await using WebApplication app = builder.Build();
+        await using WebApplication app = Build(cluster);
+        await using WebApplication restarted = Build(cluster);
         app.Use(next =>
             context =>
             {
@@ -31,7 +28,8 @@ public sealed class SandboxProxyDocumentTests
         );
         app.UseAuthorization();
         AppContext.SetData("lab", app);
-        (string, string) given = ("null!", "(WebApplication)AppContext.GetData(\"lab\")!");
+        AppContext.SetData("restarted-lab", restarted);
+        (string, string) given = ("null!", "(WebApplication)AppContext.GetData(Console.IsFirstRun ? \"lab\" : \"restarted-lab\")!");
         await DocumentedCode.RunAsync("docs/guides/sandboxes.md", "MapSandboxProxy", given);
         await app.StartAsync();
         using var http = new HttpClient { Timeout = TestLimits.Hang };
@@ -41,6 +39,15 @@ public sealed class SandboxProxyDocumentTests
         Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
         Assert.NotNull(await cluster.Client.Sandboxes.FindAsync("alice"));
         await app.StopAsync();
+    }
+
+    private static WebApplication Build(TestCluster cluster)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        builder.Services.AddSingleton(cluster.Client).AddAuthorization();
+        return builder.Build();
     }
 
     private static Task<int> Serve(FakeProcess process)

@@ -41,7 +41,7 @@ public sealed class WorkDocumentTests : IDisposable
                 Annotations = new Swarm.Api.Annotations { Name = "smtp" },
                 Data = Google.Protobuf.ByteString.CopyFromUtf8("password"),
             };
-            await host.Services.GetRequiredService<Swarm.Client.SwarmClient>().Secrets.CreateAsync(secret);
+            if (Console.IsFirstRun) await host.Services.GetRequiredService<Swarm.Client.SwarmClient>().Secrets.CreateAsync(secret);
             """;
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/background-services.md",
@@ -123,8 +123,13 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task Broadcast_ItsExamplesRun()
     {
         const string Page = "docs/guides/scale-out-aspnet-core.md";
-        const string StartAndStop =
-            """app.Urls.Add("http://127.0.0.1:0"); await app.StartAsync(); Console.WriteLine("listens"); await app.StopAsync();""";
+        const string StartAndStop = """
+            app.Urls.Add("http://127.0.0.1:0");
+            await app.StartAsync();
+            Console.WriteLine("listens");
+            await app.StopAsync();
+            await app.DisposeAsync();
+            """;
 
         string hub = await DocumentedCode.RunAsync(
             Page,
@@ -182,7 +187,7 @@ public sealed class WorkDocumentTests : IDisposable
             using var host = builder.Build();
             await host.StartAsync();
             await (await host.Services.GetRequiredService<IClusterLocks>().AcquireAsync("ready")).DisposeAsync();
-            (await host.Services.GetRequiredService<SwarmClient>().Clients.CreateRestrictedAsync("importer"))
+            if (Console.IsFirstRun) (await host.Services.GetRequiredService<SwarmClient>().Clients.CreateRestrictedAsync("importer"))
                 .Save("{{_home}}/importer.swarm");
             var services =
             """;
@@ -215,6 +220,7 @@ public sealed class WorkDocumentTests : IDisposable
             Console.WriteLine(await http.GetStringAsync("/schedules"));
             await http.GetStringAsync("/swarm/");
             await app.StopAsync();
+            await app.DisposeAsync();
             """;
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/move-from-hangfire.md",
@@ -257,16 +263,17 @@ public sealed class WorkDocumentTests : IDisposable
     [Fact]
     public async Task KeyedWork_AfterARestart_ContinuesAtItsCheckpoint()
     {
-        Task<string> RunAsync(string until) =>
+        // The second line of output shows that the first page's checkpoint was saved.
+        Task<string> RunAsync() =>
             DocumentedCode.RunAsync(
                 "docs/guides/keyed-work.md",
                 "AddKeyedWork<TenantSync>",
                 ("swarm-state", $"{_home}/node"),
-                ("await host.WaitForShutdownAsync();", StopAfter(until))
+                ("await host.WaitForShutdownAsync();", StopAfter("\\nacme.com imports page"))
             );
 
-        Assert.StartsWith("acme.com imports page 1\n", await RunAsync("page 2"), StringComparison.Ordinal);
-        Assert.DoesNotContain("page 1\n", await RunAsync("page"), StringComparison.Ordinal);
+        Assert.StartsWith("acme.com imports page 1\n", await RunAsync(), StringComparison.Ordinal);
+        Assert.DoesNotContain("page 1\n", await RunAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -277,7 +284,7 @@ public sealed class WorkDocumentTests : IDisposable
             "AddSharedConfig",
             ("swarm-state", $"{_home}/node"),
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\"])"),
-            ("await host.WaitForShutdownAsync();", StopAfter("sale: True"))
+            ("await host.WaitForShutdownAsync();", $"if (Console.IsFirstRun) {{ {StopAfter("sale: True")} }} else await host.StopAsync();")
         );
 
         Assert.Contains("sale: True", printed, StringComparison.Ordinal);
@@ -304,6 +311,7 @@ public sealed class WorkDocumentTests : IDisposable
 
                 Console.WriteLine(await http.GetStringAsync("/health/live"));
                 await app.StopAsync();
+                await app.DisposeAsync();
                 """
             )
         );

@@ -84,7 +84,7 @@ public sealed class SandboxGuideTests
                 PythonImage,
                 PythonProgram
             );
-            Assert.Equal("built\nhello", Encoding.UTF8.GetString(output.ToArray()));
+            Assert.Equal("built\nbuilt\nhellohello", Encoding.UTF8.GetString(output.ToArray()));
             Assert.Null(await swarm.Sandboxes.FindAsync("alice"));
 
             await DocumentedCode.RunAsync(Document, "report-2027-01", client, ("report:1", SandboxLab.Image));
