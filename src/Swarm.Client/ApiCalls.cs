@@ -66,6 +66,22 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     internal Task<TaskChannel> OpenAsync(Api.Ext.TaskRequest request, CancellationToken cancellationToken) =>
         TaskChannel.OpenAsync(_invoker, request, Time, cancellationToken);
 
+    /// <summary>Connects to a TCP port of a running task.</summary>
+    internal async Task<TaskConnection> ConnectAsync(string id, int port, CancellationToken cancellationToken)
+    {
+        TaskChannel channel = await OpenAsync(new Api.Ext.TaskRequest { TaskId = id, Connect = (uint)port }, cancellationToken);
+        try
+        {
+            await channel.ReadAsync(cancellationToken);
+            return channel.AsConnection();
+        }
+        catch
+        {
+            await channel.DisposeAsync();
+            throw;
+        }
+    }
+
     /// <summary>Waits for the response to a call.</summary>
     /// <exception cref="SwarmException">The server rejected the call or was unreachable.</exception>
     /// <exception cref="OperationCanceledException">The call was canceled.</exception>

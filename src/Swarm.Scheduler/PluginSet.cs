@@ -154,7 +154,7 @@ internal sealed class PluginSet
     }
 
     /// <summary>Explains why no node is suitable for a task.</summary>
-    public PlacementFailure Explain(PlacementContext context, Rejections rejections)
+    public PlacementFailure Explain(PlacementContext context, Rejections rejections, bool areNodesConnecting = false)
     {
         var counts = new List<FailureCount>();
         NodeChangeKinds remedies = NodeChangeKinds.None;
@@ -185,7 +185,7 @@ internal sealed class PluginSet
         }
 
         bool dependsOnLoad = (remedies & NodeChangeKinds.Load) != NodeChangeKinds.None;
-        return new PlacementFailure(counts, dependsOnLoad ? remedies | NodeChangeKinds.Load : remedies);
+        return new PlacementFailure(counts, dependsOnLoad ? remedies | NodeChangeKinds.Load : remedies, areNodesConnecting);
     }
 
     private string Explain(IFilterPlugin filter, PlacementContext context, string reason, int nodes)

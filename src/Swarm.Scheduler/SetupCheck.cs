@@ -10,8 +10,8 @@ namespace Swarm.Scheduler.Internal;
 /// <summary>Tells work that can never run on a cluster's nodes from work that only has to wait. Has no side effects.</summary>
 /// <remarks>
 /// The check ignores everything that changes without anyone setting a node up differently: its load, and whether it is down or drained. If
-/// a node is starting or its engine is not responding, its abilities are unknown, so the work waits. So does work whose constraints match no
-/// ready node, because that is how applications wait for a node to join.
+/// a node is starting or its engine is not responding, its abilities are unknown, so the work waits. So does work whose constraints match
+/// no ready node, because that is how applications wait for a node to join.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class SetupCheck
@@ -57,7 +57,8 @@ public static class SetupCheck
             return null;
         }
 
-        return FindProblem(task, nodes, FindRejection) ?? (nodes.Count == 1 ? FindReplicaConflict(service, task) : null);
+        string? replicaConflict = nodes.Count == 1 ? FindReplicaConflict(service, task) : null;
+        return FindProblem(task, nodes, FindRejection) ?? replicaConflict;
 
         string? FindRejection(Node node) => rejected[node.Id].FirstOrDefault()?.Status.Err;
     }
@@ -70,7 +71,7 @@ public static class SetupCheck
             return null;
         }
 
-        ConstraintExpression[] selectors = Array.FindAll(constraints, static c => c.UnmetReason == ConstraintExpression.DefaultReason);
+        ConstraintExpression[] selectors = Array.FindAll(constraints, static c => !c.IsCapability);
         List<(string Node, string Reason)> unable = [];
         bool isAnyReady = false;
         foreach (Node node in nodes.Where(n => Array.TrueForAll(selectors, c => c.Allows(n))))
@@ -124,7 +125,7 @@ public static class SetupCheck
             return null;
         }
 
-        if (Array.Find(needs.Constraints!, c => c.UnmetReason != ConstraintExpression.DefaultReason && !c.Matches(node)) is { } capability)
+        if (Array.Find(needs.Constraints!, c => c.IsCapability && !c.Matches(node)) is { } capability)
         {
             return capability.UnmetReason;
         }

@@ -589,7 +589,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
         {
             try
             {
-                return await new TaskOperations(Calls).ConnectAsync(running[(first + i) % running.Length].Id, port, cancellationToken);
+                return await Calls.ConnectAsync(running[(first + i) % running.Length].Id, port, cancellationToken);
             }
             catch (SwarmException) when (i < attempts - 1)
             {

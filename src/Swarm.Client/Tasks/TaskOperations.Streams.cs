@@ -97,16 +97,6 @@ public partial class TaskOperations
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue);
-        TaskChannel channel = await Calls.OpenAsync(new TaskRequest { TaskId = id, Connect = (uint)port }, cancellationToken);
-        try
-        {
-            await channel.ReadAsync(cancellationToken);
-            return channel.AsConnection();
-        }
-        catch
-        {
-            await channel.DisposeAsync();
-            throw;
-        }
+        return await Calls.ConnectAsync(id, port, cancellationToken);
     }
 }

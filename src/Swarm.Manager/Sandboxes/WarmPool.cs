@@ -107,7 +107,8 @@ internal sealed class WarmPool(string specHash)
         if ((Get(Readiness.Pending).Min ?? Get(Readiness.Starting).Min) is { } waiting)
         {
             ClusterTask task = state.Get<ClusterTask>(waiting)!;
-            problem = SetupCheck.FindProblem(task, state.All<Node>()) ?? (task.NodeId.Length == 0 ? task.Status.Err : "");
+            string pendingReason = task.NodeId.Length == 0 ? task.Status.Err : "";
+            problem = SetupCheck.FindProblem(task, state.All<Node>()) ?? pendingReason;
         }
 
         if (problem.Length == 0 && ready < settings.Size)

@@ -17,7 +17,7 @@ public sealed class NodeAddressOptions
     public string Listen { get; set; } = DefaultListen;
 
     /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST or HOST:PORT.</summary>
-    /// <remarks>Without a port, it uses the one in <see cref="Listen"/> or <see cref="SwarmNodeOptions.Peers"/>, which must then have one.</remarks>
+    /// <remarks>Without a port, <see cref="Listen"/> must have one, or <see cref="SwarmNodeOptions.Peers"/> must be set.</remarks>
     /// <value>The default is null, which uses the listen address or, if that is a wildcard, the machine's first address.</value>
     public string? Advertise { get; set; }
 

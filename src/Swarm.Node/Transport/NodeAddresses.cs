@@ -63,9 +63,9 @@ internal static class NodeAddresses
         int? port = FindPort(listen);
         if (port is null or 0)
         {
-            string? peer = peers.FirstOrDefault(p => p?.StartsWith(host + ":", StringComparison.OrdinalIgnoreCase) == true)
-                ?? (peers.Contains(host, StringComparer.OrdinalIgnoreCase) ? host : peers.FirstOrDefault());
-            port = peer is null ? null : FindPort(peer) ?? DefaultPeerPort;
+            string? own = peers.FirstOrDefault(p => $"{p}:".StartsWith(host + ":", StringComparison.OrdinalIgnoreCase));
+            string? peer = own ?? peers.FirstOrDefault();
+            port = peer is null ? null : FindPort(peer).GetValueOrDefault(DefaultPeerPort);
         }
 
         return port is null ? advertise : string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");

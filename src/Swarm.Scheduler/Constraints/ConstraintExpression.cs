@@ -40,6 +40,9 @@ public sealed class ConstraintExpression
     /// <summary>The pending reason for a node that does not meet the constraint.</summary>
     internal string UnmetReason => field ??= NodeCapabilities.DescribeUnmet(ToString()) ?? DefaultReason;
 
+    /// <summary>Gets whether the constraint asks for a capability or a reserved node, rather than selecting nodes.</summary>
+    internal bool IsCapability => NodeCapabilities.DescribeUnmet(ToString()) is not null;
+
     /// <summary>Parses a constraint.</summary>
     /// <param name="text">The string to parse. Whitespace around the key, operator and value is ignored.</param>
     /// <exception cref="SwarmException">InvalidArgument: the string is not a valid constraint.</exception>

@@ -133,10 +133,10 @@ internal sealed class GroupContext
     /// <summary>Explains why no node is suitable. Call it once, when there are no candidates left.</summary>
     public PlacementFailure Explain()
     {
+        bool areConnecting = Nodes.Ready.Count == 0 && Nodes.Unready.Nodes.All(static n => n.IsConnecting);
         if (Nodes.Unready.Count > 0)
         {
-            bool isStarting = Nodes.Ready.Count == 0 && Nodes.Unready.Nodes.All(static n => n.IsConnecting);
-            _rejections.Add(0, isStarting ? ReadyFilter.Connecting : ReadyFilter.Reason, Nodes.Unready.Count);
+            _rejections.Add(0, areConnecting ? ReadyFilter.Connecting : ReadyFilter.Reason, Nodes.Unready.Count);
         }
 
         if (_constrained is { } selected)
@@ -147,7 +147,7 @@ internal sealed class GroupContext
             }
         }
 
-        return _plugins.Explain(_context, _rejections);
+        return _plugins.Explain(_context, _rejections, areConnecting);
     }
 
     private int FailuresOf(NodeInfo node)

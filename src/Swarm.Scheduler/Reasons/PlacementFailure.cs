@@ -8,7 +8,7 @@ namespace Swarm.Scheduler;
 /// </summary>
 public sealed class PlacementFailure
 {
-    internal PlacementFailure(IReadOnlyList<FailureCount> counts, NodeChangeKinds remedies)
+    internal PlacementFailure(IReadOnlyList<FailureCount> counts, NodeChangeKinds remedies, bool areNodesConnecting = false)
     {
         Counts = counts;
         Remedies = counts.Count == 0 ? NodeChangeKinds.All : remedies;
@@ -17,7 +17,8 @@ public sealed class PlacementFailure
         {
             [] => "no suitable node",
             [{ Reason: PlacementReason.DataNotAvailable }, ..] => reasons,
-            [{ Reason: PlacementReason.NodeNotDescribed } or { NodeMessage: ReadyFilter.Connecting }] => reasons,
+            [{ Reason: PlacementReason.NodeNotDescribed }] => reasons,
+            _ when areNodesConnecting => reasons,
             _ => $"no suitable node ({reasons})",
         };
         Code =
