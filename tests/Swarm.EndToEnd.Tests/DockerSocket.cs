@@ -65,9 +65,14 @@ public static class DockerSocket
         await app.StartAsync();
         using HttpClient http = Connect(path);
         string before = await ReadStateAsync(http);
-        await InitAsync(http);
+        if (before == "inactive")
+        {
+            await InitAsync(http);
+        }
+
         string states = $"{before} {await ReadStateAsync(http)} {await http.GetStringAsync("/hello")}";
         await app.StopAsync();
+        await app.DisposeAsync();
         return states;
     }
 }

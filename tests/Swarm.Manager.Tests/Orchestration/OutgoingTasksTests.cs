@@ -65,6 +65,9 @@ public sealed class OutgoingTasksTests : IAsyncDisposable
             s.Task.Placement = new Placement { MaxReplicas = reserves ? 0u : 1u };
             s.Task.Resources = new ResourceRequirements { Reservations = new Resources { MemoryBytes = reserves ? 5L << 30 : 0 } };
         });
+
+        // Without a node to wait for, the update would stop the old task.
+        _world.AddNode("spare", static n => n.Status.State = NodeStatus.Types.State.Unknown);
         _world.UpdateService(Web, static s => s.WithImage("web:2"));
         _world.Advance(5);
 

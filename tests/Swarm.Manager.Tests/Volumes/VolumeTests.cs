@@ -53,10 +53,13 @@ public sealed class VolumeTests : IAsyncDisposable
         Assert.Equal(_world.Changes[placed].New!.Meta!.Version, _world.Changes[requested].New!.Meta!.Version);
     }
 
-    [Fact]
-    public void Update_NewTaskGetsTheVolumeOfTheOldTask()
+    [Theory]
+    [InlineData(UpdateConfig.Types.UpdateOrder.StopFirst)]
+    [InlineData(UpdateConfig.Types.UpdateOrder.StartFirst)]
+    public void Update_NewTaskGetsTheVolumeOfTheOldTask(UpdateConfig.Types.UpdateOrder order)
     {
         string service = CreateService();
+        _world.Edit(service, s => s.Update = new UpdateConfig { Order = order });
         _world.RunAgents();
 
         _world.UpdateService(service, static s => s.WithImage("web:2"));
