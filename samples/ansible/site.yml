@@ -220,8 +220,11 @@
           {% for label in labels %} --label {{ label | quote }}{% else %} --label ''{% endfor %}
       delegate_to: "{{ swarm_manager }}"
       vars:
-        labels: "{{ swarm_labels.items() | map('join', '=') | sort }}"
-        current: "{{ (swarm_state.spec.annotations.labels | default({})).items() | map('join', '=') | sort }}"
+        stored: "{{ swarm_state.spec.annotations.labels | default({}) }}"
+        # The managers add this label to a node that was started with --reserved-for.
+        reservation: "{{ stored | dict2items | selectattr('key', 'eq', 'swarm.ext.v1.reserved') | list | items2dict }}"
+        labels: "{{ (reservation | combine(swarm_labels)).items() | map('join', '=') | sort }}"
+        current: "{{ stored.items() | map('join', '=') | sort }}"
       when: labels != current
 
 - name: Remove nodes one at a time

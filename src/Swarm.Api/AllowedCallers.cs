@@ -11,7 +11,7 @@ public enum AllowedCallers
     /// <summary>Callers with a manager certificate for this cluster.</summary>
     Manager = 1,
 
-    /// <summary>Callers with a worker certificate for this cluster.</summary>
+    /// <summary>Callers with a worker certificate for this cluster, unless their node is reserved.</summary>
     Worker = 2,
 
     /// <summary>
@@ -33,4 +33,10 @@ public enum AllowedCallers
 
     /// <summary>Clients that may call only the methods that a feature explicitly grants them.</summary>
     RestrictedClient = 64,
+
+    /// <summary>
+    /// Extends <see cref="Worker"/> to reserved workers, which run untrusted code and are otherwise denied. Add it only if the method is
+    /// safe to offer to an attacker.
+    /// </summary>
+    ReservedWorker = 128,
 }

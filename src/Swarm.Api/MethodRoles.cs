@@ -9,6 +9,9 @@ namespace Swarm.Api;
 public static class MethodRoles
 {
     private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;
+
+    // Only for methods that a node needs to run its own tasks, and that reveal and change nothing else.
+    private const AllowedCallers AllNodes = Nodes | AllowedCallers.ReservedWorker;
     private const AllowedCallers Joining = AllowedCallers.Anyone | Nodes;
     private const AllowedCallers Writers = AllowedCallers.Client | AllowedCallers.Manager;
     private const AllowedCallers Readers = AllowedCallers.ReadOnlyClient | Writers;
@@ -85,7 +88,7 @@ public static class MethodRoles
         );
         Add(
             table,
-            Nodes,
+            AllNodes,
             "/docker.swarmkit.v1.Dispatcher/",
             "Session",
             "Heartbeat",
@@ -96,10 +99,11 @@ public static class MethodRoles
         );
         Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Health/", "Check");
         Add(table, Readers, "/docker.swarmkit.v1.Logs/", "SubscribeLogs");
-        Add(table, Nodes, "/docker.swarmkit.v1.LogBroker/", "ListenSubscriptions", "PublishLogs");
+        Add(table, AllNodes, "/docker.swarmkit.v1.LogBroker/", "ListenSubscriptions", "PublishLogs");
         Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Raft/", "ProcessRaftMessage", "StreamRaftMessage", "ResolveAddress");
         Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.RaftMembership/", "Join", "Leave");
-        Add(table, Nodes, "/docker.swarmkit.v1.ResourceAllocator/", "AttachNetwork", "DetachNetwork");
+        Add(table, Nodes, "/docker.swarmkit.v1.ResourceAllocator/", "AttachNetwork");
+        Add(table, AllNodes, "/docker.swarmkit.v1.ResourceAllocator/", "DetachNetwork");
         Add(table, Readers, "/docker.swarmkit.v1.Watch/", "Watch");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/", "Save", "Restore");
         Add(table, Writers, "/swarm.ext.v1.BroadcastRelay/", "Exchange");
@@ -107,31 +111,31 @@ public static class MethodRoles
         Add(table, Writers, "/swarm.ext.v1.DataLocations/", "Forget");
         Add(table, Writers, "/swarm.ext.v1.CustomResources/", "Put", "Remove");
         Add(table, Writers, "/swarm.ext.v1.Drains/", "Start");
-        Add(table, Nodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
+        Add(table, AllNodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
         Add(table, Joining, "/swarm.ext.v1.Formation/", "GetRoot", "GetState");
         Add(table, Nodes, "/swarm.ext.v1.Gateways/", "Follow");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Gateways/", "Renew");
         Add(table, Readers, "/swarm.ext.v1.Images/", "List");
         Add(table, Writers, "/swarm.ext.v1.Images/", "Load", "Remove", "Pull");
-        Add(table, Nodes, "/swarm.ext.v1.ClusterAddresses/", "List");
-        Add(table, Nodes, "/swarm.ext.v1.ManagerLocator/", "Exchange");
+        Add(table, AllNodes, "/swarm.ext.v1.ClusterAddresses/", "List");
+        Add(table, AllNodes, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.StateHashes/", "Get");
-        Add(table, Nodes, "/swarm.ext.v1.Networks/", "Follow");
-        Add(table, Nodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeImages", "ReportUsage");
-        Add(table, Nodes, "/swarm.ext.v1.NodeStream/", "Follow");
+        Add(table, AllNodes, "/swarm.ext.v1.Networks/", "Follow");
+        Add(table, AllNodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeImages", "ReportUsage");
+        Add(table, AllNodes, "/swarm.ext.v1.NodeStream/", "Follow");
         Add(table, Everyone, "/swarm.ext.v1.Peer/", "Capabilities");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages", "Probe");
         Add(table, Readers, "/swarm.ext.v1.Rebalancing/", "GetPlan", "GetStatus");
         Add(table, Writers, "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Recovery/", "ForceNewCluster");
         Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack", "Promote");
-        Add(table, Nodes, "/swarm.ext.v1.Scaling/", "Report");
+        Add(table, AllNodes, "/swarm.ext.v1.Scaling/", "Report");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");
         Add(table, Nodes, "/swarm.ext.v1.SharedKeys/", "Add");
         Add(table, Writers, "/swarm.ext.v1.TaskStreams/", "Open");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.TaskStreams/", "Relay");
-        Add(table, Nodes, "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
+        Add(table, AllNodes, "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
         Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");
         return table;
     }

@@ -241,6 +241,10 @@ public sealed class SwarmManager : IAsyncDisposable
     public bool IsBlacklisted(string id) =>
         Writer.Committed.All<Cluster>().FirstOrDefault()?.BlacklistedCertificates.ContainsKey(id) ?? false;
 
+    /// <summary>Checks whether an ID belongs to a reserved worker. Assign it to <see cref="CallerRules.IsReservedWorker"/>.</summary>
+    /// <param name="id">The node or client ID in the caller's certificate.</param>
+    public bool IsReservedWorker(string id) => Writer.Committed.Get<Node>(id)?.IsReservedWorker() == true;
+
     /// <summary>
     /// Checks whether a certificate is the most recent one issued to a node or client. Servers hosting this manager accept it even if it
     /// chains to a previous root CA. A node's certificate is accepted even after it expires, so that the node can renew it after a long
@@ -261,12 +265,12 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <summary>
     /// Gets the role that servers use to authorize a worker's calls to the client API, as configured by the
     /// <see cref="WorkerClients.Label"/> cluster setting. By default, this manager's peers have full client access, and workers allowed to
-    /// run a gateway have read-only access.
+    /// run a gateway have read-only access. Reserved workers never have access.
     /// </summary>
     /// <param name="nodeId">The worker's node ID.</param>
     /// <returns>The role, or <see cref="CallerRole.None"/> if the worker may not call the client API.</returns>
     /// <exception cref="SwarmException">
-    /// <see cref="SwarmErrorCode.Unavailable"/>: the manager is starting and hasn't loaded the setting yet.
+    /// <see cref="SwarmErrorCode.Unavailable"/>: the manager is starting, or has not replicated the node yet.
     /// </exception>
     public CallerRole GetWorkerClientRole(string nodeId)
     {
@@ -278,8 +282,18 @@ public sealed class SwarmManager : IAsyncDisposable
             throw new SwarmException(SwarmErrorCode.Unavailable, "this manager is starting. Try again in a moment, or use another manager");
         }
 
-        // Any peer can be promoted to manager at any time, so client access is not a privilege escalation.
         Node? node = Writer.Committed.Get<Node>(nodeId);
+        if (node is null && !Writer.IsLeading)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"this manager does not know node {nodeId} yet. Try again in a moment");
+        }
+
+        if (node?.IsReservedWorker() == true)
+        {
+            return CallerRole.None;
+        }
+
+        // Any peer can be promoted to manager at any time, so client access is not a privilege escalation.
         return cluster.GetWorkerClients() switch
         {
             WorkerClients.Full => CallerRole.Client,

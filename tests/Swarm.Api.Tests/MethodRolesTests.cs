@@ -4,6 +4,7 @@ namespace Swarm.Api.Tests;
 public sealed class MethodRolesTests
 {
     private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;
+    private const AllowedCallers AllNodes = Nodes | AllowedCallers.ReservedWorker;
     private const AllowedCallers Joining = Nodes | AllowedCallers.Anyone;
     private const AllowedCallers Writers = AllowedCallers.Manager | AllowedCallers.Client;
     private const AllowedCallers Readers = Writers | AllowedCallers.ReadOnlyClient;
@@ -41,13 +42,13 @@ public sealed class MethodRolesTests
         {
             ("CA", "GetRootCACertificate") or ("Peer", "Capabilities") => Everyone,
             ("NodeCA" or "Formation", _) => Joining,
-            ("Gateways", "Follow") or ("ClusterAddresses", "List") => Nodes,
-            ("TaskStreams", "Listen" or "Serve") => Nodes,
+            ("Gateways", "Follow") or ("ResourceAllocator", "AttachNetwork") => Nodes,
+            ("TaskStreams", "Listen" or "Serve") or ("ClusterAddresses", "List") => AllNodes,
             ("TaskStreams", "Relay") => AllowedCallers.Manager,
             ("BroadcastRelay", _) => Writers,
-            ("SharedData" or "SharedKeys", _) or ("ManagerLocator", "Exchange") => Nodes,
-            ("Departure", _) or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
-            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "NodeStream" or "Scaling", _) => Nodes,
+            ("SharedData" or "SharedKeys", _) => Nodes,
+            ("Departure", _) or ("Networks", "Follow") or ("ManagerLocator", "Exchange") => AllNodes,
+            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "NodeStream" or "Scaling", _) => AllNodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,

@@ -65,6 +65,7 @@ public sealed partial class WireCompatTests
         {
             AllowedCallers.Manager => "manager",
             AllowedCallers.Manager | AllowedCallers.Worker => "worker, manager",
+            AllowedCallers.Manager | AllowedCallers.Worker | AllowedCallers.ReservedWorker => "worker, reserved worker, manager",
             AllowedCallers.Manager | AllowedCallers.Client => "writing client, manager",
             AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ExceptWorkers =>
                 "writing client with its own certificate, manager",

@@ -2,6 +2,7 @@
 using System.Reflection;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Jobs;
 using Swarm.Rpc;
 
@@ -57,6 +58,24 @@ public sealed class CommandTests
         Assert.Contains("history entries: 7\n", inspected, StringComparison.Ordinal);
         Assert.Contains("Worker: SWMTKN-1-", inspected, StringComparison.Ordinal);
         Assert.Contains("Manager: old-manager", inspected, StringComparison.Ordinal);
+
+        var worker = Rpc.JoinToken.Parse(manager.Writer.Committed.All<Cluster>().Single().RootCa.JoinTokens.Worker);
+        CtlResult reserved = await manager.CtlAsync("cluster", "inspect", "--reserved-for", "ci");
+        Assert.Equal($"{worker.ForReservedNodes("ci").Text}\n", reserved.Succeeded().Output);
+    }
+
+    [Fact]
+    public async Task Node_LabelsAreReplaced_StaysReservedUntilThatLabelIsRemoved()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
+        (await manager.CtlAsync("node", "update", "node-2", "--label-add", "swarm.ext.v1.reserved=ci")).Succeeded();
+
+        (await manager.CtlAsync("node", "update", "node-2", "--label", "foo=bar")).Succeeded();
+        Assert.True(manager.Writer.Committed.Get<Node>("n2")!.IsReservedWorker());
+
+        (await manager.CtlAsync("node", "update", "node-2", "--label-rm", "swarm.ext.v1.reserved")).Succeeded();
+        Assert.False(manager.Writer.Committed.Get<Node>("n2")!.IsReservedWorker());
     }
 
     [Fact]

@@ -40,10 +40,15 @@ internal static class ClusterCommands
     {
         Argument<string> name = Name();
         FormatFlag format = FormatFlag.ForInspect();
-        return cli.CreateCommand("inspect", "Show a cluster's settings and join tokens", [name, .. format.Symbols], async run =>
+        Option<string?> reserved = Flag.Text("--reserved-for", "Print only the join token for nodes reserved under this name", "name");
+        return cli.CreateCommand("inspect", "Show a cluster's settings and join tokens", [name, reserved, .. format.Symbols], async run =>
         {
             Cluster cluster = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
-            if (!format.TryPrint(run, cluster))
+            if (run.Get(reserved) is { } reservation)
+            {
+                run.Output.WriteLine(JoinToken.Parse(cluster.RootCa?.JoinTokens?.Worker).ForReservedNodes(reservation).Text);
+            }
+            else if (!format.TryPrint(run, cluster))
             {
                 Fields(cluster).WriteTo(run.Output);
             }

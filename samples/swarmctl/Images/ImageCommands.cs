@@ -17,7 +17,8 @@ internal static class ImageCommands
     public static Command Build(Cli cli) =>
         Cli.CreateGroup("image", "Manage images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Pull(cli), Remove(cli));
 
-    private static Option<string[]> Nodes() => Flag.List("--node", "Limit to these nodes (default: all nodes that run containers)", "node");
+    private static Option<string[]> Nodes() =>
+        Flag.List("--node", "Limit to these nodes (default: all that run containers; reserved nodes get no archives or credentials)", "node");
 
     private static Command Load(Cli cli)
     {

@@ -13,6 +13,8 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl node</c> commands.</summary>
 internal static class NodeCommands
 {
+    private const string ReservationLabel = "swarm.ext.v1.reserved";
+
     private static readonly Dictionary<string, Func<Node, string, bool>> _filters = new(StringComparer.Ordinal)
     {
         ["id"] = static (n, value) => n.Id.StartsWith(value, StringComparison.Ordinal),
@@ -203,7 +205,15 @@ internal static class NodeCommands
                 node.Id,
                 spec =>
                 {
-                    label.Apply(run.Result, (spec.Annotations ??= new Annotations()).Labels);
+                    spec.Annotations ??= new Annotations();
+                    string? reservation = spec.Annotations.Labels.GetValueOrDefault(ReservationLabel);
+                    label.Apply(run.Result, spec.Annotations.Labels);
+                    if (reservation is not null && run.Result.GetResult(label.Replace) is { Implicit: false })
+                    {
+                        // Replacing the labels must not release a node that has run hostile code. That takes --label-rm.
+                        spec.Annotations.Labels.TryAdd(ReservationLabel, reservation);
+                    }
+
                     spec.Availability = run.Result.GetWord<Availability>(availability) ?? spec.Availability;
                     spec.DesiredRole = run.Result.GetWord<NodeRole>(role) ?? spec.DesiredRole;
                 },

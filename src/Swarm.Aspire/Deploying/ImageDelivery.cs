@@ -100,8 +100,15 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
         string name = $"{repository}:{(await ImageArchive.ComputeDigestAsync(archive, cancellationToken))[..TagLength]}";
         List<NodeImagesResult> missing = [];
         int nodes = 0;
+        IReadOnlyList<Api.Objects.Node> all = await client.Nodes.ListAsync(cancellationToken: cancellationToken);
+        HashSet<string> reserved = [.. all.Where(static node => node.IsReservedWorker()).Select(static node => node.Id)];
         await foreach (NodeImagesResult node in client.Images.ListAsync(name, cancellationToken: cancellationToken))
         {
+            if (reserved.Contains(node.NodeId))
+            {
+                continue;
+            }
+
             nodes++;
             if (node.Images.Count == 0)
             {

@@ -174,7 +174,7 @@ internal sealed class NodeExplainer
     {
         if (ReservedNodes.Excludes(node, task.Spec))
         {
-            return $"is reserved for '{UntrustedText.Truncate(ReservedNodes.Of(node), 63)}'";
+            return $"is {ReservedNodes.Describe(node)}";
         }
 
         string[] missed = GetUnmetConstraints(task, node);

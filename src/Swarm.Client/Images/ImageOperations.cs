@@ -32,7 +32,7 @@ public class ImageOperations
     /// <param name="archive">
     /// A <c>docker save</c> archive, optionally compressed. A seekable stream is resent if an election interrupts the transfer.
     /// </param>
-    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
+    /// <param name="nodeIds">The node IDs, or null for all unreserved nodes that run containers.</param>
     /// <param name="sentBytes">Optionally receives the number of bytes that the nodes have accepted so far.</param>
     /// <param name="cancellationToken">Cancels the call. Nodes discard partially received archives.</param>
     /// <returns>One result per node, listing the loaded images. Empty if no node runs containers.</returns>
@@ -81,7 +81,7 @@ public class ImageOperations
     /// of the image.
     /// </summary>
     /// <param name="path">The path of a <c>docker save</c> archive. A compressed archive is sent in full.</param>
-    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
+    /// <param name="nodeIds">The node IDs, or null for all unreserved nodes that run containers.</param>
     /// <param name="sentBytes">Optionally receives the number of bytes sent so far.</param>
     /// <param name="cancellationToken">Cancels the call. Nodes discard partially received archives.</param>
     /// <returns>One result per node. See <see cref="LoadAsync"/>.</returns>
@@ -211,7 +211,7 @@ public class ImageOperations
     /// <summary>Pulls an image on nodes, so that tasks don't have to wait for it.</summary>
     /// <param name="image">The image name, such as <c>python:3.13</c>.</param>
     /// <param name="credentials">Optional registry credentials, which are not stored.</param>
-    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers.</param>
+    /// <param name="nodeIds">The node IDs, or null for all nodes that run containers. With credentials, null excludes reserved nodes.</param>
     /// <param name="cancellationToken">Cancels the wait. The nodes keep pulling.</param>
     /// <returns>One result per node. Check <see cref="NodeImagesResult.Error"/>, because a failed pull does not throw.</returns>
     /// <exception cref="SwarmException">The image name is invalid, or the call was rejected or interrupted.</exception>

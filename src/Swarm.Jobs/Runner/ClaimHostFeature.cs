@@ -15,8 +15,9 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
 
     private volatile IReadOnlyList<string>? _stoppedProcesses;
 
-    // A superseded cluster grants no leases, and the node already reports that.
-    public override IEnumerable<string> Problems => runner.Problem is { Length: > 0 } problem && !host.IsClusterSuperseded ? [problem] : [];
+    // A superseded cluster grants no leases, and the node already reports that. A reserved worker is not meant to have one.
+    public override IEnumerable<string> Problems =>
+        runner.Problem is { Length: > 0 } problem && !host.IsClusterSuperseded && !host.IsReservedWorker ? [problem] : [];
 
     public override IEnumerable<string> Notices => runner.Quarantines;
 
@@ -55,7 +56,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
         return Task.CompletedTask;
     }
 
-    public override string? FindStartProblem() => runner.HasLease ? null : "this host has no lease yet";
+    public override string? FindStartProblem() => runner.HasLease || host.IsReservedWorker ? null : "this host has no lease yet";
 
     public override void BeginStop()
     {

@@ -66,7 +66,10 @@ internal sealed partial class ClaimRunner
         throw CreateNoLeaseError();
     }
 
-    private SwarmException CreateNoLeaseError() => new(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
+    private SwarmException CreateNoLeaseError() =>
+        Host?.IsReservedWorker == true
+            ? new(SwarmErrorCode.PermissionDenied, "this node is reserved, so it cannot use jobs, keys or locks. Use an unreserved node")
+            : new(SwarmErrorCode.Unavailable, _problem) { Reason = _problemReason };
 
     // _problem alone is only the error of whichever attempt failed last.
     private string DescribeProblem() =>
@@ -223,6 +226,11 @@ internal sealed partial class ClaimRunner
     {
         try
         {
+            if (Host?.IsReservedWorker == true)
+            {
+                throw CreateNoLeaseError();
+            }
+
             ClaimRoute[] routes = _phase == Phase.Ended ? throw ClaimOutbox.Stopped() : _connection.BeginRenewal();
 
             // Behind an MTU black hole, each new connection works until its first large message. A broken stream shows that a forwarding

@@ -97,6 +97,13 @@ internal static class ControlRules
             + "Restart the unreachable managers first"
     );
 
+    public static readonly SpecRule NodeReservedManager = new(
+        "node-reserved-manager",
+        FailedPrecondition,
+        "node {0} cannot be both reserved and a manager, because untrusted code must not run beside the cluster's keys. "
+            + "To reserve a manager, demote it first. To promote a reserved node, reinstall it and join it as a new node"
+    );
+
     public static readonly SpecRule NodeRemoveManager = new(
         "node-remove-manager",
         FailedPrecondition,

@@ -41,11 +41,12 @@ internal static class CertificateWrites
     public static bool IsFinal(Node node) => node.Certificate?.Status?.State is Issuance.Issued or Issuance.Failed or Issuance.Rotate;
 
     /// <summary>Creates the store object for a node joining with a token.</summary>
+    /// <param name="reservation">The name that the node is reserved for, or an empty string.</param>
     /// <exception cref="SwarmException">The token is not valid for this cluster.</exception>
-    public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request)
+    public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request, string reservation = "")
     {
         Cluster? cluster = transaction.All<Cluster>().FirstOrDefault();
-        NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token);
+        NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token, reservation);
 
         // Derive the ID from the CSR, so that a retry after a lost response doesn't create a duplicate node.
         string id = SwarmId.Format(SHA256.HashData(request.Csr.Span).AsSpan(0, SwarmId.RandomBytes));
@@ -77,6 +78,11 @@ internal static class CertificateWrites
             // Docker Engines take the port from their node object.
             VXLANUDPPort = cluster?.VXLANUDPPort ?? 0,
         };
+        if (reservation.Length > 0)
+        {
+            node.Spec.Annotations.Labels[ReservedNodes.Label] = reservation;
+        }
+
         transaction.Create(node);
         return node;
     }

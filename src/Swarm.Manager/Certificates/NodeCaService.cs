@@ -6,6 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -64,9 +65,10 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     {
         CheckRequest(request);
         ICallerIdentity caller = context.GetCaller();
+        string reservation = context.RequestHeaders.GetValue(ReservedNodes.JoinHeader) ?? "";
         Func<IStoreTransaction, Node> ask =
             caller.Role == CallerRole.None
-                ? transaction => CertificateWrites.Join(transaction, request)
+                ? transaction => CertificateWrites.Join(transaction, request, reservation)
                 : transaction => CertificateWrites.Renew(transaction, caller.NodeId, request.Csr, caller.CertificateDigest);
         return _writer.SubmitAsync<IssueNodeCertificateResponse>(
             "ca.issue",

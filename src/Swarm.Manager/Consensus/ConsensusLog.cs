@@ -77,7 +77,7 @@ internal static partial class ConsensusLog
         Level = LogLevel.Information,
         Message = "There are only enough nodes for {Count} of {Wanted} managers. "
             + "To get more, start more nodes with SwarmNodeOptions.Cluster.Managers and an Addresses.Listen address that the managers "
-            + "can reach"
+            + "can reach. Reserved nodes are never promoted"
     )]
     public static partial void TooFewManagers(ILogger logger, int count, int wanted);
 

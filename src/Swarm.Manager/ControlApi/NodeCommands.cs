@@ -48,6 +48,7 @@ internal static class NodeCommands
     public static Node ApplySpec(IStoreTransaction tx, Node stored, NodeSpec requested)
     {
         DrainDeadline.Validate(requested);
+        CheckReservation(stored, requested);
         Node plain = stored.WithSpec(DrainDeadline.With(requested, null, null));
         if (requested.Availability != NodeSpec.Types.Availability.Drain)
         {
@@ -62,6 +63,14 @@ internal static class NodeCommands
 
         Node draining = stored.WithSpec(DrainDeadline.With(requested, deadline ?? DrainDeadline.Default, tx.Now.ToDateTimeOffset()));
         return deadline != TimeSpan.Zero && (draining.HasMovingTasks(tx) || draining.WaitsForOtherDrains(tx)) ? draining : plain;
+    }
+
+    // A manager that reported a reservation itself is already in this state, and must stay editable.
+    private static void CheckReservation(Node stored, NodeSpec requested)
+    {
+        static bool IsBoth(Node node) => node.Spec?.DesiredRole == NodeRole.Manager && ReservedNodes.Of(node).Length > 0;
+
+        ControlRules.NodeReservedManager.Require(!IsBoth(stored.WithSpec(requested)) || IsBoth(stored), stored.Id);
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>

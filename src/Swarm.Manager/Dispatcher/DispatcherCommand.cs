@@ -107,14 +107,15 @@ internal abstract record DispatcherCommand(string Name)
                 return null;
             }
 
-            Node changed = node.ShallowCopy();
+            // Pin the old reservation as well as the new one, because a SwarmKit leader may have stored it.
+            Node changed = ReservedNodes.Pin(node).ShallowCopy();
             changed.Status = status;
             if (describes)
             {
                 changed.Description = description;
             }
 
-            return changed;
+            return ReservedNodes.Pin(changed);
         }
 
         // Fill gaps from the previous description, since an agent may report before its container engine responds.

@@ -54,10 +54,11 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     public void Open(long number, Node node, IStoreReader view, DateTimeOffset now)
     {
         Disconnect(node.Id, LeaderErrors.MustDisconnect());
-        var opened = new SubscribedNode(node.Id, number);
+        var opened = new SubscribedNode(node.Id, number) { IsReserved = node.IsReservedWorker() };
         Add(opened, GetNetworks(node));
         _byStream.Add(number, opened);
-        foreach (string network in opened.Networks.Union(view.All<Network>().Where(NetworkItems.IsOffered).Select(static n => n.Id)))
+        IEnumerable<Network> offered = opened.IsReserved ? [] : view.All<Network>().Where(NetworkItems.IsOffered);
+        foreach (string network in opened.Networks.Union(offered.Select(static n => n.Id)))
         {
             opened.Mark(new NetworkItemKey(ItemKind.Network, network));
         }
@@ -142,7 +143,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     {
         string id = (after ?? before!).Id;
         bool isForAll = (before is not null && NetworkItems.IsOffered(before)) || (after is not null && NetworkItems.IsOffered(after));
-        foreach (SubscribedNode node in isForAll ? _nodes.Values : GetNodesIn(id))
+        foreach (SubscribedNode node in isForAll ? _nodes.Values.Where(n => !n.IsReserved || n.Networks.Contains(id)) : GetNodesIn(id))
         {
             Mark(node, new NetworkItemKey(ItemKind.Network, id));
         }

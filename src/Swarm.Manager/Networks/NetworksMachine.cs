@@ -178,6 +178,11 @@ internal sealed class NetworksMachine : ILeaderMachine
         {
             _streams.Close(nodeId, LeaderErrors.MustDisconnect());
         }
+        else if (before is not null && before.IsReservedWorker() != after.IsReservedWorker())
+        {
+            // The node reconnects for a new snapshot, with or without the attachable networks.
+            _streams.Close(nodeId, LeaderErrors.MustDisconnect());
+        }
         else if (before is not null)
         {
             _streams.OnAttachmentsChanged(before, after);

@@ -29,6 +29,9 @@ internal sealed class SubscribedNode(string id, long stream)
     /// <summary>The stream ID, or 0 if the node is not connected.</summary>
     public long Stream => stream;
 
+    /// <summary>Whether the node is a reserved worker, which is not told about attachable networks that it doesn't use.</summary>
+    public bool IsReserved { get; init; }
+
     /// <summary>The IDs of the networks on which the node has an address.</summary>
     public SortedSet<string> Networks { get; } = new(StringComparer.Ordinal);
 
@@ -153,7 +156,7 @@ internal sealed class SubscribedNode(string id, long stream)
         NetworkAttachment? attachment = view.Get<Node>(id)
             ?.Attachments.FirstOrDefault(a => NetworkItems.HasAddresses(a) && a.Network.Id == key.Id);
         Network? network = view.Get<Network>(key.Id) ?? attachment?.Network;
-        if (network is null || (attachment is null && !NetworkItems.IsOffered(network)))
+        if (network is null || (attachment is null && (IsReserved || !NetworkItems.IsOffered(network))))
         {
             return NetworkItem.EncodeRemoval(key);
         }

@@ -65,11 +65,7 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         _view = _view is null ? null : view;
         foreach (StoreChange change in changes)
         {
-            if (
-                change is { Old: Node before, New: Node after }
-                && before.Role != after.Role
-                && _nodes.TryGetValue(after.Id, out RequestedNode? node)
-            )
+            if (FindNodeWithOtherScaledServices(change) is { } id && _nodes.TryGetValue(id, out RequestedNode? node))
             {
                 Flush(node);
             }
@@ -218,10 +214,48 @@ internal sealed partial class NodeRequestsMachine(NodeRequestOptions options, II
         Outputs.Add(new ImageCallFailure(call.Id, isReady ? CreateImagesError(isUnsupported) : NotConnected()));
     }
 
+    private string? FindNodeWithOtherScaledServices(StoreChange change)
+    {
+        if (change is { Old: Node before, New: Node after })
+        {
+            return before.Role != after.Role || before.IsReservedWorker() != after.IsReservedWorker() ? after.Id : null;
+        }
+
+        if (_scaled is { Services.Count: > 0 } && change.New is ClusterTask task && task.NodeId != (change.Old as ClusterTask)?.NodeId)
+        {
+            return _view?.Get<Node>(task.NodeId)?.IsReservedWorker() == true ? task.NodeId : null;
+        }
+
+        return null;
+    }
+
+    private ScaledServices? SelectScaledServices(string nodeId)
+    {
+        Node? node = _view?.Get<Node>(nodeId);
+        if (node?.IsReservedWorker() != true)
+        {
+            return node?.Role == NodeRole.Manager ? _scaled : _scaledForWorkers;
+        }
+
+        // The leader waits for every node's traffic report, so a reserved worker still needs the other services' IDs.
+        ScaledServices? list = _scaledForWorkers?.Clone();
+        foreach (ScaledService service in list?.Services ?? [])
+        {
+            if (!_view!.TasksByServiceAndNode(service.ServiceId, nodeId).Any(static task => ReservedNodes.IsRequestedBy(task.Spec)))
+            {
+                service.Name = "";
+                service.MetricsEndpoint = "";
+                service.Metrics.Clear();
+            }
+        }
+
+        return list;
+    }
+
     // A node receives one message at a time.
     private void Flush(RequestedNode node)
     {
-        ScaledServices? scaled = _view?.Get<Node>(node.Id)?.Role == NodeRole.Manager ? _scaled : _scaledForWorkers;
+        ScaledServices? scaled = SelectScaledServices(node.Id);
         while (!node.Busy)
         {
             if (scaled is not null && !scaled.Equals(node.Scaled))

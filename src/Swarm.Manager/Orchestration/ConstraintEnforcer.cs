@@ -53,7 +53,7 @@ internal sealed class ConstraintEnforcer : IController
             {
                 foreach ((ClusterTask task, string reason) in Violations(node, context.Head).ToList())
                 {
-                    if (!context.TryUpdateOrSkip(task, tx => tx.Reject(task, reason)))
+                    if (!context.TryUpdateOrSkip(task, tx => Evict(tx, task, reason)))
                     {
                         return true;
                     }
@@ -66,6 +66,23 @@ internal sealed class ConstraintEnforcer : IController
         return false;
     }
 
+    // Only its node knows whether a standalone task has started, so the node must report how it ended.
+    private static void Evict(IStoreTransaction tx, ClusterTask task, string reason)
+    {
+        if (TaskSettings.IsStandalone(task))
+        {
+            tx.Update(task.WithDesiredState(TaskState.Shutdown));
+        }
+        else
+        {
+            tx.Reject(task, reason);
+        }
+    }
+
+    // Trusted and untrusted code must not share a node, whether it was just reserved or just released.
+    private static bool BreaksReservation(ClusterTask task, Node node) =>
+        ReservedNodes.Of(node).Length == 0 ? ReservedNodes.IsRequestedBy(task.Spec) : ReservedNodes.Excludes(node, task.Spec);
+
     private static IEnumerable<(ClusterTask Task, string Reason)> Violations(Node node, IStoreReader head)
     {
         var nodes = new NodeSet();
@@ -75,7 +92,11 @@ internal sealed class ConstraintEnforcer : IController
         foreach (ClusterTask task in head.TasksByNode(node.Id).Where(UsesNode).Order(Comparer<ClusterTask>.Create(SlotTasks.ByAge)))
         {
             Service? service = head.Get<Service>(task.ServiceId);
-            if (TaskSettings.IsStandalone(task))
+            if (TaskSettings.IsStandalone(task) && BreaksReservation(task, node))
+            {
+                yield return (task, ConstraintsNotMet);
+            }
+            else if (TaskSettings.IsStandalone(task))
             {
                 // Nothing would replace it, and it may have started even if its node has not reported that yet.
                 nodes.AddOrUpdateTask(task, DateTimeOffset.UnixEpoch);

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Store;
@@ -267,11 +268,21 @@ internal sealed class LoadTable
         _silentForVersion?.SetReported(nodeId, version);
     }
 
-    // Published ports and gateways can receive clients on any node.
-    private static bool CanHaveClients(Node node, ServiceSpec spec) =>
-        NetworkUsers.NeedsIngress(spec.Endpoint)
-        || ScalingSettings.HasGateway(spec)
-        || node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id));
+    private static bool CanHaveClients(Node node, ServiceSpec spec)
+    {
+        if (node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id)))
+        {
+            return true;
+        }
+
+        if (node.IsReservedWorker())
+        {
+            return NetworkUsers.NeedsIngress(spec.Endpoint) && node.Attachments.Any(static a => a.Network?.IsIngress() == true);
+        }
+
+        // Published ports and gateways can receive clients on any other node.
+        return NetworkUsers.NeedsIngress(spec.Endpoint) || ScalingSettings.HasGateway(spec);
+    }
 
     // Only managers scrape a metrics URL. Without one, the value comes from the application. A worker can claim to host any application, so
     // trust it only if the stored spec confirms that the service is application-declared, or if the worker runs one of its tasks.
@@ -288,7 +299,8 @@ internal sealed class LoadTable
         }
 
         bool declaresService =
-            spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
+            !node.IsReservedWorker()
+            && spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
             && node.Description?.Engine?.Labels.ContainsKey(ApplicationLabels.ServicePrefix + spec.Annotations.Name) == true;
         return declaresService || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running);
     }

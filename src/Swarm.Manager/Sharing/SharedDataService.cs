@@ -2,7 +2,9 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -23,7 +25,8 @@ internal sealed class SharedDataService(StoreWriter writer, Func<CancellationTok
         ServerCallContext context
     )
     {
-        SharedDataCopy copy = await ReadCurrentAsync(request, context.CancellationToken) ?? ReadWithoutQuorum(request);
+        SharedDataCopy copy = await ReadCurrentAsync(request, context.CancellationToken)
+            ?? ReadWithoutQuorum(request, context.GetCaller().NodeId);
         if (copy.Version == request.KnownVersion)
         {
             copy = await WaitForChangeAsync(request, context.CancellationToken);
@@ -50,9 +53,12 @@ internal sealed class SharedDataService(StoreWriter writer, Func<CancellationTok
         }
     }
 
-    // The local state may be stale, so it must not overwrite a host's existing copy, and an empty result can't be trusted.
-    private SharedDataCopy ReadWithoutQuorum(ReadSharedDataRequest request) =>
-        request.KnownVersion.Length == 0 && Select(writer.Committed, request) is { Items.Count: > 0 } earlier
+    // The local state may be stale, so it must not overwrite a host's existing copy, and an empty result can't be trusted. A caller
+    // that it lacks may be reserved or removed.
+    private SharedDataCopy ReadWithoutQuorum(ReadSharedDataRequest request, string nodeId) =>
+        request.KnownVersion.Length == 0
+        && writer.Committed.Get<Node>(nodeId) is not null
+        && Select(writer.Committed, request) is { Items.Count: > 0 } earlier
             ? earlier
             : throw new SwarmException(SwarmErrorCode.Unavailable, "the manager cannot reach a quorum. Start the other managers");
 

@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Selects the secrets and configs that every node may read. Their data is immutable, so their IDs serve as versions.</summary>
+/// <summary>Selects the secrets and configs that unreserved nodes may read. Their data is immutable, so their IDs serve as versions.</summary>
 internal static class SharedObjects
 {
     // User-created names can't contain a colon, so this prefix can't collide.

@@ -59,6 +59,12 @@ public sealed class HostFeatureContext
     /// </summary>
     public bool IsClusterSuperseded => _node.Context.State.OtherCluster is { Wins: true };
 
+    /// <summary>
+    /// Gets whether this node is a reserved worker. Managers then deny it every feature method that doesn't allow
+    /// <see cref="Api.AllowedCallers.ReservedWorker"/>.
+    /// </summary>
+    public bool IsReservedWorker => _node.Context.IsReservedWorker;
+
     /// <summary>Starts the node if necessary, so that the application can use a feature before the host has started.</summary>
     /// <remarks>Do not call this from a feature's constructor or <see cref="HostFeature.OnNodeStartedAsync"/>: it waits for both.</remarks>
     /// <exception cref="SwarmException">The node cannot start.</exception>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
+using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Manager.Internal;
@@ -130,6 +131,10 @@ internal sealed class NodeContext
     /// </summary>
     public bool WaitsForCluster => !Options.Cluster.IsOptional && Membership.JoinToken == (Options.Cluster.JoinToken ?? "");
 
+    /// <summary>Gets whether this is a reserved worker. Until a manager says so, the node's own option decides. Thread-safe.</summary>
+    public bool IsReservedWorker =>
+        State.IsReservedWorker ?? (!string.IsNullOrEmpty(Options.Placement.ReservedFor) && Credentials.Current?.Role != NodeRole.Manager);
+
     private Membership ConfiguredMembership { get; }
 
     /// <summary>Atomically updates the state. For use by lifecycle code only. Thread-safe.</summary>
@@ -159,6 +164,7 @@ internal sealed class NodeContext
         int next = 0;
         string called = "";
         List<string> responding = [.. managers];
+        join.ReservedFor = Options.Placement.ReservedFor ?? "";
         join.AddressCount = managers.Count;
         join.CallFailed += _ => responding.Remove(called);
         NodeCredentials joined = await Enroller.JoinAsync(() => called = managers[next++ % managers.Count], join, cancellationToken);

@@ -57,6 +57,9 @@ internal sealed record NodeLifecycleState
     /// <summary>Gets the second cluster detected by the leader, or null if there is none.</summary>
     public OtherCluster? OtherCluster { get; init; }
 
+    /// <summary>Gets whether the managers list this node as a reserved worker, or null before the first session.</summary>
+    public bool? IsReservedWorker { get; init; }
+
     /// <summary>Gets each executor's problem, keyed by name. An empty value means that it is healthy.</summary>
     public ImmutableSortedDictionary<string, string> Executors { get; init; } =
         ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
@@ -73,6 +76,7 @@ internal sealed record NodeLifecycleState
             SessionLostAt = null,
             RenewalProblem = "",
             OtherCluster = null,
+            IsReservedWorker = null,
             ManagerProblem = "",
             StateReason = "",
         };

@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
 using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Store;
 
 namespace Swarm.Hosting;
 
@@ -52,13 +56,36 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
         };
     }
 
-    private IEnumerable<string> GetManagerWarnings(SwarmManager? manager)
+    private List<string> GetManagerWarnings(SwarmManager? manager)
     {
-        IReadOnlyList<string> warnings = manager?.ExtensionProblems ?? [];
-        string directory = context.Dependencies.ManagerState.Path;
-        return context.Dependencies.LacksVolume && manager?.Consensus.Members.All.Count == 1
-            ? warnings.Append($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}")
-            : warnings;
+        if (manager is null)
+        {
+            return [];
+        }
+
+        List<string> warnings = [.. manager.ExtensionProblems];
+        int managers = manager.Consensus.Members.All.Count;
+        if (context.Dependencies.LacksVolume && managers == 1)
+        {
+            string directory = context.Dependencies.ManagerState.Path;
+            warnings.Add($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}");
+        }
+
+        StoreView state = manager.Writer.Committed;
+        if (state.Get<Node>(context.Credentials.Current?.NodeId ?? "") is { } own && ReservedNodes.Of(own).Length > 0)
+        {
+            warnings.Add($"this manager is reserved, so it runs no tasks. Run 'swarmctl node demote {own.Id}', or remove the reservation");
+        }
+
+        if (context.Options.DesiredManagers is { } wanted && managers < wanted)
+        {
+            if (HandoverRules.FindReservationProblem(state, wanted) is { } problem)
+            {
+                warnings.Add(problem);
+            }
+        }
+
+        return warnings;
     }
 
     // The session's manager list can be delayed by the thread pool, which would make a new leader look healthy too early.

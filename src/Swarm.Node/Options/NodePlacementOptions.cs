@@ -30,6 +30,11 @@ public sealed class NodePlacementOptions
 
     /// <summary>Gets or sets a name that reserves this node: it runs only tasks that ask for it with <c>OnReservedNodes</c>.</summary>
     /// <value>Up to 63 letters, digits, hyphens and underscores. The default is empty, which leaves the node unreserved.</value>
+    /// <remarks>
+    /// A reserved node is never promoted, and gets no jobs, locks, broadcasts or shared keys. Join it with a token from
+    /// <see cref="Rpc.JoinToken.ForReservedNodes"/>. The managers keep the name in the node label <c>swarm.ext.v1.reserved</c>, so changing
+    /// this option later has no effect until you remove that label.
+    /// </remarks>
     public string ReservedFor { get; set; } = "";
 
     internal NodePlacementOptions Copy()

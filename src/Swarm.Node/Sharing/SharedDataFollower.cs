@@ -57,7 +57,18 @@ internal abstract class SharedDataFollower : HostFeature
 
     public override IEnumerable<string> Problems => _problem is { Length: > 0 } problem ? [problem] : [];
 
-    internal override IEnumerable<string> Failures => Loaded.IsCompleted ? [] : [$"this host has not loaded {Subject} yet"];
+    internal override IEnumerable<string> Failures
+    {
+        get
+        {
+            if (_node.Context.IsReservedWorker)
+            {
+                return [$"this node is reserved, so it does not receive {Subject}. Don't register shared keys or configs on reserved nodes"];
+            }
+
+            return Loaded.IsCompleted ? [] : [$"this host has not loaded {Subject} yet"];
+        }
+    }
 
     /// <summary>Gets whether the application is only being inspected by a tool, in which case no data will arrive.</summary>
     public bool IsInspected { get; }
@@ -166,6 +177,12 @@ internal abstract class SharedDataFollower : HostFeature
         {
             while (!_stop.IsCancellationRequested)
             {
+                if (_node.Context.IsReservedWorker)
+                {
+                    await Task.Delay(PollTimeout, Time, _stop.Token);
+                    continue;
+                }
+
                 bool isNew = await PollAsync();
                 if (_copy is { } copy)
                 {

@@ -41,6 +41,7 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
                     CriticalFeatureMethods = options.CriticalFeatureMethods,
                     IsBlacklisted = options.IsBlacklisted,
                     IsWorker = options.IsWorker,
+                    IsReservedWorker = options.IsReservedWorker,
                     HasNewerCertificate = options.HasNewerCertificate,
                     IsLatestCertificate = options.IsLatestCertificate,
                     WorkerClientRole = options.WorkerClientRole,

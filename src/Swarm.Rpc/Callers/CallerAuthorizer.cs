@@ -29,6 +29,11 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         AllowedCallers allowed = rules.Roles(method);
         CallerIdentity caller = WithStoredRole(Identify(ForMethod(peer, allowed), credentials.Current, out Problem problem), method);
         role = caller.Role;
+        if (allowed != AllowedCallers.None && IsClosedByReservation(caller, allowed))
+        {
+            return RejectReserved(method);
+        }
+
         try
         {
             return role == CallerRole.Manager || allowed == AllowedCallers.None || IsAllowed(GetEffectiveRole(caller, allowed), allowed)
@@ -88,6 +93,11 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
 
         caller = WithStoredRole(caller, method);
+        if (IsClosedByReservation(caller, allowed))
+        {
+            throw new RpcException(RejectReserved(method));
+        }
+
         CallerRole role = GetEffectiveRole(caller, allowed);
         if (!IsAllowed(role, allowed))
         {
@@ -109,9 +119,10 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     /// </exception>
     internal void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
     {
-        bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker;
-        CallerRole role = isWorker ? rules.WorkerClientRole(client.NodeId) : client.Role;
+        // The certificate of a demoted manager, or of a manager that forwarded the call, does not show that the caller is a worker.
+        bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker || rules.IsWorker(client.NodeId);
         string problem = GetBlockReason(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
+        CallerRole role = isWorker && problem.Length == 0 ? rules.WorkerClientRole(client.NodeId) : client.Role;
         if (problem.Length == 0)
         {
             if (role == CallerRole.None)
@@ -142,9 +153,9 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         }
     }
 
-    /// <summary>Verifies that a node may still send messages on an in-flight call.</summary>
+    /// <summary>Verifies that a node may still exchange messages on an in-flight call.</summary>
     /// <returns>The updated identity if the caller is a Raft member that was demoted during the call; otherwise, null.</returns>
-    /// <exception cref="RpcException">PermissionDenied: the node was removed from the cluster.</exception>
+    /// <exception cref="RpcException">PermissionDenied: the node was removed from the cluster, or reserved.</exception>
     internal CallerIdentity? CheckOpenNodeCall(CallerIdentity node, PeerIdentity peer, string method)
     {
         if (node.IsLocal)
@@ -157,7 +168,53 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             throw new RpcException(Reject(problem));
         }
 
+        if (IsClosedByReservation(WithStoredRole(node, method), rules.Roles(method)) && !IsConsensus(method))
+        {
+            throw new RpcException(RejectReserved(method));
+        }
+
         return IsFormerManager(peer, node, method) && IsConsensus(method) ? node with { Role = CallerRole.Worker } : null;
+    }
+
+    /// <summary>Gets whether a caller's permission must be checked again before each response.</summary>
+    internal bool MustCheckResponses(CallerIdentity caller, string method)
+    {
+        // A former member must still learn of its removal from the Raft group.
+        return !caller.IsLocal && !IsConsensus(method) && !rules.Roles(method).HasFlag(AllowedCallers.Anyone);
+    }
+
+    /// <summary>Gets whether a method is a write to the control API. It never waits for news, and may itself revoke its caller.</summary>
+    internal bool IsControlWrite(string method) =>
+        method.StartsWith("/docker.swarmkit.v1.Control/", StringComparison.Ordinal)
+        && !rules.Roles(method).HasFlag(AllowedCallers.ReadOnlyClient);
+
+    /// <summary>Verifies that the caller of a completed unary call, which may have been a long poll, can still have its response.</summary>
+    /// <exception cref="RpcException">OutcomeUnknown: the caller was removed, demoted, revoked or reserved during the call.</exception>
+    internal void CheckUnaryResponse(CallerIdentity caller, PeerIdentity peer, string method)
+    {
+        try
+        {
+            if (caller.Role.IsClient())
+            {
+                CheckOpenCall(caller, peer);
+                return;
+            }
+
+            CheckOpenNodeCall(caller, peer, method);
+            AllowedCallers allowed = rules.Roles(method);
+            CallerRole role = GetEffectiveRole(WithStoredRole(caller, method), allowed);
+            if (!IsAllowed(role, allowed) || (role == CallerRole.ReadOnlyClient && caller.Role == CallerRole.Manager))
+            {
+                throw NoLongerManager(caller.NodeId);
+            }
+        }
+        catch (RpcException e)
+        {
+            // The handler has already run, so the caller must not conclude that the call had no effect.
+            throw RpcErrors.ToRpcException(
+                new SwarmException(SwarmErrorCode.OutcomeUnknown, $"the call ran, but its response was withheld. {e.Status.Detail}")
+            );
+        }
     }
 
     /// <summary>
@@ -193,6 +250,15 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         new(new Status(StatusCode.Unavailable, $"node {nodeId} is no longer a manager. Try another manager"));
 
     private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
+
+    private static Status RejectReserved(string method) =>
+        Reject($"{method} is closed to reserved nodes, which only run their own tasks. Make this call from an unreserved node");
+
+    // Also checks client roles, which is how an application on a worker appears in a forwarded call.
+    private bool IsClosedByReservation(CallerIdentity caller, AllowedCallers allowed) =>
+        (allowed & (AllowedCallers.ReservedWorker | AllowedCallers.Anyone)) == 0
+        && caller.Role != CallerRole.Manager
+        && rules.IsReservedWorker(caller.NodeId);
 
     private string GetBlockReason(string id, CallerRole role)
     {
@@ -306,7 +372,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         };
 
     private static string Describe(AllowedCallers allowed) =>
-        (allowed & ~AllowedCallers.ExceptWorkers) switch
+        (allowed & ~(AllowedCallers.ExceptWorkers | AllowedCallers.ReservedWorker)) switch
         {
             AllowedCallers.None => "nobody, because it has no declared roles (ManagerFeature.Roles)",
             AllowedCallers.Manager => "managers",

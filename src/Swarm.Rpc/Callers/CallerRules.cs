@@ -27,6 +27,12 @@ public abstract class CallerRules
     public Func<string, bool> IsWorker { get; set; } = static _ => false;
 
     /// <summary>
+    /// Gets or sets a predicate that tests whether a node ID belongs to a reserved worker, which may call only the methods marked
+    /// <see cref="AllowedCallers.ReservedWorker"/>. The predicate can be called on any thread. The default always returns false.
+    /// </summary>
+    public Func<string, bool> IsReservedWorker { get; set; } = static _ => false;
+
+    /// <summary>
     /// Gets or sets a predicate that takes a node or client ID and a PEM certificate, and tests whether it is the latest one issued to that
     /// ID. Such a certificate is accepted even if an earlier root signed it; once expired, it is accepted only for renewal. The predicate
     /// can be called on any thread. The default always returns false.

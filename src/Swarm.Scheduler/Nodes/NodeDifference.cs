@@ -51,6 +51,7 @@ internal static class NodeDifference
 
     private static bool SameAttributes(Node old, Node now) =>
         old.Role == now.Role
+        && old.Spec?.DesiredRole == now.Spec?.DesiredRole
         && old.Status?.Addr == now.Status?.Addr
         && old.Description?.Hostname == now.Description?.Hostname
         && Equals(old.Description?.Platform, now.Description?.Platform)

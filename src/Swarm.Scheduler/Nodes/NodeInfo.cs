@@ -147,7 +147,7 @@ public sealed class NodeInfo
         Reach = NetworkTaskCounts.ReachOf(node);
         HasProblem = node.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
         IsEngineFull = HasProblem && NodeDifference.IsEngineFull(node);
-        ReservedReason = ReservedNodes.Of(node) is { Length: > 0 } name ? $"reserved for '{UntrustedText.Truncate(name, 63)}'" : null;
+        ReservedReason = ReservedNodes.Of(node).Length > 0 ? ReservedNodes.Describe(node) : null;
         IsDescribed = node.Description.IsComplete();
         CountFree();
         IsReady =

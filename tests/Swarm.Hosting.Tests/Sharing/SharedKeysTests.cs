@@ -196,6 +196,20 @@ public sealed class SharedKeysTests
     }
 
     [Fact]
+    public async Task Worker_IsReserved_GetsNoNewKey_AndSaysWhy()
+    {
+        await using TestCluster cluster = await StartAsync();
+        TestClusterNode worker = cluster.Nodes[^1];
+
+        await cluster.Client.Nodes.UpdateAsync(worker.Node!.NodeId, static spec => spec.Annotations.Labels[ReservedNodes.Label] = "ci");
+        await cluster.Leader.Get<SharedKeyRing>().AddKeyAsync(Element(1), "");
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(30));
+
+        Assert.Single(worker.Get<SharedKeyRing>().Copy!.Items);
+        Assert.Contains("reserved", worker.GetHealth().Description, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Keys_TooLargeOrTooMany_AreRejected_AndNoneIsPruned()
     {
         await using TestCluster cluster = await StartAsync();

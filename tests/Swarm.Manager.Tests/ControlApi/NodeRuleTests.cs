@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
@@ -25,6 +26,33 @@ public sealed class NodeRuleTests
         await PutAsync(harness, "w1", NodeRole.Worker);
 
         await ControlRules.NodeLastManager.RejectsAsync(() => UpdateAsync(harness, manager, static s => s.DesiredRole = NodeRole.Worker));
+    }
+
+    [Fact]
+    public async Task NodeReservedManager_Accepted()
+    {
+        using ControlHarness harness = await ControlHarness.StartAsync();
+        await PutAsync(harness, "m1", NodeRole.Manager);
+        Node manager = await PutAsync(harness, "m2", NodeRole.Manager);
+
+        UpdateNodeResponse response = await UpdateAsync(harness, manager, static spec =>
+        {
+            Reserve(spec);
+            spec.DesiredRole = NodeRole.Worker;
+        });
+
+        Assert.Equal("ci", ReservedNodes.Of(response.Node));
+    }
+
+    [Fact]
+    public async Task NodeReservedManager_Rejected()
+    {
+        using ControlHarness harness = await ControlHarness.StartAsync();
+        Node manager = await PutAsync(harness, "m1", NodeRole.Manager);
+        Node worker = (await UpdateAsync(harness, await PutAsync(harness, "w1", NodeRole.Worker), Reserve)).Node;
+
+        await ControlRules.NodeReservedManager.RejectsAsync(() => UpdateAsync(harness, manager, Reserve));
+        await ControlRules.NodeReservedManager.RejectsAsync(() => UpdateAsync(harness, worker, static s => s.DesiredRole = NodeRole.Manager));
     }
 
     [Fact]
@@ -242,6 +270,8 @@ public sealed class NodeRuleTests
         harness.Roster.Set(members);
         return harness;
     }
+
+    private static void Reserve(NodeSpec spec) => spec.Annotations = new Annotations { Labels = { [ReservedNodes.Label] = "ci" } };
 
     private static Task<Node> PutAsync(
         ControlHarness harness,

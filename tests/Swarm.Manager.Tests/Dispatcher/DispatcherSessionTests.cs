@@ -370,6 +370,27 @@ public sealed class DispatcherSessionTests
         Assert.Equal("name19", _h.Sessions[1].Message.Node.Description.Hostname);
     }
 
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 1)]
+    public void Session_ReservedNode_GetsNoGossipKey_AndIpsecKeysOnlyForAnEncryptedNetwork(bool isEncrypted, int keys)
+    {
+        EncryptionKey[] all = [new() { Subsystem = NetworkKeySubsystems.Ipsec }, new() { Subsystem = NetworkKeySubsystems.Gossip }];
+        NetworkBuilder network = isEncrypted ? NetworkBuilder.Overlay("net").Encrypted() : NetworkBuilder.Overlay("net");
+        _h.State.Put(TestObjects.Cluster().WithNetworkBootstrapKeys(all));
+        _h.State.Put(
+            TestObjects
+                .Node("reserved")
+                .WithSpec(new() { Annotations = new() { Labels = { [ReservedNodes.Label] = "ci" } } })
+                .WithAttachments([new NetworkAttachment { Network = new Network { Spec = network } }])
+        );
+        _h.Lead();
+
+        _h.OpenSession("reserved");
+
+        Assert.Equal(all.Take(keys), _h.Sessions[^1].Message.NetworkBootstrapKeys);
+    }
+
     [Fact]
     public void Session_ClusterKeysChange_AreSent()
     {

@@ -33,6 +33,26 @@ public sealed class NetworksMachineTests
     }
 
     [Fact]
+    public void Node_IsReserved_IsNoLongerToldAboutAttachableNetworks()
+    {
+        Network offered = NetworkSamples.Network("offered");
+        offered.Spec.Attachable = true;
+        _h.State.Put(offered);
+        _h.Lead();
+        Assert.Contains("Network/offered", _h.Open("n1").Items.Keys);
+
+        _h.State.Put(_h.State.Get<Node>("n1")!.WithSpec(new() { Annotations = new() { Labels = { [ReservedNodes.Label] = "ci" } } }));
+        _h.Commit();
+        Assert.False(_h.IsConnected("n1"));
+        NetworkReceiver node = _h.Open("n1");
+        _h.State.Put(offered.Clone());
+        _h.Commit();
+        _h.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Equal(["Host/n1", "Host/n2", "Network/a"], node.Items.Keys);
+    }
+
+    [Fact]
     public void Open_NodeWithNetworks_ReceivesOnlyItemsAndAddressesOfItsNetworks()
     {
         _h.State.Put(NetworkSamples.Task("both", "n2", TaskState.Running, "a", "b"));

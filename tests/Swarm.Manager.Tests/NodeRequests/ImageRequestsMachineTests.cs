@@ -35,6 +35,27 @@ public sealed class ImageRequestsMachineTests
     }
 
     [Fact]
+    public void ReservedNode_GetsImagesAndCredentialsOnlyByName_AndNoDetailsOfOtherServices()
+    {
+        Node node = _state.View.Get<Node>("containers")!;
+        _state.Put(node.WithSpec(new() { Annotations = new() { Labels = { [ReservedNodes.Label] = "ci" } } }));
+        ClusterTask task = TestObjects.Task("t1", node.Id, TaskState.Running).WithServiceId("own");
+        _state.Put(task.WithSpec(ServiceBuilder.Replicated("own").Container(static c => c.Image("own")).OnReservedNodes("ci").Build().Task));
+        _machine.StartLeading(_state.View, _state.Now);
+
+        Assert.Contains(node.Id, Select());
+        Assert.Equal(["engine", "offline"], _machine.SelectImageNodes(null, isConfidential: true).Select(static n => n.Id).Order());
+        Assert.Single(_machine.SelectImageNodes(new ImageNodes { NodeIds = { node.Id } }, isConfidential: true));
+
+        ScaledService Scaled(string id) => new() { ServiceId = id, Name = id, Metrics = { "queue" } };
+        _machine.SetScaledServices(new ScaledServices { Services = { Scaled("other"), Scaled("own") } });
+        _machine.Follow(1, node.Id, _state.Now);
+        Drain();
+        NodeRequest sent = Assert.Single(_outputs.OfType<MachineOutput.Send<NodeRequest>>()).Message;
+        Assert.Equal([new ScaledService { ServiceId = "other" }, Scaled("own")], sent.ScaledServices.Services);
+    }
+
+    [Fact]
     public void StartImages_ConnectedNode_ReceivesTheRequest()
     {
         _machine.Follow(1, "containers", _state.Now);

@@ -28,6 +28,19 @@ public sealed class LoadTableTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
     [Theory]
+    [InlineData("", true)]
+    [InlineData("ci", false)]
+    public void Add_NodeReportsAWaitingGatewayClient_CountsUnlessItIsReserved(string reservation, bool counts)
+    {
+        _world.AddNodes(1);
+        _world.SetLabel("n1", ReservedNodes.Label, reservation);
+
+        var load = new ServiceLoad { Traffic = new() { IsClientWaiting = true } };
+
+        Assert.Equal(counts, _table.Add("n1", load, _spec, Settings, _world.View, Start)!.IsClientWaiting);
+    }
+
+    [Theory]
     [InlineData(RuntimeNames.InProcess, true, false, 900)]
     [InlineData(RuntimeNames.InProcess, false, false, 0)]
     [InlineData(RuntimeNames.Process, true, false, 0)]

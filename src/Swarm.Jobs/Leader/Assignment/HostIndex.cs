@@ -176,7 +176,11 @@ internal readonly record struct HostNode(NodeSpec.Types.Availability Availabilit
             return new HostNode(default, AppearsLost: true, AllowsMoves: true) { IsRemoved = true };
         }
 
-        return new HostNode(node.Spec?.Availability ?? default, node.AppearsLost(), node.AllowsAutomaticMoves())
+        // A node that was just reserved keeps its lease until it expires.
+        NodeSpec.Types.Availability availability = node.IsReservedWorker()
+            ? NodeSpec.Types.Availability.Drain
+            : node.Spec?.Availability ?? default;
+        return new HostNode(availability, node.AppearsLost(), node.AllowsAutomaticMoves())
         {
             Hostname = node.Description?.Hostname is { Length: <= ClaimLimits.MaxNameLength } name ? name : null,
         };

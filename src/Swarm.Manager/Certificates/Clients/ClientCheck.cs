@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -9,9 +10,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>A server interceptor that reauthorizes clients on the leader. Thread-safe.</summary>
+/// <summary>A server interceptor that reauthorizes clients and reserved workers on the leader. Thread-safe.</summary>
 /// <remarks>
-/// A manager accepts connections before it has replayed its log, so it may not know yet that a client was revoked. The leader always does.
+/// A manager accepts connections before it has replayed its log, so it may not know yet that a client was revoked or a node was
+/// reserved. The leader always does.
 /// </remarks>
 /// <param name="manager">The manager that executes the call.</param>
 internal sealed class ClientCheck(SwarmManager manager) : Interceptor
@@ -23,7 +25,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         UnaryServerMethod<TRequest, TResponse> continuation
     )
     {
-        Check(context.GetCaller());
+        Check(context);
         return continuation(request, context);
     }
 
@@ -35,7 +37,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         DuplexStreamingServerMethod<TRequest, TResponse> continuation
     )
     {
-        Check(context.GetCaller());
+        Check(context);
         return continuation(requestStream, responseStream, context);
     }
 
@@ -45,7 +47,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         ClientStreamingServerMethod<TRequest, TResponse> continuation
     )
     {
-        Check(context.GetCaller());
+        Check(context);
         return continuation(requestStream, context);
     }
 
@@ -59,14 +61,21 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
     {
         if (manager.Writer.IsLeading)
         {
-            Check(context.GetCaller());
+            Check(context);
         }
 
         return continuation(request, responseStream, context);
     }
 
-    private void Check(ICallerIdentity caller)
+    private void Check(ServerCallContext context)
     {
+        ICallerIdentity caller = context.GetCaller();
+        bool isOpenToReserved = (manager.GetAllowedCallers(context.Method) & (AllowedCallers.ReservedWorker | AllowedCallers.Anyone)) != 0;
+        if (!isOpenToReserved && !caller.IsLocal && manager.IsReservedWorker(caller.NodeId))
+        {
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"Permission denied: {context.Method} is closed to reserved nodes");
+        }
+
         if (
             caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient
             && !IsAllowed(caller, manager.Writer.Committed)

@@ -9,8 +9,8 @@ namespace Swarm.Manager;
 /// so no service can bypass these interceptors.
 /// </summary>
 /// <remarks>
-/// A service is exempt only if <see cref="MethodRoles"/> shows that each of its methods is either closed to clients or open to anonymous
-/// callers.
+/// A service is exempt only if <see cref="MethodRoles"/> shows that each of its methods is for managers only, for all nodes including
+/// reserved ones, or open to anonymous callers.
 /// </remarks>
 internal static class SecuredServices
 {
@@ -25,6 +25,7 @@ internal static class SecuredServices
     // None means that the table does not contain the method.
     private static bool NeedsRules(AllowedCallers callers) =>
         callers == AllowedCallers.None
+        || callers == (AllowedCallers.Worker | AllowedCallers.Manager)
         || (
             (callers & (AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.RestrictedClient)) != 0
             && !callers.HasFlag(AllowedCallers.Anyone)

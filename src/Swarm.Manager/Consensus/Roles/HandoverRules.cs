@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
@@ -61,6 +62,21 @@ public static class HandoverRules
         int managers = nodes.Count(ManagerCandidates.IsManager);
         int target = GetTarget(wanted, managers + nodes.Count(ManagerCandidates.IsCandidate));
         return managers < target ? $"the cluster has only {managers} of {target} managers so far" : "";
+    }
+
+    /// <summary>Explains that reservations keep the cluster below its desired manager count, or returns null if they don't.</summary>
+    /// <param name="state">This manager's view of the store.</param>
+    /// <param name="wanted">The desired manager count.</param>
+    public static string? FindReservationProblem(IStoreReader state, int wanted)
+    {
+        ArgumentNullException.ThrowIfNull(state);
+        int eligible = state.All<Node>().Count(static node => ManagerCandidates.IsManager(node) || ManagerCandidates.IsCandidate(node));
+        int reserved = state.All<Node>().Count(static node => node.IsReservedWorker());
+        int target = GetTarget(wanted, eligible);
+        return target < GetTarget(wanted, eligible + reserved)
+            ? $"the cluster can have only {target} of {wanted} managers, because reserved nodes ({reserved}) are never promoted. "
+                + "Add unreserved nodes, or lower SwarmNodeOptions.Cluster.Managers"
+            : null;
     }
 
     /// <summary>Gets the target manager count for the available nodes, rounded down to an odd number.</summary>

@@ -34,7 +34,9 @@ public sealed class ManagerSite(Node node, string address)
     internal bool IsLoopback => _host == Loopback;
 
     /// <summary>Gets the value of <see cref="Label"/>, or an empty string if the node has not opted in to promotion.</summary>
-    internal static string GetOfferedAddress(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
+    /// <remarks>Ignoring a reserved worker's offer also keeps it from posing as the successor of a manager that is down.</remarks>
+    internal static string GetOfferedAddress(Node node) =>
+        node.IsReservedWorker() ? "" : node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
     /// <summary>
     /// Gets a machine key (address and host name) that a node shares with its successor, or an empty string if the machine cannot be

@@ -181,7 +181,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     {
         foreach (ClusterTask task in view.TasksByNode(nodeId))
         {
-            if (TaskAssignments.IsSentTo(task, nodeId) && !_sentTasks.ContainsKey(task.Id))
+            if (IsVisible(task, view) && !_sentTasks.ContainsKey(task.Id))
             {
                 ClusterTask held = task.WithDesiredState(TaskState.Assigned);
                 page.TryAdd(Change(new Assignment { Task = held }, AssignmentChange.Types.AssignmentAction.Update), force: true);
@@ -248,7 +248,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     private bool TakeTask(IStoreReader view, string id, Page page, bool force)
     {
         ClusterTask? current = view.Get<ClusterTask>(id);
-        if (!TaskAssignments.IsSentTo(current, nodeId))
+        if (!IsVisible(current, view))
         {
             if (_sentTasks.ContainsKey(id))
             {
@@ -288,6 +288,18 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     {
         IReadOnlyList<DependencyKey> keys = TaskAssignments.Dependencies(task);
         return secrets?.Resolve(task, keys, view, mayRun) ?? keys;
+    }
+
+    // A service's task history from before the node was reserved contains its environment and registry credentials.
+    private bool IsVisible(ClusterTask? task, IStoreReader view)
+    {
+        if (!TaskAssignments.IsSentTo(task, nodeId))
+        {
+            return false;
+        }
+
+        bool isHistory = task!.ServiceId.Length > 0 && task.ObservedState().IsTerminal();
+        return !isHistory || view.Get<Node>(nodeId) is not { } node || !ReservedNodes.Excludes(node, task.Spec);
     }
 
     // SwarmKit agents fail a task if any of its secrets is missing at startup.

@@ -287,9 +287,30 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         message.Managers.AddRange(_managers);
         if (_cluster is not null && session.PortWait == PortWait.None)
         {
-            message.NetworkBootstrapKeys.AddRange(_cluster.NetworkBootstrapKeys);
+            message.NetworkBootstrapKeys.AddRange(SelectKeys(_cluster, message.Node, session.Description));
         }
 
         outputs.Send(session.Stream, message);
+    }
+
+    private static IEnumerable<EncryptionKey> SelectKeys(Cluster cluster, Node? node, NodeDescription? reported)
+    {
+        if (node is null)
+        {
+            return [];
+        }
+
+        // The first message can be sent before the reported reservation is stored.
+        Node described = ReservedNodes.Pin(node).WithDescription(reported ?? node.Description);
+        if (!described.IsReservedWorker())
+        {
+            return cluster.NetworkBootstrapKeys;
+        }
+
+        // The gossip keys would let it read and forge the records of every network. A Docker Engine cannot use the other keys alone.
+        bool hasEncryptedNetwork = node.Attachments.Any(static a => a.Network?.GetOption(NetworkObjects.EncryptedOption) is not null);
+        return hasEncryptedNetwork && !DockerWorkers.IsDockerEngine(described)
+            ? cluster.NetworkBootstrapKeys.Where(static key => key.Subsystem == NetworkKeySubsystems.Ipsec)
+            : [];
     }
 }

@@ -287,7 +287,12 @@ internal sealed class NetworkAllocator : IController
             _waiting.Set(new NumberOwner(ObjectKind.Node, before!.Id), null);
             _waiting.SignalAll();
         }
-        else if (before is null || before.Status?.State != node.Status?.State || !ReferenceEquals(before.Description, node.Description))
+        else if (
+            before is null
+            || before.Status?.State != node.Status?.State
+            || !ReferenceEquals(before.Description, node.Description)
+            || before.IsReservedWorker() != node.IsReservedWorker()
+        )
         {
             Enqueue(new NumberOwner(ObjectKind.Node, node.Id));
         }

@@ -18,7 +18,8 @@ internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner a
     /// <summary>Plans the next allocation step for a node.</summary>
     /// <param name="id">The node ID.</param>
     /// <param name="publishesPorts">
-    /// Whether any service publishes an ingress port. If so, every overlay-capable node needs the ingress network.
+    /// Whether any service publishes an ingress port. If so, every overlay-capable node needs the ingress network. A reserved
+    /// worker joins it only for its own tasks.
     /// </param>
     /// <param name="head">The current state.</param>
     public AllocationStep Plan(string id, bool publishesPorts, IStoreReader head)
@@ -30,7 +31,7 @@ internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner a
 
         var owner = new NumberOwner(ObjectKind.Node, id);
         List<AllocatedNetwork> missing = [.. networks.GetNeeds(id).Select(networks.Find).OfType<AllocatedNetwork>()];
-        if (NeedsIngress(node, publishesPorts) && networks.Ingress is { } ingress && !missing.Contains(ingress))
+        if (!node.IsReservedWorker() && NeedsIngress(node, publishesPorts) && networks.Ingress is { } ingress && !missing.Contains(ingress))
         {
             missing.Add(ingress);
         }

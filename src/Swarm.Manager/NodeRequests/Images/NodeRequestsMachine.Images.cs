@@ -14,14 +14,15 @@ internal sealed partial class NodeRequestsMachine
 
     /// <summary>Resolves the nodes targeted by an image request.</summary>
     /// <param name="selection">The node IDs, or null or empty for all nodes that run containers.</param>
+    /// <param name="isConfidential">True if the request carries an image or credentials. Reserved workers get it only by ID.</param>
     /// <returns>The nodes, including disconnected ones.</returns>
     /// <exception cref="SwarmException">This manager is not the leader, or a node does not exist.</exception>
-    public IReadOnlyList<Node> SelectImageNodes(ImageNodes? selection)
+    public IReadOnlyList<Node> SelectImageNodes(ImageNodes? selection, bool isConfidential = false)
     {
         IStoreReader view = _view ?? throw NotLeading;
         if (selection is null || selection.NodeIds.Count == 0)
         {
-            return [.. view.All<Node>().Where(RunsContainers)];
+            return [.. view.All<Node>().Where(node => RunsContainers(node) && !(isConfidential && node.IsReservedWorker()))];
         }
 
         return

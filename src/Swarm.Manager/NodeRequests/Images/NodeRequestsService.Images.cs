@@ -121,7 +121,9 @@ internal sealed partial class NodeRequestsService
         var calls = new List<NodeImagesCall>();
         try
         {
-            foreach (Node node in _runner.Step(_ => _machine.SelectImageNodes(nodes)))
+            // Clients list layers to choose the nodes for a load.
+            bool isConfidential = first.Load || first.List is { WithLayers: true } || first.Pull is { RegistryAuth.Length: > 0 };
+            foreach (Node node in _runner.Step(_ => _machine.SelectImageNodes(nodes, isConfidential)))
             {
                 calls.Add(StartRequest(node));
             }

@@ -216,6 +216,7 @@ internal sealed class AgentRunner(
     void IAgentObserver.OnNodeChanged(Node node)
     {
         SetOtherCluster(OtherCluster.Find(node.Spec?.Annotations));
+        context.Change(state => state with { IsReservedWorker = node.IsReservedWorker() });
         Post(() => _renewer?.OnNodeChanged(node));
     }
 

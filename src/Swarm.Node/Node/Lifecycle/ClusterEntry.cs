@@ -121,6 +121,16 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
             return new NodeLifecycleInput.Entered(IdentityOrigin.Joined, joined.Role);
         }
 
+        if (!string.IsNullOrEmpty(context.Options.Placement.ReservedFor))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "a reserved node cannot create a cluster, because untrusted code must not run beside the cluster's keys. Create the "
+                    + "cluster without it, and set --join-addr and --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and "
+                    + "JoinToken, instead of Peers)."
+            );
+        }
+
         ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
         HostingLog.ClusterStarting(context.Logger, made.ClusterId, made.Node.NodeId);
         _bootstrap = CreateBootstrap(made.ClusterId, made.Ca, made.Node);

@@ -316,6 +316,7 @@ internal sealed class ManagerRunner(
             CriticalFeatureMethods = context.CriticalFeatureMethods,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
+            IsReservedWorker = manager.IsReservedWorker,
             IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,
             HasNewerCertificate = manager.HasNewerCertificate,
             IsLatestCertificate = manager.IsLatestCertificate,

@@ -102,7 +102,10 @@ internal sealed class JoinMachine
                 Availability = _options.Availability,
             },
             _options.CallTimeout
-        );
+        )
+        {
+            ReservedFor = _options.ReservedFor,
+        };
 
     private JoinStep OnNodeIdReceived(string nodeId)
     {
@@ -254,6 +257,9 @@ internal abstract record JoinStep
     /// <param name="Timeout">The timeout.</param>
     public sealed record RequestCertificate(ByteString RootPem, IssueNodeCertificateRequest Request, TimeSpan Timeout) : JoinStep
     {
+        /// <summary>Gets the name that a joining node is reserved for, or an empty string.</summary>
+        public string ReservedFor { get; init; } = "";
+
         public override string ToString() => nameof(RequestCertificate);
     }
 

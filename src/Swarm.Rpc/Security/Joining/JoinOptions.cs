@@ -16,6 +16,11 @@ public sealed class JoinOptions
     /// <summary>Gets or sets the node's initial availability. The default is active, so the node can receive tasks immediately.</summary>
     public NodeSpec.Types.Availability Availability { get; set; } = NodeSpec.Types.Availability.Active;
 
+    /// <summary>Gets or sets the name that the new node is reserved for. The default is empty, which leaves it unreserved.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public string ReservedFor { get; set; } = "";
+
     /// <summary>Gets or sets the maximum number of attempts per step. Must be at least 1. The default is 5.</summary>
     public int MaxAttempts { get; set; } = 5;
 

@@ -104,6 +104,23 @@ public sealed class JoinToken
         return new JoinToken(token, parts[skip]);
     }
 
+    /// <summary>
+    /// Derives a token from the worker token that admits only nodes reserved under one name. It doesn't reveal the worker token, and stops
+    /// working when that token is rotated.
+    /// </summary>
+    /// <param name="name">The nodes' <c>Placement.ReservedFor</c> option: 1 to 63 letters, digits, hyphens or underscores.</param>
+    /// <exception cref="SwarmException">InvalidArgument: the name is invalid.</exception>
+    public JoinToken ForReservedNodes(string name)
+    {
+        if (!ReservedNodes.IsName(name))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "a reservation name must have 1 to 63 letters, digits, '-' or '_'");
+        }
+
+        byte[] secret = HMACSHA256.HashData(Encoding.UTF8.GetBytes(Text), Encoding.UTF8.GetBytes($"{ReservedNodes.Label}={name}"));
+        return new JoinToken(Text[..^SecretLength] + Base36.Format(secret.AsSpan(0, SecretBytes), SecretLength), RootDigest);
+    }
+
     /// <summary>Checks whether the token matches a root certificate.</summary>
     /// <param name="rootPem">The exact bytes received.</param>
     /// <returns>True if the digests are equal.</returns>

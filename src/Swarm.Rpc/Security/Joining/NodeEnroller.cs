@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Rpc;
@@ -158,10 +159,13 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     )
     {
         NodeCA.NodeCAClient client = await authority.OpenAsync(step.RootPem, address);
-        IssueNodeCertificateResponse response = await client.IssueNodeCertificateAsync(
-            step.Request,
-            Options(step.Timeout, cancellationToken)
-        );
+        CallOptions options = Options(step.Timeout, cancellationToken);
+        if (step.ReservedFor.Length > 0)
+        {
+            options = options.WithHeaders(new Metadata { { ReservedNodes.JoinHeader, step.ReservedFor } });
+        }
+
+        IssueNodeCertificateResponse response = await client.IssueNodeCertificateAsync(step.Request, options);
         return new JoinOutcome.Requested(response.NodeId);
     }
 

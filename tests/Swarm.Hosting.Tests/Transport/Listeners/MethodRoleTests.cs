@@ -17,13 +17,14 @@ public class MethodRoleTests : IAsyncLifetime
         _server = await _cluster.ServeAsync(static o =>
         {
             o.IsBlacklisted = static id => id == "removed";
+            o.IsReservedWorker = static id => id == "reserved";
             o.AnonymousCallers.MaxRejectedCalls = TlsCluster.Roles.All.Count;
         });
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public void Table_HoldsEveryKindOfRule() => Assert.Equal(9, TlsCluster.Roles.All.Values.Distinct().Count());
+    public void Table_HoldsEveryKindOfRule() => Assert.Equal(10, TlsCluster.Roles.All.Values.Distinct().Count());
 
     [Fact]
     public Task NoCertificate_MayOnlyJoin() =>
@@ -35,6 +36,15 @@ public class MethodRoleTests : IAsyncLifetime
     [Fact]
     public Task Worker_MayCallWhatWorkersMay() =>
         CheckAsync(With(_cluster.Issue("worker1", NodeRole.Worker)), a => a.HasFlag(AllowedCallers.Worker), "Worker|worker1|");
+
+    [Fact]
+    public Task ReservedWorker_MayCallOnlyWhatIsOpenToIt() =>
+        CheckAsync(
+            With(_cluster.Issue("reserved", NodeRole.Worker)),
+            a => a.HasFlag(AllowedCallers.ReservedWorker) || a.HasFlag(AllowedCallers.Anyone),
+            "Worker|reserved|",
+            "reserved nodes"
+        );
 
     [Fact]
     public Task Manager_MayCallAll() =>

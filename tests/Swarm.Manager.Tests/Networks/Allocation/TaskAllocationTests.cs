@@ -101,6 +101,21 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         Assert.All(_world.View.All<Node>(), n => Assert.Single(n.AddressesIn(ingress)));
     }
 
+    [Fact]
+    public void ReservedNode_HasAnIngressAddress_OnlyForItsOwnTasks()
+    {
+        _world.AddNodes(2);
+        _world.CreateService(TestSpecs.Replicated("web", 0, static s => s.Publish(80)));
+        Assert.Single(_world.View.Get<Node>("n2")!.Attachments);
+
+        _world.SetLabel("n2", ReservedNodes.Label, "ci");
+        Assert.Empty(_world.View.Get<Node>("n2")!.Attachments);
+
+        ServiceSpec preview = TestSpecs.Replicated("preview", 1, static s => s.Publish(81));
+        _world.CreateService(new ServiceBuilder(preview).OnReservedNodes("ci").Build());
+        Assert.Single(_world.View.Get<Node>("n2")!.Attachments);
+    }
+
     /// <summary>Docker Engines only set up the ingress network reliably before they start gossiping.</summary>
     [Fact]
     public void DockerEngine_HasAnIngressAddress_BeforeTheFirstPublishedPort()
