@@ -11,9 +11,9 @@ namespace Swarm.Rpc.Internal;
 /// </summary>
 /// <remarks>
 /// A certificate is accepted if it belongs to this cluster (O), specifies a role (OU), has not expired, and does not identify a removed
-/// node or revoked client. Removal, demotion and revocation are rechecked on every request message, and on every response message to a
-/// client or manager. Expiration is rechecked mid-call only for clients. A forwarded call carries the original caller's identity, which is
-/// trusted only if a manager sent it. Thread-safe.
+/// node or revoked client. Removal, demotion, revocation and reservation are rechecked on every request and response message. Expiration
+/// is rechecked mid-call only for clients. A forwarded call carries the original caller's identity, which is trusted only if a manager sent
+/// it. Thread-safe.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
@@ -25,8 +25,8 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
         UnaryServerMethod<TRequest, TResponse> continuation
     )
     {
-        Authorize(context);
-        return continuation(request, context);
+        CallerIdentity caller = Authorize(context);
+        return CheckResponse(continuation(request, context), caller, context);
     }
 
     /// <inheritdoc/>
@@ -34,7 +34,11 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
         ClientStreamingServerMethod<TRequest, TResponse> continuation
-    ) => continuation(CheckRequests(requestStream, Authorize(context), context), context);
+    )
+    {
+        CallerIdentity caller = Authorize(context);
+        return CheckResponse(continuation(CheckRequests(requestStream, caller, context), context), caller, context);
+    }
 
     /// <inheritdoc/>
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
@@ -83,22 +87,47 @@ public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<S
         });
     }
 
-    // Streams can stay open for days. Worker streams need no check because they close with the worker's session.
+    // Streams can stay open for days.
     private IServerStreamWriter<T> CheckResponses<T>(IServerStreamWriter<T> responses, CallerIdentity caller, ServerCallContext context)
     {
-        string[] managers = authorizer.FindRequiredManagers(caller, context.Method);
-        if (managers.Length > 0)
-        {
-            responses = new CheckedStreamWriter<T>(responses, () => authorizer.RequireManagers(managers));
-        }
-
-        if (!caller.Role.IsClient())
+        string method = context.Method;
+        if (!authorizer.MustCheckResponses(caller, method))
         {
             return responses;
         }
 
         PeerIdentity peer = getPeer(context);
-        return new CheckedStreamWriter<T>(responses, () => authorizer.CheckOpenCall(caller, peer));
+        string[] managers = authorizer.FindRequiredManagers(caller, method);
+        return new CheckedStreamWriter<T>(responses, () =>
+        {
+            authorizer.RequireManagers(managers);
+            if (caller.Role.IsClient())
+            {
+                authorizer.CheckOpenCall(caller, peer);
+            }
+            else
+            {
+                authorizer.CheckOpenNodeCall(caller, peer, method);
+            }
+        });
+    }
+
+    private Task<T> CheckResponse<T>(Task<T> response, CallerIdentity caller, ServerCallContext context)
+    {
+        string method = context.Method;
+        if (!authorizer.MustCheckResponses(caller, method) || authorizer.IsControlWrite(method))
+        {
+            return response;
+        }
+
+        return CheckAsync(getPeer(context));
+
+        async Task<T> CheckAsync(PeerIdentity peer)
+        {
+            T result = await response;
+            authorizer.CheckUnaryResponse(caller, peer, method);
+            return result;
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -114,6 +115,62 @@ public sealed class DemotedManagerTests
         Exception? error = await Record.ExceptionAsync(() => call.ResponseStream.MoveNext());
 
         Assert.Equal(expected, error is RpcException rejected ? $"{rejected.StatusCode}" : $"{role}");
+    }
+
+    [Theory]
+    [InlineData("/docker.swarmkit.v1.Control/ListNodes", "revoked", true)]
+    [InlineData("/docker.swarmkit.v1.CA/GetUnlockKey", "demoted", true)]
+    [InlineData("/swarm.ext.v1.SharedKeys/Add", "demoted", false)]
+    [InlineData("/swarm.ext.v1.SharedKeys/Add", "removed", true)]
+    [InlineData("/swarm.ext.v1.SharedKeys/Add", "reserved", true)]
+    [InlineData("/docker.swarmkit.v1.Dispatcher/Heartbeat", "reserved", false)]
+    [InlineData("/docker.swarmkit.v1.Control/RemoveNode", "removed", false)]
+    public async Task UnaryCall_CallerLosesItsPermissionWhileItWaits_GetsNoResponse(string name, string change, bool isWithheld)
+    {
+        var cluster = new TlsCluster();
+        bool hasChanged = false;
+        var method = new Method<byte[], byte[]>(
+            MethodType.Unary,
+            name.Split('/')[1],
+            name.Split('/')[2],
+            TlsCluster.MethodOf(name).RequestMarshaller,
+            TlsCluster.MethodOf(name).ResponseMarshaller
+        );
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(method, (byte[] request, ServerCallContext _) =>
+            {
+                hasChanged = true;
+                return Task.FromResult(request);
+            })
+            .Build();
+        await using RpcServer server = await cluster.ServeAsync(options =>
+        {
+            options.RemoteServices = [service];
+            options.IsBlacklisted = _ => hasChanged && change is "revoked" or "removed";
+            options.IsWorker = _ => hasChanged && change is "demoted" or "reserved";
+            options.IsReservedWorker = _ => hasChanged && change == "reserved";
+        });
+        RpcTrust trust =
+            change == "revoked"
+                ? RpcTrust.Client(cluster.IssueClient("alice"))
+                : RpcTrust.Mutual(new NodeCredentialsSource(cluster.Issue("manager2", NodeRole.Manager)));
+        await using IRpcConnection connection = TlsCluster.Connect(server, trust);
+
+        Exception? error = await Record.ExceptionAsync(() => connection.Invoker.AsyncUnaryCall(method, null, default, [1]).ResponseAsync);
+
+        Assert.Equal(isWithheld ? SwarmErrorCode.OutcomeUnknown : null, error is RpcException e ? RpcErrors.ToSwarmException(e).Code : (SwarmErrorCode?)null);
+    }
+
+    [Fact]
+    public void ClientStream_OfADemotedManager_EndsWhenWorkersLoseClientAccess()
+    {
+        _rules.WorkerClientRole = static _ => CallerRole.Client;
+        CallerIdentity client = _authorizer.AuthorizeCall(Demoted, "/docker.swarmkit.v1.Watch/Watch", []);
+
+        _rules.WorkerClientRole = static _ => CallerRole.None;
+
+        Assert.Throws<RpcException>(() => _authorizer.CheckOpenCall(client, Demoted));
     }
 
     [Fact]
