@@ -15,7 +15,12 @@ now_ms() { echo $(($(date +%s%N) / 1000000)); }
 for i in $(seq "$managers"); do must_be_free "$(address_of "$i")"; done
 
 say "Start $managers managers on $remote and the next ports"
-start_node node-1 --listen-control-api "$(socket_of 1)" --listen-remote-api "$remote"
+# With --no-new-cluster, a manager that loses its state directory stops instead of creating a second cluster.
+first=(--listen-control-api "$(socket_of 1)" --listen-remote-api "$remote")
+mkdir -p "$state/node-1"
+"$swarmd" init --state-dir "$state/node-1" --hostname node-1 --executor "$executor" --process-user "$(id -un)" "${first[@]}" \
+  >"$state/node-1.log" 2>&1 || die "failed to create the cluster: $(tail -n 1 "$state/node-1.log")"
+start_node node-1 --no-new-cluster "${first[@]}"
 eventually "the first manager responds" responds
 cluster=$(ctl cluster inspect default)
 token=$(token_of Manager <<<"$cluster")
@@ -67,7 +72,7 @@ ctl node ls
 ctl task ls
 
 say "Restart node-$leader"
-start_node "node-$leader" --listen-control-api "$(socket_of "$leader")" --listen-remote-api "$(address_of "$leader")"
+start_node "node-$leader" --no-new-cluster --listen-control-api "$(socket_of "$leader")" --listen-remote-api "$(address_of "$leader")"
 back() { at "$leader" service ls | grep -q ' 6/6' && at "$leader" node ls | awk -v n="node-$leader" '$2 == n && / READY / && / REACHABLE/ { ok = 1 } END { exit !ok }'; }
 eventually "node-$leader has the current state" back
 ctl node ls

@@ -142,6 +142,7 @@ internal static class ClusterFlags
                 node.StartTimeout = JoinTimeout;
                 node.NewCluster.AutoLock = parsed.GetValue(AutoLock);
                 node.NewCluster.ExternalCas = authorities;
+                node.Cluster.CanCreate = !parsed.GetValue(NoNewCluster);
                 node.Recovery.ForceNewCluster = parsed.GetValue(ForceNewCluster);
             }
 

@@ -381,6 +381,9 @@ internal static partial class SwarmdCommand
 
             // A node that is locked or cannot start can still leave with --force.
             node.Cluster.IsOptional = isShort || api is { IsIdle: true };
+
+            // --no-new-cluster does not apply to an explicit 'swarmd init' or 'docker swarm init'.
+            node.Cluster.CanCreate |= node.Cluster.IsOptional;
         });
         if (parsed.GetValue(KeepTasks))
         {

@@ -205,6 +205,10 @@ public sealed class SwarmNodeOptions
             Cluster.CanVote || Peers.Count > 0 || hasAddress,
             "SwarmNodeOptions.Cluster.CanVote is false, so this node cannot create a cluster. Set Peers to the voting hosts."
         );
+        Require(
+            Cluster.CanCreate || Peers.Count == 0,
+            "SwarmNodeOptions.Cluster.CanCreate cannot be false with Peers, which create a cluster only when none of them has one. Remove it."
+        );
         if (hasAddress)
         {
             foreach (string address in Cluster.JoinAddresses)

@@ -12,7 +12,8 @@ namespace Swarm.Hosting;
 /// <item>An executor, feature or application extension is failing.</item>
 /// <item>Certificate renewal failed with less than a quarter of the lifetime left.</item>
 /// <item>A cluster using <see cref="SwarmNodeOptions.Peers"/> has too few managers.</item>
-/// <item>A manager is reserved, or reserved nodes leave too few to promote.</item>
+/// <item>A manager is reserved, a reserved node has the peer secret, or reserved nodes leave too few to promote.</item>
+/// <item>One of several managers would create a second cluster if it lost its state directory.</item>
 /// <item>There are exactly two managers, or a manager is unreachable or has clock skew.</item>
 /// <item>A service declared by the application cannot be saved.</item>
 /// <item>A shared config or Data Protection key is unusable.</item>

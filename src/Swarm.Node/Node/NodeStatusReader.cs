@@ -14,6 +14,10 @@ namespace Swarm.Hosting;
 /// <summary>Builds a node's status from its state and components without modifying them. Thread-safe.</summary>
 internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner life)
 {
+    private const string ReservedPeer =
+        "this reserved node has SwarmNodeOptions.Secret, with which escaped code could join as a manager. Replace Peers and Secret "
+        + "on this node with Cluster.JoinAddress and the token from 'swarmctl cluster inspect --reserved-for NAME'";
+
     public SwarmNodeStatus Read(IReadOnlyList<FeatureProblem> featureProblems)
     {
         NodeLifecycleState state = context.State;
@@ -47,7 +51,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
             VotesDespiteOptions = manager is not null && !context.Configured.Cluster.CanVote,
             MissingManagers = [.. life.Managers.Missing.Union(FindMissingAsLeader(manager, credentials))],
             RecoveryAdvice = GetRecoveryAdvice(state, manager),
-            FeatureProblems = [.. featureProblems, .. GetManagerWarnings(manager).Select(static text => new FeatureProblem(text))],
+            FeatureProblems = [.. featureProblems, .. GetWarnings(manager).Select(static text => new FeatureProblem(text))],
             OtherCluster = state.OtherCluster,
             ClockProblem = manager?.ClockProblem ?? "",
             LoadProblem = life.Load.Current.Problem,
@@ -56,11 +60,11 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
         };
     }
 
-    private List<string> GetManagerWarnings(SwarmManager? manager)
+    private List<string> GetWarnings(SwarmManager? manager)
     {
         if (manager is null)
         {
-            return [];
+            return context.IsReservedWorker && context.Configured.Peers.Count > 0 ? [ReservedPeer] : [];
         }
 
         List<string> warnings = [.. manager.ExtensionProblems];
@@ -69,6 +73,11 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
         {
             string directory = context.Dependencies.ManagerState.Path;
             warnings.Add($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}");
+        }
+
+        if (life.RisksSecondCluster)
+        {
+            warnings.Add(ManagerRunner.SecondClusterRisk);
         }
 
         StoreView state = manager.Writer.Committed;

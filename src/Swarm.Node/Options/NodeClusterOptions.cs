@@ -64,6 +64,13 @@ public sealed class NodeClusterOptions
     public bool CanVote { get; set; } = true;
 
     /// <summary>
+    /// Gets or sets whether this node may create a cluster when its state directory is empty. Set it to false on the first manager once the
+    /// cluster exists, so that losing its disk fails its startup instead of creating a second cluster.
+    /// </summary>
+    /// <value>The default is true. False cannot be combined with <see cref="SwarmNodeOptions.Peers"/>, which are safe without it.</value>
+    public bool CanCreate { get; set; } = true;
+
+    /// <summary>
     /// Gets or sets one or more comma-separated manager addresses to join through, as HOST:PORT. Leave it unset if the node creates a
     /// cluster or has already joined. Giving every manager the same list and a token lets any of them rejoin after losing its state
     /// directory.

@@ -22,6 +22,7 @@ internal static class NodeConfiguration
         ["Addresses:DataPath"] = static (options, key) => options.Addresses.DataPath = ReadString(key),
         ["Addresses:HttpPort"] = static (options, key) => options.Addresses.HttpPort = ReadInt32(key),
         ["Addresses:Listen"] = static (options, key) => options.Addresses.Listen = ReadString(key),
+        ["Cluster:CanCreate"] = static (options, key) => options.Cluster.CanCreate = ReadBoolean(key),
         ["Cluster:CanVote"] = static (options, key) => options.Cluster.CanVote = ReadBoolean(key),
         ["Cluster:BootstrapHosts"] = static (options, key) => options.Cluster.BootstrapHosts = ReadList(key),
         ["Cluster:IsOptional"] = static (options, key) => options.Cluster.IsOptional = ReadBoolean(key),

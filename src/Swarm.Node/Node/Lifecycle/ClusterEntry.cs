@@ -121,6 +121,16 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
             return new NodeLifecycleInput.Entered(IdentityOrigin.Joined, joined.Role);
         }
 
+        if (!context.Options.Cluster.CanCreate)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{context.Options.StateDirectory} does not contain a cluster node, and --no-new-cluster (in C#: "
+                    + "SwarmNodeOptions.Cluster.CanCreate = false) prevents creating a new cluster. To rejoin after losing this directory, "
+                    + "set --join-addr and --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken)."
+            );
+        }
+
         if (!string.IsNullOrEmpty(context.Options.Placement.ReservedFor))
         {
             throw new SwarmException(

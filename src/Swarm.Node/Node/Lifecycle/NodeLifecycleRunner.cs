@@ -80,6 +80,9 @@ internal sealed class NodeLifecycleRunner : IDisposable
     /// <summary>Gets the local manager, or null if it is not running. Thread-safe.</summary>
     public SwarmManager? Manager => _manager.Manager;
 
+    /// <inheritdoc cref="ManagerRunner.RisksSecondCluster"/>
+    public bool RisksSecondCluster => _manager.RisksSecondCluster;
+
     /// <summary>Gets the replicated log of the running or starting manager, or null if there is none.</summary>
     public ManagerConsensus? Consensus => _manager.Consensus;
 

@@ -43,6 +43,12 @@ internal sealed class ManagerRunner(
     /// <summary>The name of the manager's listen address setting.</summary>
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)";
 
+    /// <summary>The warning for a manager for which <see cref="RisksSecondCluster"/> is true.</summary>
+    public const string SecondClusterRisk =
+        "this manager would create a second cluster if it lost its state directory. Restart it with --no-new-cluster (in C#: "
+        + "SwarmNodeOptions.Cluster.CanCreate = false), or with the other managers' --join-addr and the manager --join-token (in C#: "
+        + "Cluster.JoinAddress and JoinToken, or Peers and Secret on all hosts)";
+
     private const string Repairing =
         "this manager's log was corrupt. It will not vote until the log has been replicated to it again, "
         + "which requires a quorum of the other managers";
@@ -56,6 +62,7 @@ internal sealed class ManagerRunner(
     private StartedManager? _part;
     private volatile StartedManager? _running;
     private ulong _starts;
+    private bool _hasWarnedAboutSecondCluster;
 
     // Whether the previous manager instance had seen its demotion when it stopped.
     private bool _wasDemoted;
@@ -87,6 +94,12 @@ internal sealed class ManagerRunner(
     /// <summary>Gets whether this node's desired role is still manager according to the local log.</summary>
     public bool IsManagerInLocalLog =>
         _running?.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Manager;
+
+    /// <summary>Gets whether there are other managers, and this one would create a cluster on an empty state directory. Thread-safe.</summary>
+    public bool RisksSecondCluster =>
+        Dependencies.Identity is NodeStateDirectory
+        && context.Configured is { Peers.Count: 0, Cluster: { CanCreate: true, IsOptional: false, JoinToken: null or "" } }
+        && _running?.Consensus.Members.All.Count > 1;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -162,6 +175,7 @@ internal sealed class ManagerRunner(
         }
 
         _running = part;
+        WarnAboutSecondCluster();
         part.Telemetry = taskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
         part.PeerChecks = context.Membership.WatchOtherClustersAsync(part.Manager, part.Stopping);
@@ -376,6 +390,16 @@ internal sealed class ManagerRunner(
         else
         {
             part.Announcer.Check();
+            WarnAboutSecondCluster();
+        }
+    }
+
+    private void WarnAboutSecondCluster()
+    {
+        if (!_hasWarnedAboutSecondCluster && RisksSecondCluster)
+        {
+            _hasWarnedAboutSecondCluster = true;
+            HostingLog.SecondClusterRisk(context.Logger, SecondClusterRisk);
         }
     }
 
