@@ -445,7 +445,8 @@ internal static partial class SwarmdCommand
                                 : ""
                         ),
                 // DockerApiFlags has already required certificates or --insecure-docker-api.
-                static app => app.MapDockerEngineApi().AllowAnonymous()
+                static app =>
+                    app.MapDockerEngineApi().AllowAnonymous()
             ));
         }
 

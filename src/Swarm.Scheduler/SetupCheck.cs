@@ -32,13 +32,15 @@ public static class SetupCheck
     /// <returns>A one-line message, or null if waiting can help.</returns>
     public static string? FindProblem(Service service, IEnumerable<ClusterTask> tasks, IReadOnlyCollection<Node> nodes)
     {
-        ClusterTask[] current = [.. tasks.Where(t => Equals(t.SpecVersion, service.SpecVersion) || SpecNormalizer.HasCurrentWork(t, service))];
+        ClusterTask[] current =
+        [
+            .. tasks.Where(t => Equals(t.SpecVersion, service.SpecVersion) || SpecNormalizer.HasCurrentWork(t, service)),
+        ];
         ILookup<string, ClusterTask> rejected = current
             .Where(static t => t.Status.GetReason() == StatusReason.Unsupported)
             .ToLookup(static t => t.NodeId);
-        ClusterTask[] waiting = Array.FindAll(
-            current,
-            t => (t.IsActive() && t.ObservedState() < TaskState.Running) || t.Status.GetReason() == StatusReason.Unsupported
+        ClusterTask[] waiting = Array.FindAll(current, t =>
+            (t.IsActive() && t.ObservedState() < TaskState.Running) || t.Status.GetReason() == StatusReason.Unsupported
         );
         if (current.Length == 0)
         {
@@ -112,8 +114,8 @@ public static class SetupCheck
 
         TaskRequirements needs = context.Requirements;
         IReadOnlyDictionary<string, string> labels = description.Engine?.Labels ?? [];
-        string? executor =
-            needs.Drivers.FindMissingRuntime(node) ?? labels.GetValueOrDefault(NodeProblems.GetSetupLabel(RuntimeNames.Get(context.Task.Spec)));
+        string? executor = needs.Drivers.FindMissingRuntime(node)
+            ?? labels.GetValueOrDefault(NodeProblems.GetSetupLabel(RuntimeNames.Get(context.Task.Spec)));
         if (executor is not null)
         {
             return executor;

@@ -339,8 +339,15 @@ public sealed class SwarmClientTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ServiceOperations services = manager.Client.Services;
-        await manager.Client.Secrets.CreateAsync(new() { Annotations = new() { Name = "key" }, Data = Google.Protobuf.ByteString.CopyFromUtf8("1") });
-        static ServiceSpec Web(int replicas) => ServiceBuilder.Replicated("web", replicas).Image("nginx").Container(static c => c.Secret("key"));
+        await manager.Client.Secrets.CreateAsync(
+            new()
+            {
+                Annotations = new() { Name = "key" },
+                Data = Google.Protobuf.ByteString.CopyFromUtf8("1"),
+            }
+        );
+        static ServiceSpec Web(int replicas) =>
+            ServiceBuilder.Replicated("web", replicas).Image("nginx").Container(static c => c.Secret("key"));
 
         ServiceHandle[] first = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => services.CreateOrUpdateAsync(Web(3), Cancellation)));
         Service same = await services.CreateOrUpdateAsync(Web(3), Cancellation);

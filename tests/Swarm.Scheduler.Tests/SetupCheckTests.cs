@@ -20,7 +20,8 @@ public sealed class SetupCheckTests
         ["as root"] = static s => s.Container(static c => c.AllowInternet()),
         ["ReservedFor"] = static s => s.OnReservedNodes("untrusted"),
         ["lower the reservation"] = static s => s.Reserve(memory: "9g"),
-        ["API 1.44"] = static s => s.Configure(static spec => spec.Task.Container.Healthcheck = new() { StartInterval = new() { Seconds = 1 } }),
+        ["API 1.44"] = static s =>
+            s.Configure(static spec => spec.Task.Container.Healthcheck = new() { StartInterval = new() { Seconds = 1 } }),
     };
 
     public static TheoryData<string> Fixes => [.. Unsupported.Keys];
@@ -84,7 +85,15 @@ public sealed class SetupCheckTests
             Message = StatusText.Create("rejected", StatusReason.Unsupported),
             Err = "not root",
         };
-        ClusterTask[] tasks = [new() { Spec = service.Spec.Task, NodeId = "a", Status = status }];
+        ClusterTask[] tasks =
+        [
+            new()
+            {
+                Spec = service.Spec.Task,
+                NodeId = "a",
+                Status = status,
+            },
+        ];
 
         Assert.Null(SetupCheck.FindProblem(service, tasks, [CreateNode("a"), CreateNode("b")]));
         Assert.EndsWith("not root", SetupCheck.FindProblem(service, tasks, [CreateNode("a")]), StringComparison.Ordinal);
@@ -142,10 +151,11 @@ public sealed class SetupCheckTests
                 {
                     EngineVersion = "20.10.24",
                     Labels = { [EngineFeature.VersionLabel] = "1.41" },
-                    Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker } },
+                    Plugins =
+                    {
+                        new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker },
+                    },
                 },
             },
         };
-
-
 }

@@ -18,7 +18,11 @@ internal static class ImageCommands
         Cli.CreateGroup("image", "Manage images on nodes, without a registry", List(cli), Load(cli), Prune(cli), Pull(cli), Remove(cli));
 
     private static Option<string[]> Nodes() =>
-        Flag.List("--node", "Limit to these nodes (default: all that run containers; reserved nodes get no archives or credentials)", "node");
+        Flag.List(
+            "--node",
+            "Limit to these nodes (default: all that run containers; reserved nodes get no archives or credentials)",
+            "node"
+        );
 
     private static Command Load(Cli cli)
     {

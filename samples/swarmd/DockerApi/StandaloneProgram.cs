@@ -25,7 +25,8 @@ internal static class StandaloneProgram
             s.GetRequiredService<ILoggerFactory>(),
             services => services.AddStandaloneSwarm(configure),
             // DockerApiFlags has already required certificates or --insecure-docker-api.
-            static app => app.MapStandaloneSwarm().AllowAnonymous()
+            static app =>
+                app.MapStandaloneSwarm().AllowAnonymous()
         ));
         using IHost built = host.Build();
         await built.StartAsync(stop);

@@ -49,7 +49,10 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             _ => [WaitCache.Entry("service", new SelectBy { Id = id }), WaitCache.Entry("task", new SelectBy { ServiceId = id })]
         );
         await cache.ReadAsync(cancellationToken);
-        HashSet<string> oldFailures = [.. cache.All<ClusterTask>().Where(static t => t.ObservedState().IsTerminal()).Select(static t => t.Id)];
+        HashSet<string> oldFailures =
+        [
+            .. cache.All<ClusterTask>().Where(static t => t.ObservedState().IsTerminal()).Select(static t => t.Id),
+        ];
         TimeSpan nextSetupCheck = SetupCheck.Delay;
         (string Reason, int Failures) lastChecked = ("", 0);
         while (true)

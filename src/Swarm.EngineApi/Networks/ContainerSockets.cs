@@ -66,9 +66,15 @@ internal sealed class ContainerSockets(
             config["Mounts"] = config.GetItems("Mounts").Append(ToMount(parts)).ToJson();
         }
 
-        JsonNode?[] mounts = [.. config.GetItems("Mounts").Where(m => m.GetText("Type") == "bind" && IsReplaced(m.GetText("Source")))];
-        foreach (JsonNode? mount in mounts)
+        bool isChanged = false;
+        foreach (JsonNode? mount in config.GetItems("Mounts"))
         {
+            if (mount.GetText("Type") != "bind" || !IsReplaced(mount.GetText("Source")))
+            {
+                continue;
+            }
+
+            isChanged = true;
             mount!["Source"] = SocketCopies.GetSharedPath(_api);
             if (Renew())
             {
@@ -78,7 +84,7 @@ internal sealed class ContainerSockets(
             }
         }
 
-        return mounts.Length > 0;
+        return isChanged;
     }
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)

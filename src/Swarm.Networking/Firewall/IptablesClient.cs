@@ -204,7 +204,10 @@ public sealed class IptablesClient
         }
 
         // Positions start at 1. Each deletion removes the first copy, so the last one remains.
-        string insert = string.Create(CultureInfo.InvariantCulture, $"-I {chain.JumpFrom} {after + 2}{chain.Jump[chain.JumpFrom.Length..]}\n");
+        string insert = string.Create(
+            CultureInfo.InvariantCulture,
+            $"-I {chain.JumpFrom} {after + 2}{chain.Jump[chain.JumpFrom.Length..]}\n"
+        );
         return insert + string.Concat(Enumerable.Repeat($"-D {chain.Jump}\n", copies));
     }
 

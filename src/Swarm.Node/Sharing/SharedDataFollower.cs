@@ -63,7 +63,10 @@ internal abstract class SharedDataFollower : HostFeature
         {
             if (_node.Context.IsReservedWorker)
             {
-                return [$"this node is reserved, so it does not receive {Subject}. Don't register shared keys or configs on reserved nodes"];
+                return
+                [
+                    $"this node is reserved, so it does not receive {Subject}. Don't register shared keys or configs on reserved nodes",
+                ];
             }
 
             return Loaded.IsCompleted ? [] : [$"this host has not loaded {Subject} yet"];

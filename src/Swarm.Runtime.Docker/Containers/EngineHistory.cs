@@ -25,12 +25,19 @@ internal static class EngineHistory
     {
         State state = container.State ?? new State();
         bool isSuspect =
-            state.ExitCode == ContainerExitStatus.Killed && !ContainerExitStatus.IsRemoved(container) && container.HostConfig is { Memory: > 0 };
+            state.ExitCode == ContainerExitStatus.Killed
+            && !ContainerExitStatus.IsRemoved(container)
+            && container.HostConfig is { Memory: > 0 };
         return state.OOMKilled || (isSuspect && await OccurredAsync(access, container, "oom", stop));
     }
 
     /// <summary>Checks whether the engine remembers an event from the time when an exited container was running.</summary>
-    public static async Task<bool> OccurredAsync(EngineAccess access, ContainerInspectResponse exited, string action, CancellationToken stop) =>
+    public static async Task<bool> OccurredAsync(
+        EngineAccess access,
+        ContainerInspectResponse exited,
+        string action,
+        CancellationToken stop
+    ) =>
         At(exited.State?.StartedAt) is { } started
         && At(exited.State?.FinishedAt) is { } finished
         && await FindAsync(access, exited.ID, [action], started, finished, stop) is not null;

@@ -22,7 +22,8 @@ internal static class ConnectionErrors
 
     /// <summary>Determines whether this process may not use the engine's socket, which waiting does not change.</summary>
     public static bool IsAccessDenied(Exception? error) =>
-        error is SocketException { SocketErrorCode: SocketError.AccessDenied } || (error is not null && IsAccessDenied(error.InnerException));
+        error is SocketException { SocketErrorCode: SocketError.AccessDenied }
+        || (error is not null && IsAccessDenied(error.InnerException));
 
     private static string Describe(bool isLocal, Exception error, out bool isClosed)
     {

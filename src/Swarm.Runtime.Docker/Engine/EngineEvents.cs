@@ -141,7 +141,10 @@ internal sealed class EngineEvents(
     {
         var desired = new ContainerEventsParameters { Filters = EngineAccess.Filters(("type", ["container"])) };
 #pragma warning disable CS0618 // The other overload does not signal when the stream opens, so early events could be missed.
-        await using Stream stream = await access.CallAsync<Stream>((client, token) => client.System.MonitorEventsAsync(desired, token), stop);
+        await using Stream stream = await access.CallAsync<Stream>(
+            (client, token) => client.System.MonitorEventsAsync(desired, token),
+            stop
+        );
 #pragma warning restore CS0618
         lock (_lock)
         {

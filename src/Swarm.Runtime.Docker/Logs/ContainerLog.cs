@@ -67,7 +67,8 @@ internal static class ContainerLog
             yield return line;
         }
 
-        Task<MultiplexedStream.ReadResult> ReadChunkAsync(CancellationToken token) => stream.ReadOutputAsync(buffer, 0, buffer.Length, token);
+        Task<MultiplexedStream.ReadResult> ReadChunkAsync(CancellationToken token) =>
+            stream.ReadOutputAsync(buffer, 0, buffer.Length, token);
     }
 
     public static Task<MultiplexedStream> OpenAsync(
@@ -75,5 +76,9 @@ internal static class ContainerLog
         string containerId,
         ContainerLogsParameters parameters,
         CancellationToken stop
-    ) => access.CallAsync<MultiplexedStream>((client, token) => client.Containers.GetContainerLogsAsync(containerId, parameters, token), stop);
+    ) =>
+        access.CallAsync<MultiplexedStream>(
+            (client, token) => client.Containers.GetContainerLogsAsync(containerId, parameters, token),
+            stop
+        );
 }

@@ -292,7 +292,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 }
                 else if (_container.MayStillAppear)
                 {
-                    throw new TaskControllerException(TaskControllerErrorKind.Temporary, "the Docker Engine may still be creating the container");
+                    throw new TaskControllerException(
+                        TaskControllerErrorKind.Temporary,
+                        "the Docker Engine may still be creating the container"
+                    );
                 }
 
                 // A node with cluster networking removes unused networks in the background instead.

@@ -295,8 +295,17 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         // A forced removal kills the program first, and the destroy event ends the search at once if it never ran.
         string[] actions = ["kill", "oom", "die", "destroy"];
         DateTimeOffset now = services.Time.GetUtcNow();
-        EngineEvent? first = await EngineHistory.FindAsync(services.Access, Key, actions, DateTimeOffset.UnixEpoch.AddSeconds(1), now, stop);
-        return first is { ExitCode: { } code } exit && exit.TaskId == task.Id && !ContainerExitStatus.IsEngineRestartCode(code) ? code : null;
+        EngineEvent? first = await EngineHistory.FindAsync(
+            services.Access,
+            Key,
+            actions,
+            DateTimeOffset.UnixEpoch.AddSeconds(1),
+            now,
+            stop
+        );
+        return first is { ExitCode: { } code } exit && exit.TaskId == task.Id && !ContainerExitStatus.IsEngineRestartCode(code)
+            ? code
+            : null;
     }
 
     /// <summary>Asks the container to stop, kills it after the grace period, and waits for it to exit.</summary>

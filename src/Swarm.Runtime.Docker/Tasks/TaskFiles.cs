@@ -115,7 +115,8 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
     // Only root can give a file away, and a user namespace changes what its IDs mean. Neither matters for the default owner and mode.
     private static bool CanSetOwners(IReadOnlyList<DependencyFile> files, SystemInfoResponse? engine)
     {
-        bool mapsUsers = engine is not null && (EngineDescriptions.IsRootless(engine) || engine.SecurityOptions?.Contains("name=userns") == true);
+        bool mapsUsers =
+            engine is not null && (EngineDescriptions.IsRootless(engine) || engine.SecurityOptions?.Contains("name=userns") == true);
         return (Environment.IsPrivilegedProcess && !mapsUsers)
             || files.All(static file => file is { User: 0, Group: 0 } && file.Mode.HasFlag(UnixFileMode.OtherRead));
     }

@@ -73,7 +73,8 @@ public sealed class NodeInfo
 
     /// <summary>Gets whether the node will accept tasks as soon as it has connected to this leader.</summary>
     internal bool IsConnecting =>
-        Node.Status?.State is null or NodeStatus.Types.State.Unknown && Node.Spec?.Availability is null or NodeSpec.Types.Availability.Active;
+        Node.Status?.State is null or NodeStatus.Types.State.Unknown
+        && Node.Spec?.Availability is null or NodeSpec.Types.Availability.Active;
 
     /// <summary>Gets or sets a bitmask of the constraint sets that the node matches. See <see cref="ConstrainedOrders"/>.</summary>
     internal uint ConstraintSets { get; set; }

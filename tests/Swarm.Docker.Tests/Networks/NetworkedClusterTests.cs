@@ -28,7 +28,9 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
     {
         const int CouldNotConnect = 7;
         string url = $"http://{NetworkedCluster.AddressOf(0)}:{NetworkedCluster.PublishedPort}/";
-        string[] rule = $"DOCKER-USER -s {NetworkedCluster.AddressOf(1)} -p tcp --dport {NetworkedCluster.PublishedPort} -j REJECT".Split(' ');
+        string[] rule = $"DOCKER-USER -s {NetworkedCluster.AddressOf(1)} -p tcp --dport {NetworkedCluster.PublishedPort} -j REJECT".Split(
+            ' '
+        );
         async Task<int> RequestAsync() => (await cluster.Engine(1).InNetworkAsync(Cancel, "curl", "-sf", "--max-time", "5", url)).ExitCode;
         await Eventually.TrueAsync("the port answers the other machine", async () => await RequestAsync() == 0);
 

@@ -86,7 +86,10 @@ public sealed class EngineFaultTests
                 );
 
                 bool hasRun = fault != ProxyFault.DropRequest;
-                result.Expect(r => r.Outcome == RunOutcome.TimedOut || (!hasRun && r.Outcome == RunOutcome.NodeLost), $"a timeout after {fault}");
+                result.Expect(
+                    r => r.Outcome == RunOutcome.TimedOut || (!hasRun && r.Outcome == RunOutcome.NodeLost),
+                    $"a timeout after {fault}"
+                );
                 Assert.Equal(hasRun ? 1 : 0, lab.CountMarks($"{fault}"));
                 Assert.DoesNotContain("7777", (await sandbox.ExecAsync(["ps"])).StandardOutput.Text, StringComparison.Ordinal);
             }

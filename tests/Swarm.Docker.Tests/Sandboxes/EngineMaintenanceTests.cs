@@ -62,7 +62,11 @@ public sealed class EngineMaintenanceTests
             if (hasNetwork)
             {
                 await app.Client.Networks.CreateAsync(
-                    new NetworkSpec { Annotations = new() { Name = "local" }, DriverConfig = new() { Name = "bridge" } }
+                    new NetworkSpec
+                    {
+                        Annotations = new() { Name = "local" },
+                        DriverConfig = new() { Name = "bridge" },
+                    }
                 );
                 spec = spec.Network("local");
             }
@@ -199,7 +203,9 @@ public sealed class EngineMaintenanceTests
 
             (await run).ExpectExit(7, "before\nafter\n");
             (await command).Expect(static r => r.Outcome == RunOutcome.NodeLost);
-            (await sandbox.ExecAsync(["ps"])).Expect(static r => r.IsSuccess && !r.StandardOutput.Text.Contains("7777", StringComparison.Ordinal));
+            (await sandbox.ExecAsync(["ps"])).Expect(static r =>
+                r.IsSuccess && !r.StandardOutput.Text.Contains("7777", StringComparison.Ordinal)
+            );
         });
 
     private static async Task<ProxiedApplication> StartAsync(SandboxLab lab, bool isBesideEngine = false)
@@ -219,7 +225,9 @@ public sealed class EngineMaintenanceTests
     // Returns the only task, once it has reached or passed the state.
     private static async Task<ClusterTask> WaitForTaskAsync(LabApplication app, TaskState state)
     {
-        await Eventually.TrueAsync($"a task is {state}", async () => (await app.Client.Tasks.ListAsync()).Any(t => t.Status.State >= state));
+        await Eventually.TrueAsync($"a task is {state}", async () =>
+            (await app.Client.Tasks.ListAsync()).Any(t => t.Status.State >= state)
+        );
         return Assert.Single(await app.Client.Tasks.ListAsync());
     }
 

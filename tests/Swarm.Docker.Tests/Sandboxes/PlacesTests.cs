@@ -60,7 +60,8 @@ public sealed class PlacesTests
             // Like ssh, socat with this timeout keeps a half-closed connection open.
             string[] forward = ["-t", "3600", $"UNIX-LISTEN:{socket},fork,backlog=128", $"UNIX-CONNECT:{engine.Endpoint.LocalPath}"];
             await using NodeProcess forwarder = NodeProcess.StartProgram("setsid", [], ["socat", .. forward]);
-            string isolate = $"""for d in /run /dev/shm '{engine.Root}'; do mount -t tmpfs tmpfs "$d"; done; ip link set lo up; exec "$@" """;
+            string isolate =
+                $"""for d in /run /dev/shm '{engine.Root}'; do mount -t tmpfs tmpfs "$d"; done; ip link set lo up; exec "$@" """;
             await app.StartAsync("unshare", "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", isolate, "-");
             try
             {
@@ -109,7 +110,9 @@ public sealed class PlacesTests
                     .Container(c => c.Command("sh", "-c", "echo >>/shared/limited").Bind(lab.Shared, "/shared"))
                     .NeverRestart()
             );
-            await Eventually.TrueAsync("the task has ended", async () => await FindTaskAsync() is { } task && task.Status.State.IsTerminal());
+            await Eventually.TrueAsync("the task has ended", async () =>
+                await FindTaskAsync() is { } task && task.Status.State.IsTerminal()
+            );
 
             run.Expect(static r => r.Outcome == RunOutcome.FailedToStart);
             Assert.Equal(TaskState.Rejected, (await FindTaskAsync())!.Status.State);
@@ -158,9 +161,10 @@ public sealed class PlacesTests
     {
         var scenario = new Scenario(lab, app, engine);
 
-        await Task.WhenAll(
-            [.. Scenario.Steps.Where(static step => step != "restart").Select(scenario.RunAsync), ExpectIsolationAsync(lab, app.Client)]
-        );
+        await Task.WhenAll([
+            .. Scenario.Steps.Where(static step => step != "restart").Select(scenario.RunAsync),
+            ExpectIsolationAsync(lab, app.Client),
+        ]);
         Assert.Equal(storesSecretsOnDisk, await IsSecretOnDiskAsync(app.Client, engine));
         string engineId = EngineVolumes.GetEngineId((await app.Client.Nodes.ListAsync()).Single());
         await scenario.RunAsync("restart");
@@ -198,9 +202,18 @@ public sealed class PlacesTests
     private static async Task<bool> IsSecretOnDiskAsync(SwarmClient swarm, PrivateEngine engine)
     {
         string password = Guid.NewGuid().ToString("N");
-        await swarm.Secrets.CreateAsync(new() { Annotations = new() { Name = "password" }, Data = ByteString.CopyFromUtf8(password) });
+        await swarm.Secrets.CreateAsync(
+            new()
+            {
+                Annotations = new() { Name = "password" },
+                Data = ByteString.CopyFromUtf8(password),
+            }
+        );
         ServiceHandle service = await swarm.Services.CreateAsync(
-            ServiceBuilder.Replicated("keeper").Image(PrivateEngine.Image).Container(static c => c.Secret("password").Pull(PullPolicy.Missing))
+            ServiceBuilder
+                .Replicated("keeper")
+                .Image(PrivateEngine.Image)
+                .Container(static c => c.Secret("password").Pull(PullPolicy.Missing))
         );
         await service.WaitAsync(new() { StableFor = TimeSpan.Zero });
         ToolResult found = await Tool.RunProgramAsync("grep", null, "-rq", "-D", "skip", password, Path.Combine(engine.Root, "data"));

@@ -47,7 +47,9 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
 
     /// <summary>Counts how often each run, sandbox, command and service task has started so far. No count may exceed 1.</summary>
     public Dictionary<string, long> CountStarts() =>
-        new DirectoryInfo(lab.Shared).GetFiles(MarkPrefix + "*").ToDictionary(static f => f.Name[MarkPrefix.Length..], static f => f.Length);
+        new DirectoryInfo(lab.Shared)
+            .GetFiles(MarkPrefix + "*")
+            .ToDictionary(static f => f.Name[MarkPrefix.Length..], static f => f.Length);
 
     private static string Counted(string name, string script) => $"echo >>/shared/{MarkPrefix}{name}; {script}";
 
@@ -70,8 +72,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
         result.Expect(static r => r.Outcome == RunOutcome.TimedOut);
     }
 
-    private Task ExecAsync(string name) =>
-        UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
+    private Task ExecAsync(string name) => UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
         {
             RunResult result = await sandbox.ExecAsync(Command(name, "cat; printf problem >&2; exit 3"), new() { Input = Bytes });
 
@@ -79,8 +80,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
             result.Expect(static r => r.StandardOutput.IsExactly(Bytes));
         });
 
-    private Task TimeOutCommandAsync(string name) =>
-        UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
+    private Task TimeOutCommandAsync(string name) => UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
         {
             RunResult result = await sandbox.ExecAsync(Command(name, "sleep 7777; true"), new() { Timeout = TimeSpan.FromSeconds(1) });
 
@@ -89,8 +89,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
             processes.Expect(static r => r.IsSuccess && !r.StandardOutput.Text.Contains("sleep 7777", StringComparison.Ordinal));
         });
 
-    private Task CopyFilesAsync(string name) =>
-        UseSandboxAsync(name, Program(name, "exec idle"), static async sandbox =>
+    private Task CopyFilesAsync(string name) => UseSandboxAsync(name, Program(name, "exec idle"), static async sandbox =>
         {
             using var downloaded = new MemoryStream();
 
@@ -153,8 +152,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
 
     // A sandbox and a run outlive the application's process, and the next process picks them up. A service's task may be replaced.
     private Task RestartAsync(string name) =>
-        UseServiceAsync(Service(name, "exec idle"), service =>
-            UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
+        UseServiceAsync(Service(name, "exec idle"), service => UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
             {
                 var options = new RunOptions { Id = $"{name}-run" };
                 string script = $"echo before; until [ -e /shared/{name}.go ]; do sleep 0.1; done; echo after; exit 7";
@@ -176,8 +174,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
                 {
                     await Client.Sandboxes.RemoveAsync(options.Id);
                 }
-            })
-        );
+            }));
 
     private async Task StartAndDetachAsync(SandboxBuilder run, RunOptions options)
     {

@@ -64,7 +64,11 @@ public sealed class WithoutRootTests
             ServiceHandle web = await swarm.Services.CreateOrUpdateAsync(Web("host").PublishOnHost(0, 80));
             Assert.Equal(3UL, (await web.WaitAsync()).Running);
             web = await swarm.Services.CreateOrUpdateAsync(Web("host").Publish(8082, 80));
-            Assert.Contains("UseNetworks", (await Assert.ThrowsAsync<SwarmException>(() => web.WaitAsync())).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                "UseNetworks",
+                (await Assert.ThrowsAsync<SwarmException>(() => web.WaitAsync())).Message,
+                StringComparison.Ordinal
+            );
         });
 
     [Theory]
@@ -86,7 +90,9 @@ public sealed class WithoutRootTests
 
             Task<RunResult> run = app.Client.RunAsync(patient);
             await AssertUnsupportedAsync(app.Client, Web("web"), "socket's group");
-            (await run).Expect(static r => r.Outcome == RunOutcome.FailedToStart && r.Message.Contains("socket's group", StringComparison.Ordinal));
+            (await run).Expect(static r =>
+                r.Outcome == RunOutcome.FailedToStart && r.Message.Contains("socket's group", StringComparison.Ordinal)
+            );
 
             await ChangeOwnerAsync("65534", engine.Endpoint.AbsolutePath);
             (await app.Client.RunAsync(patient)).ExpectExit(0);

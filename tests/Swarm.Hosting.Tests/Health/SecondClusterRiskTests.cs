@@ -44,7 +44,11 @@ public sealed class SecondClusterRiskTests : IDisposable
             Assert.Equal(1, _world.Logged(Setting));
 
             await first.StopAsync();
-            SwarmNode safe = _world.Node(machine, usesToken ? NodeWorld.Join(second, other.Endpoint, NodeRole.Manager) : NoNewCluster, directory);
+            SwarmNode safe = _world.Node(
+                machine,
+                usesToken ? NodeWorld.Join(second, other.Endpoint, NodeRole.Manager) : NoNewCluster,
+                directory
+            );
             await safe.StartAsync(TestContext.Current.CancellationToken);
             await _world.WaitUntilAsync(() => Check(safe).Status == HealthStatus.Healthy);
             Assert.Equal(1, _world.Logged(Setting));

@@ -109,7 +109,9 @@ public sealed class ReservedNodeTests : IDisposable
         foreach (SimulatedMachine manager in _world.Machines.Take(2))
         {
             CallInvoker invoker = Connect(reserved, manager);
-            Assert.All(closed, method => Assert.Equal((method.FullName, StatusCode.PermissionDenied), (method.FullName, Call(invoker, method))));
+            Assert.All(closed, method =>
+                Assert.Equal((method.FullName, StatusCode.PermissionDenied), (method.FullName, Call(invoker, method)))
+            );
         }
     }
 
@@ -237,7 +239,11 @@ public sealed class ReservedNodeTests : IDisposable
 
         if (change == "removed")
         {
-            _world.Call(0, c => new Control.ControlClient(c.Node.Client.Invoker).RemoveNodeAsync(new() { NodeId = worker.Node.NodeId, Force = true }).ResponseAsync);
+            _world.Call(0, c =>
+                new Control.ControlClient(c.Node.Client.Invoker)
+                    .RemoveNodeAsync(new() { NodeId = worker.Node.NodeId, Force = true })
+                    .ResponseAsync
+            );
         }
         else if (change == "reserved")
         {
@@ -271,11 +277,13 @@ public sealed class ReservedNodeTests : IDisposable
 
     [Fact]
     public void Faults_AndANodeThatHidesItsReservation_NeverPromoteItOrGiveItWork() =>
-        TestSeeds.Of(fast: 1, all: 40).ForEach(static seed =>
-        {
-            using var test = new ReservedNodeTests(seed);
-            test.RunFaults(new SeededRandom(seed));
-        });
+        TestSeeds
+            .Of(fast: 1, all: 40)
+            .ForEach(static seed =>
+            {
+                using var test = new ReservedNodeTests(seed);
+                test.RunFaults(new SeededRandom(seed));
+            });
 
     private void RunFaults(SeededRandom random)
     {

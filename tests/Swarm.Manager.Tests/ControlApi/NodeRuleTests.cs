@@ -52,7 +52,9 @@ public sealed class NodeRuleTests
         Node worker = (await UpdateAsync(harness, await PutAsync(harness, "w1", NodeRole.Worker), Reserve)).Node;
 
         await ControlRules.NodeReservedManager.RejectsAsync(() => UpdateAsync(harness, manager, Reserve));
-        await ControlRules.NodeReservedManager.RejectsAsync(() => UpdateAsync(harness, worker, static s => s.DesiredRole = NodeRole.Manager));
+        await ControlRules.NodeReservedManager.RejectsAsync(() =>
+            UpdateAsync(harness, worker, static s => s.DesiredRole = NodeRole.Manager)
+        );
     }
 
     [Fact]

@@ -40,14 +40,22 @@ public sealed class ImageRequestsMachineTests
         Node node = _state.View.Get<Node>("containers")!;
         _state.Put(node.WithSpec(new() { Annotations = new() { Labels = { [ReservedNodes.Label] = "ci" } } }));
         ClusterTask task = TestObjects.Task("t1", node.Id, TaskState.Running).WithServiceId("own");
-        _state.Put(task.WithSpec(ServiceBuilder.Replicated("own").Container(static c => c.Image("own")).OnReservedNodes("ci").Build().Task));
+        _state.Put(
+            task.WithSpec(ServiceBuilder.Replicated("own").Container(static c => c.Image("own")).OnReservedNodes("ci").Build().Task)
+        );
         _machine.StartLeading(_state.View, _state.Now);
 
         Assert.Contains(node.Id, Select());
         Assert.Equal(["engine", "offline"], _machine.SelectImageNodes(null, isConfidential: true).Select(static n => n.Id).Order());
         Assert.Single(_machine.SelectImageNodes(new ImageNodes { NodeIds = { node.Id } }, isConfidential: true));
 
-        ScaledService Scaled(string id) => new() { ServiceId = id, Name = id, Metrics = { "queue" } };
+        ScaledService Scaled(string id) =>
+            new()
+            {
+                ServiceId = id,
+                Name = id,
+                Metrics = { "queue" },
+            };
         _machine.SetScaledServices(new ScaledServices { Services = { Scaled("other"), Scaled("own") } });
         _machine.Follow(1, node.Id, _state.Now);
         Drain();

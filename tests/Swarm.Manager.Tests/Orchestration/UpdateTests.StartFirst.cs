@@ -150,7 +150,11 @@ public sealed partial class UpdateTests
         }
     }
 
-    private static GenericResource OneGpu() => new() { DiscreteResourceSpec = new() { Kind = "gpu", Value = 1 } };
+    private static GenericResource OneGpu() =>
+        new()
+        {
+            DiscreteResourceSpec = new() { Kind = "gpu", Value = 1 },
+        };
 
     private int FewestServing(string id, int atStart)
     {

@@ -314,8 +314,16 @@ public sealed class SandboxFeatureTests
     private void DescribeManagerWithoutDocker() =>
         _world.Write(tx =>
         {
-            var engine = new EngineDescription { Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = "process" } } };
+            var engine = new EngineDescription
+            {
+                Plugins =
+                {
+                    new PluginDescription { Type = RuntimeNames.PluginType, Name = "process" },
+                },
+            };
             Node manager = tx.All<Node>().Single(n => n.Id != _world.Worker.Id);
-            tx.Update(manager.WithDescription(new NodeDescription { Engine = engine }).WithStatus(new NodeStatus { State = NodeState.Down }));
+            tx.Update(
+                manager.WithDescription(new NodeDescription { Engine = engine }).WithStatus(new NodeStatus { State = NodeState.Down })
+            );
         });
 }

@@ -89,11 +89,7 @@ public class VersionGatesTests
                 }
 
                 TaskControllerException error = Tasks.Rejection(task, $"1.{minor}");
-                Assert.Contains(
-                    $"{gate.Name} requires Docker Engine API {gate.Since} or newer",
-                    error.Message,
-                    StringComparison.Ordinal
-                );
+                Assert.Contains($"{gate.Name} requires Docker Engine API {gate.Since} or newer", error.Message, StringComparison.Ordinal);
                 Assert.EndsWith($"API 1.{minor}", error.Message, StringComparison.Ordinal);
             }
         }

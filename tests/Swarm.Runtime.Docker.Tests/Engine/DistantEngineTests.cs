@@ -29,7 +29,10 @@ public sealed class DistantEngineTests : IDisposable
         await using var fake = new FakeEngine(call =>
             call.Path switch
             {
-                "/containers/create" when rejectsTheMount => call.RejectAsync(400, $"bind source path does not exist: {secrets}/node/task1"),
+                "/containers/create" when rejectsTheMount => call.RejectAsync(
+                    400,
+                    $"bind source path does not exist: {secrets}/node/task1"
+                ),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
                 _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("{}"),
                 _ => call.RejectAsync(404, "not found"),
@@ -44,7 +47,11 @@ public sealed class DistantEngineTests : IDisposable
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
 
         Assert.Contains(nameof(options.SecretsDirectory), error.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain(task.Id, Assert.Single(fake.Calls, static c => c.Path == "/containers/create").Query, StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            task.Id,
+            Assert.Single(fake.Calls, static c => c.Path == "/containers/create").Query,
+            StringComparison.Ordinal
+        );
         Assert.Equal(("DELETE", "/containers/swarm-files-check-node"), (fake.Calls.Last().Method, fake.Calls.Last().Path));
         Assert.Empty(Directory.GetFiles(secrets, "*", SearchOption.AllDirectories));
     }
@@ -56,7 +63,11 @@ public sealed class DistantEngineTests : IDisposable
         await using var fake = new FakeEngine(call =>
             call.JsonAsync(
                 OneContainer
-                    .Inspection(call.Path.EndsWith("/json", StringComparison.Ordinal) && inspections++ > 0 ? OneContainer.Ended() : OneContainer.Running)
+                    .Inspection(
+                        call.Path.EndsWith("/json", StringComparison.Ordinal) && inspections++ > 0
+                            ? OneContainer.Ended()
+                            : OneContainer.Running
+                    )
                     .Replace("\"Labels\":{", "\"Labels\":{\"swarm.owner.boot\":\"before\",", StringComparison.Ordinal)
             )
         );
@@ -74,7 +85,10 @@ public sealed class DistantEngineTests : IDisposable
     public void DiskSpace_IsReadOnlyFromTheEnginesOwnDirectory(string engineId, bool isKnown)
     {
         File.WriteAllText(_directory.At("engine-id"), "local");
-        using var access = new EngineAccess(new DockerExecutorOptions { Endpoint = new Uri("unix:///forwarded.sock") }, TimeProvider.System);
+        using var access = new EngineAccess(
+            new DockerExecutorOptions { Endpoint = new Uri("unix:///forwarded.sock") },
+            TimeProvider.System
+        );
 
         var space = EngineDisk.GetSpace(access, new SystemInfoResponse { ID = engineId, DockerRootDir = _directory.Root });
 

@@ -87,7 +87,9 @@ public class EngineCapabilitiesTests
                 _ => call.RejectAsync(404, "No such container"),
             };
         });
-        ClusterTask task = OneContainer.Task(static spec => new ContainerBuilder(spec).DiskLimit("1g").Configure(static c => c.PidsLimit = 9));
+        ClusterTask task = OneContainer.Task(static spec =>
+            new ContainerBuilder(spec).DiskLimit("1g").Configure(static c => c.PidsLimit = 9)
+        );
         task.Spec.Resources = new()
         {
             Limits = new() { MemoryBytes = 8_000_000, NanoCpus = 9 },

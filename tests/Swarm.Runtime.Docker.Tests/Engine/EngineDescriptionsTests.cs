@@ -34,7 +34,14 @@ public class EngineDescriptionsTests
         Assert.Equal((3_000_000_000, 4096), (node.Resources.NanoCpus, node.Resources.MemoryBytes));
         Assert.Equal("20.10.24", node.Engine.EngineVersion);
         Assert.Equal(
-            [("empty", ""), ("rack", "a=1"), ("ssd", ""), (EngineFeature.VersionLabel, "1.41"), (EngineVolumes.IdentitiesLabel, ""), (EngineVolumes.Label, "")],
+            [
+                ("empty", ""),
+                ("rack", "a=1"),
+                ("ssd", ""),
+                (EngineFeature.VersionLabel, "1.41"),
+                (EngineVolumes.IdentitiesLabel, ""),
+                (EngineVolumes.Label, ""),
+            ],
             node.Engine.Labels.Select(static l => (l.Key, l.Value)).OrderBy(static l => l.Key, StringComparer.Ordinal)
         );
         Assert.Equal(
@@ -59,7 +66,10 @@ public class EngineDescriptionsTests
 
         Assert.Equal(new Platform { Os = "linux" }, node.Platform);
         Assert.Equal(new Resources(), node.Resources);
-        Assert.Equal([EngineFeature.VersionLabel, EngineVolumes.IdentitiesLabel, EngineVolumes.Label], node.Engine.Labels.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(
+            [EngineFeature.VersionLabel, EngineVolumes.IdentitiesLabel, EngineVolumes.Label],
+            node.Engine.Labels.Keys.Order(StringComparer.Ordinal)
+        );
         Assert.Equal("docker", Assert.Single(node.Engine.Plugins).Name);
     }
 

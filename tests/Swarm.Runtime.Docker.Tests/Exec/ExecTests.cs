@@ -167,7 +167,9 @@ public sealed class ExecTests
                     break;
                 case "/exec/e1/json":
                     bool isRunning = signals?.Contains("KILL") == false;
-                    await call.JsonAsync(isRunning ? """{"ID":"e1","Running":true,"Pid":7}""" : """{"ID":"e1","Running":false,"ExitCode":3}""");
+                    await call.JsonAsync(
+                        isRunning ? """{"ID":"e1","Running":true,"Pid":7}""" : """{"ID":"e1","Running":false,"ExitCode":3}"""
+                    );
                     break;
                 case "/exec/e1/resize":
                     await call.JsonAsync("");

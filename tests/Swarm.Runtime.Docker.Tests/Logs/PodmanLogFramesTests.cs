@@ -18,6 +18,9 @@ public class PodmanLogFramesTests
 
         IEnumerable<TaskLogLine> lines = reads.SelectMany(read => splitter.AddBytes(frames.Convert(Encoding.UTF8.GetBytes(read))));
 
-        Assert.Equal(["two words", "three small writes", "", $"{Time}printed"], lines.Select(static l => Encoding.UTF8.GetString(l.Data.Span)));
+        Assert.Equal(
+            ["two words", "three small writes", "", $"{Time}printed"],
+            lines.Select(static l => Encoding.UTF8.GetString(l.Data.Span))
+        );
     }
 }

@@ -159,7 +159,10 @@ public sealed class DemotedManagerTests
 
         Exception? error = await Record.ExceptionAsync(() => connection.Invoker.AsyncUnaryCall(method, null, default, [1]).ResponseAsync);
 
-        Assert.Equal(isWithheld ? SwarmErrorCode.OutcomeUnknown : null, error is RpcException e ? RpcErrors.ToSwarmException(e).Code : (SwarmErrorCode?)null);
+        Assert.Equal(
+            isWithheld ? SwarmErrorCode.OutcomeUnknown : null,
+            error is RpcException e ? RpcErrors.ToSwarmException(e).Code : (SwarmErrorCode?)null
+        );
     }
 
     [Fact]
