@@ -276,11 +276,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         // A container on a DOWN node may be gone, so it keeps only the names that no replacement has taken over.
         var inUse = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var names = new List<DnsTask>();
-        foreach (
-            (NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in _named.OrderBy(static n =>
-                IsLost(n.Task)
-            )
-        )
+        var lostLast = _named.OrderBy(static n => IsLost(n.Task));
+        foreach ((NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in lostLast)
         {
             bool hasService = task.ServiceId.Length > 0;
             IEnumerable<string> requested = aliases.Prepend(task.Hostname).Prepend(hasService ? "" : NameOf(task));
