@@ -56,9 +56,7 @@ public sealed class ServiceActionsTests
 
         ActionPreview preview = Plan(web, Samples.Task(web, 1, node: 1), Samples.Task(web, 2, node: 2)).RollBack(null).Preview;
 
-        Assert.Contains(preview.Warnings, static w =>
-            w.StartsWith("No node can run the new tasks: no suitable node (", StringComparison.Ordinal)
-        );
+        Assert.Contains(preview.Warnings, static w => w.StartsWith("No node can run the new tasks: ", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -263,6 +263,7 @@ public sealed class HostFeaturesTests : IDisposable
             .AddSwarmNode(o =>
             {
                 o.StateDirectory = _temporary.At("state");
+                o.Storage.IsEphemeral = false; // The tests may run in a container.
                 o.Addresses.Listen = AddSwarmNodeTests.FreeAddress();
             })
             .UseInProcessExecutor(register);
