@@ -34,6 +34,7 @@ public sealed class DistantEngineTests : IDisposable
                     $"bind source path does not exist: {secrets}/node/task1"
                 ),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
+                "/containers/swarm-files-check-node/json" => call.JsonAsync("""{"Id":"c1","State":{"Status":"created"}}"""),
                 _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("{}"),
                 _ => call.RejectAsync(404, "not found"),
             }
