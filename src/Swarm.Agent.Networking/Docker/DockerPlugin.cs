@@ -33,8 +33,6 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private IContainerHost? _host;
     private AttachmentAddresses? _attachments;
 
-    private string SocketPath => Path.Combine(options.DockerPluginDirectory, _name + ".sock");
-
     /// <summary>
     /// Starts the plugin. Call once, before the node first configures the kernel. The links of running containers are left untouched until
     /// then.
@@ -46,7 +44,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         _driver = new DockerNetworkDriver(_name, state);
         _attachments = new AttachmentAddresses(host, GetUsedAttachments, options.MaxNetworkWait, time, logger);
         _host = host;
-        string socket = SocketPath;
+        string socket = Path.Combine(options.DockerPluginDirectory, _name + ".sock");
         PluginFolder.RemoveUnused(options.DockerPluginDirectory, time.GetUtcNow() - TimeSpan.FromMinutes(1));
         PluginFolder.RemoveUnusedFallbackSpecs(options.DockerPluginSpecDirectory);
         lock (_lock)
@@ -157,7 +155,6 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         if (_phase is Phase.Listening listening)
         {
             await listening.Server.DisposeAsync();
-            RejectCalls();
         }
 
         await _sandboxes.DisposeAsync();
@@ -274,28 +271,6 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     {
         await ReleaseAsync(taskId, cancellationToken);
         _attachments!.Release(taskId);
-    }
-
-    // Containers that outlive the node make the engine call the plugin when they stop.
-    private void RejectCalls()
-    {
-        string? sandbox;
-        lock (_lock)
-        {
-            sandbox = _driver.State.Endpoints.Values.Select(static e => e.Sandbox).FirstOrDefault(static s => Path.IsPathRooted(s));
-        }
-
-        try
-        {
-            if (sandbox is not null)
-            {
-                PluginFolder.RejectCalls(SocketPath, sandbox);
-            }
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            DockerPluginLog.PluginSpecNotWritten(logger, options.DockerPluginDirectory, e.Message.TrimEnd('.'));
-        }
     }
 
     private HashSet<string> GetUsedAttachments()

@@ -43,7 +43,7 @@ internal static partial class DockerPluginLog
     [LoggerMessage(
         EventId = 956,
         Level = LogLevel.Warning,
-        Message = "Cannot write to {Folder}: {Reason}. While this node is not running, Docker will wait 15 s for each container."
+        Message = "Cannot write to {Folder}: {Reason}. A Docker Engine that starts before this node will wait 15 s for each container."
     )]
     public static partial void PluginSpecNotWritten(ILogger logger, string folder, string reason);
 }

@@ -90,22 +90,6 @@ internal static class PluginFolder
         }
     }
 
-    /// <summary>
-    /// Makes a running engine's calls to a stopped plugin fail immediately. The engine retries each failed connection for 15 s and makes
-    /// several calls to stop one container, so it would exceed its shutdown timeout. Only an HTTP response ends the retries, so this links
-    /// the plugin's socket to the engine's internal metrics socket, which answers 404 until the engine exits.
-    /// </summary>
-    /// <param name="socket">The plugin's socket, which must be closed.</param>
-    /// <param name="sandbox">The path of any container's network namespace, which the engine keeps in EXEC-ROOT/netns.</param>
-    /// <remarks>If the engine has no such socket, the link behaves like a missing plugin socket.</remarks>
-    /// <exception cref="IOException">The link cannot be created.</exception>
-    /// <exception cref="UnauthorizedAccessException">The user cannot create the link.</exception>
-    public static void RejectCalls(string socket, string sandbox)
-    {
-        File.Delete(socket);
-        File.CreateSymbolicLink(socket, Path.GetFullPath(Path.Combine(sandbox, "..", "..", "metrics.sock")));
-    }
-
     private static string? ReadDirectory(string file)
     {
         try
@@ -119,10 +103,10 @@ internal static class PluginFolder
         }
     }
 
-    /// <summary>Determines whether a node is listening on a socket. A link left by <see cref="RejectCalls"/> does not count.</summary>
+    /// <summary>Determines whether a process is listening on a socket.</summary>
     public static bool HasListener(string socket)
     {
-        if (!File.Exists(socket) || new FileInfo(socket).LinkTarget is not null)
+        if (!File.Exists(socket))
         {
             return false;
         }

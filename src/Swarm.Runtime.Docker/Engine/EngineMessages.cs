@@ -32,11 +32,6 @@ internal static class EngineMessages
 
     public static bool MentionsDriver(string error, string driver) => error.Contains(driver, StringComparison.Ordinal);
 
-    /// <summary>Gets whether a call to a network plugin was answered with 404, as happens after a node has stopped.</summary>
-    public static bool IsPluginStopped(string error) =>
-        error.Contains(": 404 page not found", StringComparison.Ordinal)
-        && Array.Exists(["Plugin.Activate", "NetworkDriver.", "IpamDriver."], method => error.Contains(method, StringComparison.Ordinal));
-
     public static bool MentionsPath(string error, string path) => error.Contains(path.TrimEnd('/'), StringComparison.Ordinal);
 
     public static bool IsPluginMissing(string error, string driver) =>

@@ -212,7 +212,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     public static bool IsWaitingFor(string driver, ContainerInspectResponse container) =>
         driver.Length > 0
         && container.State is { Running: false, Error: { } error }
-        && (EngineMessages.MentionsDriver(error, driver) || EngineMessages.IsPluginStopped(error))
+        && EngineMessages.MentionsDriver(error, driver)
         && container.HostConfig?.RestartPolicy?.Name is { } policy
         && policy is not (RestartPolicyKind.No or RestartPolicyKind.Undefined);
 

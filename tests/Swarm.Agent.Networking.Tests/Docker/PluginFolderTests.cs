@@ -39,21 +39,6 @@ public sealed class PluginFolderTests : IDisposable
         PluginFolder.RemoveUnusedFallbackSpecs(Path.Combine(_directory, "none"));
     }
 
-    [Fact]
-    public void RejectCalls_LeadsToTheEngine_ButDoesNotLookLikeARunningNode()
-    {
-        string socket = Path.Combine(_directory, "swarm-n1.sock");
-        using Socket engine = Listen("metrics.sock");
-
-        PluginFolder.RejectCalls(socket, Path.Combine(_directory, "netns", "0123"));
-
-        using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
-        client.Connect(new UnixDomainSocketEndPoint(socket));
-        Assert.False(PluginFolder.HasListener(socket));
-        PluginFolder.RemoveUnused(_directory, DateTimeOffset.MaxValue);
-        Assert.Equal(["metrics.sock"], Names());
-    }
-
     private Socket Listen(string name)
     {
         var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);

@@ -104,17 +104,25 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Engine_StoppedAfterTheNode_ShutsDownCleanly()
+    public async Task Node_CalledWhileItWasStopped_ConnectsContainersAgain()
+    {
+        await StartServiceAsync("app", Worker);
+        await Worker.StopAsync();
+        await Worker.SucceedAsync($"! docker --host {Worker.Engine.Endpoint.OriginalString} run --detach --network shared {Image}");
+
+        await Worker.StartAsync();
+
+        await StartServiceAsync("other", Worker);
+    }
+
+    [Fact]
+    public async Task Engine_RestartedWithoutTheNode_HasItsContainersStartedLater()
     {
         await StartServiceAsync("app", Worker);
         await Worker.SucceedAsync($"docker run --detach --name database --restart always --network shared {Image}");
 
         await Worker.StopAsync();
         await Worker.Engine.StopAsync(TestContext.Current.CancellationToken);
-
-        string log = await File.ReadAllTextAsync(Path.Combine(Worker.Engine.Root, "dockerd.log"), TestContext.Current.CancellationToken);
-        Assert.DoesNotContain("Force shutdown", log, StringComparison.Ordinal);
-        Assert.DoesNotContain("Unable to connect to plugin", log, StringComparison.Ordinal);
 
         // The engine cannot connect the container without the node, which therefore starts it later.
         await Worker.Engine.RestartAsync(TestContext.Current.CancellationToken);
