@@ -88,8 +88,15 @@ internal sealed class DockerCommand(
             await throttle.PauseAsync(cancellationToken);
         }
 
-        // This throws if the connection closed because the engine went away.
-        _ = await process.WaitAsync(cancellationToken);
+        // This throws if the connection closed because the engine went away. One lost response does not mean that.
+        try
+        {
+            _ = await process.WaitAsync(cancellationToken);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
+        {
+            _ = await process.WaitAsync(cancellationToken);
+        }
     }
 
     public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
