@@ -150,6 +150,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             // This request can block while the engine waits for a registry. Containers keep running, so a ping is enough.
             await _services.Access.CallAsync((client, token) => client.System.PingAsync(token), cancellationToken);
         }
+        catch (SwarmException e) when (ConnectionErrors.FindMissingMount(_services.Access.Endpoint) is { } missing)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, missing, e);
+        }
         catch (SwarmException e) when (ConnectionErrors.IsAccessDenied(e))
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, e.Message, e);

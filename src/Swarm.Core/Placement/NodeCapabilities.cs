@@ -170,7 +170,8 @@ public static class NodeCapabilities
         {
             Supervision => "no support for runs, sandboxes or timeouts (needs a current Swarm agent, not a Docker or SwarmKit worker)",
             NoNetwork => "no support for containers without a network (needs a current Swarm agent with the Docker executor)",
-            Egress => "egress rules cannot be enforced (run the node as root on Linux, with iptables and a local Docker Engine)",
+            Egress => "egress rules cannot be enforced (run the node as root on the Docker Engine's Linux host, with iptables, or remove "
+                + "AllowInternet and AllowEgress)",
             MemoryLimit => "memory limits cannot be enforced (the Docker Engine needs the memory cgroup with swap accounting)",
             CpuLimit => "CPU limits cannot be enforced (the Docker Engine needs the cpu cgroup)",
             PidsLimit => "pid limits cannot be enforced (the Docker Engine needs the pids cgroup)",

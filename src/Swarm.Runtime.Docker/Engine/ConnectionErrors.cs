@@ -25,6 +25,20 @@ internal static class ConnectionErrors
         error is SocketException { SocketErrorCode: SocketError.AccessDenied }
         || (error is not null && IsAccessDenied(error.InnerException));
 
+    /// <summary>Explains that an application's container lacks the socket, which waiting does not change, or returns null.</summary>
+    public static string? FindMissingMount(Uri endpoint)
+    {
+        // In other containers, such as a build machine, root may yet start an engine.
+        bool isApplicationContainer =
+            Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true"
+            || (!Environment.IsPrivilegedProcess && File.Exists("/.dockerenv"));
+        bool isDefault = endpoint.OriginalString == DockerExecutorOptions.DefaultEndpoint;
+        string path = endpoint.LocalPath;
+        return isApplicationContainer && isDefault && !File.Exists(path)
+            ? $"the Docker socket is not mounted into this container. Add the volume {path}:{path}. {AddressHint}"
+            : null;
+    }
+
     private static string Describe(bool isLocal, Exception error, out bool isClosed)
     {
         isClosed = false;
@@ -76,7 +90,8 @@ internal static class ConnectionErrors
             SocketError.AccessDenied when isLocal && OperatingSystem.IsWindows() =>
                 "permission denied on its named pipe. Add this user to the 'docker-users' group",
             SocketError.AccessDenied when isLocal =>
-                "permission denied on its socket. Run this process as root or as a member of the socket's group, usually 'docker'",
+                "permission denied on its socket. Run this process as root or as a member of the socket's group, usually 'docker' "
+                    + "(for a container, use group_add or --group-add)",
             SocketError.ConnectionRefused when isLocal =>
                 $"the socket exists, but nothing is listening on it. Start the engine. {AddressHint}",
             SocketError.ConnectionRefused => $"nothing is listening on this port. Start the engine and check its port. {AddressHint}",
