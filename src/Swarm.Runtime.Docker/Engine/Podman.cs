@@ -3,9 +3,19 @@ using Docker.DotNet.Models;
 
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>Adapts the responses of Podman's Docker-compatible API where they differ from Docker's.</summary>
+/// <summary>Adapts Podman's Docker-compatible API where it differs from Docker's.</summary>
 internal static class Podman
 {
+    /// <summary>Lets a container without capabilities listen on ports below 1024, as Docker does unless it shares a network.</summary>
+    public static void AllowLowPorts(HostConfig host)
+    {
+        if (host.NetworkMode != "host")
+        {
+            host.Sysctls ??= new Dictionary<string, string>(StringComparer.Ordinal);
+            host.Sysctls.TryAdd("net.ipv4.ip_unprivileged_port_start", "0");
+        }
+    }
+
     /// <summary>Changes the system information to what Docker would report in the same situation.</summary>
     public static void Correct(SystemInfoResponse info)
     {

@@ -112,6 +112,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
                 ContainerNetworks.Put(joins, lease.Networks, plan.Create);
                 await services.Egress.PrepareAsync(_task, plan.Create, stop);
+                if (services.Access.IsPodman)
+                {
+                    Podman.AllowLowPorts(plan.Create.HostConfig!);
+                }
+
                 await _container.CreateAsync(plan.Create, stop);
                 await services.Capabilities.RequireLimitsAsync(_task, _container.Id!, stop);
                 await ConnectAsync(joins, stop);

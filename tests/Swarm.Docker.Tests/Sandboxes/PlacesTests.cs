@@ -87,6 +87,19 @@ public sealed class PlacesTests
             await new Scenario(lab, app, engine).RunAsync("secrets");
         });
 
+    [Fact]
+    public Task NonRootInAContainer_WithoutTheSocket_FailsInsteadOfWaiting() =>
+        RunAsync(static async lab =>
+        {
+            ApplicationProcess app = await StartInContainerAsync(lab, await lab.StartEngineAsync(), socketTarget: "/elsewhere.sock");
+            ServiceHandle web = await app.Client.Services.CreateAsync(ServiceBuilder.Replicated("web").Image(SandboxLab.Image));
+
+            SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => web.WaitAsync());
+
+            Assert.Equal(ServiceOperations.UnsupportedReason, error.Reason);
+            Assert.Contains("/var/run/docker.sock:/var/run/docker.sock", error.Message, StringComparison.Ordinal);
+        });
+
     // Without delegated cgroups, rootless Podman accepts every limit and applies none.
     [Theory]
     [Needs("podman", "slirp4netns", "newuidmap")]
@@ -139,7 +152,12 @@ public sealed class PlacesTests
         });
 
     // The container borrows this machine's .NET. Each start replaces it, and only the application's directory is kept.
-    private static async Task<ApplicationProcess> StartInContainerAsync(SandboxLab lab, PrivateEngine engine, string options = "")
+    private static async Task<ApplicationProcess> StartInContainerAsync(
+        SandboxLab lab,
+        PrivateEngine engine,
+        string options = "",
+        string socketTarget = "/var/run/docker.sock"
+    )
     {
         ApplicationProcess app = lab.Add(new ApplicationProcess(lab, "contained", engine));
         (await Tool.RunProgramAsync("chown", null, "-R", AppUser, app.Home)).Succeeded();
@@ -150,7 +168,7 @@ public sealed class PlacesTests
             dotnet=$(dirname "$(readlink -f "$(command -v dotnet)")")
             for folder in /usr /lib /lib64 "$dotnet" "$(dirname "$1")"; do [ ! -e "$folder" ] || lent+=(-v "$folder:$folder:ro"); done
             exec docker run --name {{ApplicationContainer}} --network none --cap-drop ALL --user {{AppUser}} \
-              --group-add "$(stat -c %g '{{socket}}')" -v '{{socket}}:/var/run/docker.sock' -v '{{app.Home}}:{{app.Home}}' "${lent[@]}" \
+              --group-add "$(stat -c %g '{{socket}}')" -v '{{socket}}:{{socketTarget}}' -v '{{app.Home}}:{{app.Home}}' "${lent[@]}" \
               --env "DOTNET_ROOT=$dotnet" {{variables}} {{options}} {{PrivateEngine.Image}} "$1"
             """;
         await app.StartAsync(engine.CommandOnMachine("bash", "-c", script, "-"));
@@ -183,6 +201,7 @@ public sealed class PlacesTests
             echo $(cat memory.max memory/memory.limit_in_bytes pids.max pids/pids.max cpu.max cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us)
             echo $(ls /sys/class/net) $(grep -E 'CapBnd|NoNewPrivs' /proc/self/status) $(ulimit -n)
             echo $(df -k /scratch | awk 'END { print $2 }') $(touch /file || echo read-only)
+            cat /proc/sys/net/ipv4/ip_unprivileged_port_start
             """;
         SandboxBuilder run = lab.Shell(script)
             .Limit(cpus: 0.5, memory: "64m", pids: 50)
@@ -193,7 +212,7 @@ public sealed class PlacesTests
         RunResult result = await swarm.RunAsync(run);
         RunResult greedy = await swarm.RunAsync(lab.Shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1").Limit(memory: "32m"));
 
-        result.ExpectExit(0, "67108864 50 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n");
+        result.ExpectExit(0, "67108864 50 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n0\n");
 
         // Podman and Docker 20.10 do not always report the cause.
         greedy.Expect(static r => r is { Outcome: RunOutcome.OutOfMemory } or { Outcome: RunOutcome.Exited, ExitCode: 137 });
