@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Grpc.Core;
+using Swarm.Core;
 
 namespace Swarm.Rpc.Internal;
 
@@ -15,7 +16,7 @@ public sealed class RoutingCallInvoker(Func<IMethod, object?, CallInvoker> selec
         string? host,
         CallOptions options,
         TRequest request
-    ) => select(method, request).BlockingUnaryCall(method, host, options, request);
+    ) => Select(method, request, options).BlockingUnaryCall(method, host, options, request);
 
     /// <inheritdoc/>
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -23,7 +24,7 @@ public sealed class RoutingCallInvoker(Func<IMethod, object?, CallInvoker> selec
         string? host,
         CallOptions options,
         TRequest request
-    ) => select(method, request).AsyncUnaryCall(method, host, options, request);
+    ) => Select(method, request, options).AsyncUnaryCall(method, host, options, request);
 
     /// <inheritdoc/>
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
@@ -31,19 +32,33 @@ public sealed class RoutingCallInvoker(Func<IMethod, object?, CallInvoker> selec
         string? host,
         CallOptions options,
         TRequest request
-    ) => select(method, request).AsyncServerStreamingCall(method, host, options, request);
+    ) => Select(method, request, options).AsyncServerStreamingCall(method, host, options, request);
 
     /// <inheritdoc/>
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         string? host,
         CallOptions options
-    ) => select(method, null).AsyncClientStreamingCall(method, host, options);
+    ) => Select(method, null, options).AsyncClientStreamingCall(method, host, options);
 
     /// <inheritdoc/>
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method,
         string? host,
         CallOptions options
-    ) => select(method, null).AsyncDuplexStreamingCall(method, host, options);
+    ) => Select(method, null, options).AsyncDuplexStreamingCall(method, host, options);
+
+    private CallInvoker Select(IMethod method, object? request, CallOptions options)
+    {
+        try
+        {
+            return select(method, request);
+        }
+        catch (SwarmException)
+        {
+            // An application that is stopped during startup has no route, and its callers expect cancellation.
+            options.CancellationToken.ThrowIfCancellationRequested();
+            throw;
+        }
+    }
 }

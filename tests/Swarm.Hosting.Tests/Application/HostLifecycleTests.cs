@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Jobs;
@@ -164,6 +165,10 @@ public sealed class HostLifecycleTests : IDisposable
         lifetime.StopApplication();
 
         await start.WaitAsync(TestLimits.Hang);
+        SwarmClient swarm = host.Services.GetRequiredService<SwarmClient>();
+        CancellationToken stopping = lifetime.ApplicationStopping;
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => swarm.Nodes.ListAsync(cancellationToken: stopping));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => swarm.RunAsync(Sandbox.Image("any"), new RunOptions(), stopping));
         await host.StopAsync();
         string placeholder = host.Services.GetRequiredService<NodeStateDirectory>().Path;
         await ((IAsyncDisposable)host).DisposeAsync();
