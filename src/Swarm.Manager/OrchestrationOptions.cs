@@ -13,6 +13,7 @@ internal sealed class OrchestrationOptions
 
     /// <summary>
     /// Gets or sets how long an update waits for a new task to start running before counting it as failed and applying the failure action.
+    /// It also limits how long an update waits for other tasks to release the resources that the new task needs.
     /// </summary>
     /// <value>The default is 10 minutes. Must be positive.</value>
     public TimeSpan UpdateStartTimeout { get; set; } = TimeSpan.FromMinutes(10);

@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Scheduler.Internal;
 using Swarm.Store;
@@ -140,6 +141,38 @@ internal sealed class ReplacementFit(PlacementOptions options)
         }
     }
 
+    /// <summary>Checks whether a slot's new task could be scheduled if the tasks from <see cref="FindLeaving"/> were gone.</summary>
+    public bool FitsWithout(ClusterTask[] leaving, Service service, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    {
+        if (leaving.Length == 0)
+        {
+            return false;
+        }
+
+        LoadAll(head, now);
+
+        // The cached rejection applies only while those tasks hold their resources.
+        (Service, PlacementFailure)? rejection = _rejection;
+        _rejection = null;
+        try
+        {
+            Array.ForEach(leaving, t => _placer.Nodes.RemoveTask(t.Id));
+            return Check(service, key, slot, head, now) is not { } failure || IsPluginError(failure);
+        }
+        finally
+        {
+            Array.ForEach(leaving, t => AddOrUpdate(t, now));
+            _rejection = rejection;
+        }
+    }
+
+    /// <summary>Returns the tasks that will release their resources even if a service's update makes no further progress.</summary>
+    public static ClusterTask[] FindLeaving(Service service, IStoreReader head) =>
+        [
+            .. head.All<ClusterTask>()
+                .Where(t => t.HoldsResources() && (IsLeaving(t, head) || (t.ServiceId != service.Id && AwaitsResourceUpdate(t, head)))),
+        ];
+
     /// <summary>Explains why a slot's new task can never run on these nodes, or returns null if it might later.</summary>
     public string? FindSetupProblem(Service service, SlotKey key, IStoreReader head, DateTimeOffset now) =>
         SetupCheck.FindProblem(GetNewTask(service, head, now), head.All<Node>().Where(n => key.NodeId.Length == 0 || n.Id == key.NodeId));
@@ -151,7 +184,12 @@ internal sealed class ReplacementFit(PlacementOptions options)
             return true;
         }
 
-        if (head.Get<Service>(task.ServiceId) is not { } service || !UpdateRules.IsActive(service))
+        if (head.Get<Service>(task.ServiceId) is not { } service)
+        {
+            return task.ServiceId.Length > 0; // The service was removed, and its tasks are about to be stopped.
+        }
+
+        if (!UpdateRules.IsActive(service))
         {
             return false;
         }
@@ -160,6 +198,20 @@ internal sealed class ReplacementFit(PlacementOptions options)
             task.Slot == 0 ? head.TasksByServiceAndNode(service.Id, task.NodeId) : head.TasksBySlot(service.Id, task.Slot);
         return task.ObservedState() == TaskState.Running
             && slot.Any(t => t.Id != task.Id && t.MustRun() && t.ObservedState() >= TaskState.Assigned);
+    }
+
+    // A rolling update that changes ports or reservations will also release those of the tasks it hasn't reached yet.
+    private static bool AwaitsResourceUpdate(ClusterTask task, IStoreReader head)
+    {
+        if (head.Get<Service>(task.ServiceId) is not { } service || UpdateRules.IsPaused(service) || service.HasActiveCanaries())
+        {
+            return false;
+        }
+
+        bool keepsResources =
+            Equals(task.Endpoint?.Spec?.Ports, service.Spec?.Endpoint?.Ports)
+            && Equals(task.Spec?.Resources?.Reservations, service.Spec?.Task?.Resources?.Reservations);
+        return !keepsResources && TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId));
     }
 
     /// <summary>Checks whether a plugin threw. That says nothing about the new spec, so the update retries instead of failing.</summary>

@@ -25,6 +25,9 @@ internal sealed class UpdateProgress
     /// <summary>When an old task was last stopped to make room for its replacement.</summary>
     public DateTimeOffset? LastEarlyStop { get; set; }
 
+    /// <summary>When the wait for other tasks to stop times out, or null if there was none since the last replacement.</summary>
+    public DateTimeOffset? StopDeadline { get; set; }
+
     /// <summary>The unpromoted canary slots, each mapped to the time its task started running, or null if it isn't running.</summary>
     public Dictionary<SlotKey, DateTimeOffset?> Canaries { get; } = [];
 
@@ -35,7 +38,8 @@ internal sealed class UpdateProgress
     public Dictionary<SlotKey, DateTimeOffset> WithoutNode { get; } = [];
 
     /// <summary>
-    /// The next check time when every slot in <see cref="Dirty"/> is waiting for a node, or null if a slot might be updatable now.
+    /// The next check time when every slot in <see cref="Dirty"/> is waiting for a node or for other tasks to stop, or null if a slot might
+    /// be updatable now.
     /// </summary>
     public DateTimeOffset? AllWaitUntil { get; set; }
 

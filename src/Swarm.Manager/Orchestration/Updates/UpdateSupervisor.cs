@@ -29,7 +29,7 @@ internal sealed class UpdateSupervisor(
     // The retry interval for in-process services, whose new application version rolls out node by node.
     private static readonly TimeSpan NoApplicationRetryInterval = TimeSpan.FromSeconds(5);
 
-    // How often a blocked slot checks whether other services' updates have left room for it.
+    // How often a blocked slot checks whether other tasks have left room for it.
     private static readonly TimeSpan BlockedRetryInterval = TimeSpan.FromSeconds(5);
 
     /// <summary>Records a slot's update progress after it has been reconciled.</summary>
@@ -227,6 +227,7 @@ internal sealed class UpdateSupervisor(
         }
 
         DateTimeOffset? due = null;
+        ClusterTask[]? leaving = null;
         foreach (SlotKey key in progress.Dirty)
         {
             if (progress.WithoutNode.TryGetValue(key, out DateTimeOffset again) && again > now)
@@ -241,14 +242,31 @@ internal sealed class UpdateSupervisor(
             if (failure is null || (rules.StartFirst && MayFitLater(service, key, failure, head, now)))
             {
                 progress.WithoutNode.Remove(key);
+                progress.StopDeadline = null;
                 return new Step(Replace(service, progress, key, slot, rules, head));
             }
 
             bool waitsForApplication = WaitsForApplication(service, failure) || ReplacementFit.IsPluginError(failure);
-            if (!waitsForApplication)
+            if (!waitsForApplication && !progress.Failed.ContainsKey(key))
             {
-                // Only the first failure is reported.
-                string? problem = progress.Failed.Count == 0 ? fit.FindSetupProblem(service, key, head, now) : null;
+                string? problem = null;
+                leaving ??= ReplacementFit.FindLeaving(service, head);
+                if (fit.FitsWithout(leaving, service, key, slot, head, now))
+                {
+                    progress.StopDeadline ??= now.After(options.UpdateStartTimeout);
+                    if (now < progress.StopDeadline)
+                    {
+                        due = now.After(BlockedRetryInterval);
+                        break;
+                    }
+
+                    problem = $"the tasks that hold these resources did not stop within {options.UpdateStartTimeout}";
+                }
+                else if (progress.Failed.Count == 0)
+                {
+                    problem = fit.FindSetupProblem(service, key, head, now); // Only the first failure is reported.
+                }
+
                 progress.Failed.TryAdd(key, new UpdateFailure(problem is null ? failure.Text : $"{failure.Text}: {problem}"));
                 if (GetFailure(progress, rules) is { } reason)
                 {
