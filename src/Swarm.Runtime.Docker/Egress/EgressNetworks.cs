@@ -47,6 +47,9 @@ internal sealed class EgressNetworks(
     private volatile string _lastError = "";
     private Task? _repairs;
 
+    /// <summary>Gets the name of a task's network.</summary>
+    public static string GetName(ClusterTask task) => $"swarm-egress-{task.Id}";
+
     /// <summary>Checks whether this node can enforce policies. Changes nothing.</summary>
     public async Task<bool> IsSupportedAsync(CancellationToken stop)
     {
@@ -153,8 +156,6 @@ internal sealed class EgressNetworks(
     }
 
     private static bool HasPolicy(ClusterTask task) => EgressPolicy.GetRequiredCapability(task.Spec.Container) == NodeCapabilities.Egress;
-
-    private static string GetName(ClusterTask task) => $"swarm-egress-{task.Id}";
 
     private static TaskControllerException Unsupported() => new(NodeCapabilities.DescribeMissing(NodeCapabilities.Egress));
 

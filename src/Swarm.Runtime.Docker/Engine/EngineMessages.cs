@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
+
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>
 /// Pure functions that match Docker Engine messages for which there is no error code. Keep all such string matching here.
 /// </summary>
-internal static class EngineMessages
+internal static partial class EngineMessages
 {
     /// <summary>Returns whether the message says that the file system lacks volume quotas.</summary>
     public static bool HasNoQuotas(string message) => message.Contains("no quota support", StringComparison.Ordinal);
@@ -29,6 +31,9 @@ internal static class EngineMessages
     public static bool IsTlsRequired(string error) => error.Contains("HTTPS server", StringComparison.OrdinalIgnoreCase);
 
     public static bool IsPoolOverlap(string error) => error.Contains("overlap", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Returns whether a container did not start because a network is missing, other than a predefined one.</summary>
+    public static bool IsNetworkMissing(string error) => MissingNetwork.IsMatch(error);
 
     public static bool MentionsDriver(string error, string driver) => error.Contains(driver, StringComparison.Ordinal);
 
@@ -67,6 +72,9 @@ internal static class EngineMessages
 
     public static string? FindOverwrittenDirectory(string error) =>
         error.Split("cannot overwrite directory \"", 2) is [_, string rest] ? rest.Split("\" with ", 2)[0] : null;
+
+    [GeneratedRegex(@"network (?!bridge |host |none )\S+ not found")]
+    private static partial Regex MissingNetwork { get; }
 
     private static string? StripPrefix(string line, string start) =>
         line.StartsWith(start, StringComparison.Ordinal) ? line[start.Length..] : null;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
+using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;
 
@@ -40,9 +41,15 @@ internal sealed partial class DockerTaskController
             }
             catch (Exception e) when (_container.IsReplaceable && IsPermanent(e))
             {
-                if (restores < MaxRestores && await TryRestoreAsync(stop))
+                if (await TryRestoreAsync(e, mayKeepContainer: restores < MaxRestores, stop))
                 {
-                    continue;
+                    if (restores < MaxRestores)
+                    {
+                        continue;
+                    }
+
+                    // Something keeps pruning. The agent tries again after a delay.
+                    throw new TaskControllerException(TaskControllerErrorKind.Temporary, e.Message, e);
                 }
 
                 // TaskExitException would say that the program may have run.
@@ -56,21 +63,34 @@ internal sealed partial class DockerTaskController
         }
     }
 
-    // Returns false if nothing is missing, or if it cannot be replaced.
-    private async Task<bool> TryRestoreAsync(CancellationToken cancellationToken)
+    // Returns false if nothing was pruned, or if it cannot be replaced.
+    private async Task<bool> TryRestoreAsync(Exception error, bool mayKeepContainer, CancellationToken cancellationToken)
     {
         bool isRestored = false;
         await CallAsync(
             async stop =>
             {
                 ContainerInspectResponse? found = await _container.FindAsync(stop);
-                if (!ContainerExitStatus.IsRemoved(found))
+                bool exists = !ContainerExitStatus.IsRemoved(found);
+
+                // Another task may already have recreated the network, so the error can be the only trace of the prune.
+                if (exists && !EngineMessages.IsNetworkMissing(error.Message) && !await IsNetworkMissingAsync(found!, stop))
                 {
-                    isRestored = await TryRestoreNetworksAsync(found!, stop);
+                    return;
                 }
-                else if (IsReplaceable)
+
+                // A failed start can leave the container bound to the old network's ID, so prefer a new container. However, one from
+                // before a node restart may hold uploaded files.
+                bool mayHoldFiles = exists && IsStandalone && _image is null;
+                if (IsReplaceable && !mayHoldFiles)
                 {
                     await ReplaceContainerAsync(found, stop);
+                    isRestored = true;
+                }
+                else if (exists && mayKeepContainer)
+                {
+                    // The start itself creates the other kinds of network.
+                    await services.Egress.PrepareAsync(_task, new CreateContainerParameters { HostConfig = new HostConfig() }, stop);
                     isRestored = true;
                 }
             },
@@ -79,17 +99,12 @@ internal sealed partial class DockerTaskController
         return isRestored;
     }
 
-    private async Task<bool> TryRestoreNetworksAsync(ContainerInspectResponse container, CancellationToken stop)
+    // Only networks that the node creates count, because no retry would bring back the others.
+    private async Task<bool> IsNetworkMissingAsync(ContainerInspectResponse container, CancellationToken stop)
     {
-        string[] own = [.. container.NetworkSettings?.Networks?.Keys ?? []];
-        if (own.Length == 0 || !own.Except((await services.Networks.ListAsync(stop)).Select(static n => n.Name)).Any())
-        {
-            return false;
-        }
-
-        // The start itself creates the other kinds of network.
-        await services.Egress.PrepareAsync(_task, new CreateContainerParameters { HostConfig = new HostConfig() }, stop);
-        return true;
+        string[] created = [.. (await GetNetworksAsync(stop)).Select(static n => n.Name), EgressNetworks.GetName(_task)];
+        string[] joined = [.. created.Intersect(container.NetworkSettings?.Networks?.Keys ?? [])];
+        return joined.Length > 0 && joined.Except((await services.Networks.ListAsync(stop)).Select(static n => n.Name)).Any();
     }
 
     private async Task ReplaceContainerAsync(ContainerInspectResponse? remains, CancellationToken stop)

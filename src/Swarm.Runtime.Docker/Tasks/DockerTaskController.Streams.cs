@@ -114,7 +114,7 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable && IsReplaceable)
         {
-            if (await TryRestoreAsync(cancellationToken))
+            if (await TryRestoreAsync(e, mayKeepContainer: true, cancellationToken))
             {
                 throw new SwarmException(SwarmErrorCode.Unavailable, "the container was pruned during the upload. Send the files again", e);
             }

@@ -157,6 +157,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     started = ContainerExitStatus.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
                     host = found.HostConfig;
                     _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
+
+                    // The replacement of a pruned container may have been interrupted.
+                    if (found.NetworkSettings?.Networks?.Count < _task.Networks.Count)
+                    {
+                        await FinishPrepareAsync(found, stop);
+                    }
                 }
 
                 if (!started)

@@ -6,6 +6,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+using ContainerInspectResponse = Docker.DotNet.Models.ContainerInspectResponse;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 
@@ -61,14 +62,7 @@ public sealed class EngineMaintenanceTests
             ServiceBuilder spec = ServiceBuilder.Replicated("web").Image(PrivateEngine.Image).NeverRestart();
             if (hasNetwork)
             {
-                await app.Client.Networks.CreateAsync(
-                    new NetworkSpec
-                    {
-                        Annotations = new() { Name = "local" },
-                        DriverConfig = new() { Name = "bridge" },
-                    }
-                );
-                spec = spec.Network("local");
+                spec = await AddNetworksAsync(app, spec, "local");
             }
 
             Task pruned = PruneBefore(app, Start, containers: !hasNetwork);
@@ -77,6 +71,63 @@ public sealed class EngineMaintenanceTests
 
             Assert.Equal(TaskState.Running, (await WaitForTaskAsync(app, TaskState.Running)).Status.State);
             Assert.True(pruned.IsCompletedSuccessfully);
+        });
+
+    [Fact]
+    public Task Service_AnotherTaskRecreatesThePrunedNetworks_KeepsBothTasks() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            ServiceBuilder spec = ServiceBuilder.Replicated("web").Replicas(2).Image(PrivateEngine.Image).NeverRestart();
+            int starts = 0;
+            int inspections = 0;
+            var prune = new Lazy<Task>(async () =>
+            {
+                await Eventually.TrueAsync(() => Volatile.Read(ref starts) >= 2);
+                await PruneAsync(app.Docker, containers: false);
+            });
+            app.Proxy.BeforeRequest = async request =>
+            {
+                if (request.Kind == Start)
+                {
+                    Interlocked.Increment(ref starts);
+                    await prune.Value;
+                }
+                else if (request.Kind == Inspect && app.Proxy.Count(Start) > 0 && Interlocked.Increment(ref inspections) == 1)
+                {
+                    // One task looks into its failure only after the other has recovered.
+                    await Eventually.TrueAsync(() => app.Proxy.Count(Start) > 2);
+                }
+            };
+
+            await app.Client.Services.CreateAsync(await AddNetworksAsync(app, spec, "front", "back"));
+
+            await Eventually.TrueAsync("both tasks have left STARTING", async () =>
+                (await app.Client.Tasks.ListAsync()).Count(static t => t.Status.State >= TaskState.Running) == 2
+            );
+            Assert.All(await app.Client.Tasks.ListAsync(), static t => Assert.Equal(TaskState.Running, t.Status.State));
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task Service_PruneBeforeManyStarts_KeepsItsTaskAndNetworks(bool containers) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            ServiceBuilder spec = ServiceBuilder.Replicated("web").Image(PrivateEngine.Image).NeverRestart();
+            app.Proxy.BeforeRequest = request =>
+                request.Kind == Start && app.Proxy.Count(Start) < 5 ? PruneAsync(app.Docker, containers) : Task.CompletedTask;
+
+            // The last replacement is interrupted before it has joined its second network.
+            _ = app.Proxy.Inject("POST /networks/{id}/connect", ProxyFault.DropRequest, skip: 5);
+
+            await app.Client.Services.CreateAsync(await AddNetworksAsync(app, spec, "front", "back"));
+
+            ClusterTask task = await WaitForTaskAsync(app, TaskState.Running);
+            Assert.Equal(TaskState.Running, task.Status.State);
+            ContainerInspectResponse container = await app.Docker.Containers.InspectContainerAsync(task.Status.Container.ContainerId);
+            Assert.Equal(2, container.NetworkSettings?.Networks.Count);
         });
 
     [Theory]
@@ -213,6 +264,23 @@ public sealed class EngineMaintenanceTests
         ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync(), isBesideEngine));
         await app.StartAsync();
         return app;
+    }
+
+    private static async Task<ServiceBuilder> AddNetworksAsync(LabApplication app, ServiceBuilder spec, params string[] names)
+    {
+        foreach (string name in names)
+        {
+            await app.Client.Networks.CreateAsync(
+                new NetworkSpec
+                {
+                    Annotations = new() { Name = name },
+                    DriverConfig = new() { Name = "bridge" },
+                }
+            );
+            spec = spec.Network(name);
+        }
+
+        return spec;
     }
 
     private static ServiceBuilder BatchJob(SandboxLab lab, string script) =>

@@ -133,7 +133,7 @@ public class TaskEndTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Start_ContainerIsRemovedEveryTime_GivesUpAfterThreeReplacements(bool meanwhile)
+    public async Task Start_ContainerIsRemovedEveryTime_LetsTheAgentRetryLater(bool meanwhile)
     {
         bool exists = false;
         await using var fake = new FakeEngine(call =>
@@ -157,8 +157,8 @@ public class TaskEndTests
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.StartAsync(Cancel));
 
-        Assert.Equal(TaskControllerErrorKind.Fatal, error.Kind);
-        Assert.Equal(4, fake.Calls.Count(static call => call.Path == "/containers/create"));
+        Assert.Equal(TaskControllerErrorKind.Temporary, error.Kind);
+        Assert.Equal(5, fake.Calls.Count(static call => call.Path == "/containers/create"));
     }
 
     [Fact]
