@@ -125,6 +125,10 @@ internal sealed partial class DockerTaskController
         }
     }
 
+    // A start whose response was lost may have run the program to its end.
+    private async Task<bool> HasRunAndBeenPrunedAsync(CancellationToken stop) =>
+        !_container.IsReplaceable && await _container.FindPrunedExitCodeAsync(stop) is not null;
+
     private async Task ReportRemovedAsync(CancellationToken stop)
     {
         int exitCode = await _container.FindPrunedExitCodeAsync(stop) ?? throw ContainerExitStatus.Removed(_container.Name);

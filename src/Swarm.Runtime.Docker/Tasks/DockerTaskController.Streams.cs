@@ -40,7 +40,8 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         var attachment = new RunAttachment(services, _container, !input.IsEmpty, maxOutputBytes);
         if (_justCreated is null)
         {
-            if (!await _container.WaitUntilFoundAsync(cancellationToken) && !IsReplaceable)
+            bool isFound = await _container.WaitUntilFoundAsync(cancellationToken);
+            if (!isFound && !IsReplaceable && !await HasRunAndBeenPrunedAsync(cancellationToken))
             {
                 throw ContainerExitStatus.Removed(_container.Name);
             }

@@ -148,6 +148,13 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (host is null)
                 {
                     ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
+                    if (found is null && await HasRunAndBeenPrunedAsync(stop))
+                    {
+                        // WaitAsync reports the exit code.
+                        _attachment?.Settle();
+                        throw AlreadyStarted();
+                    }
+
                     if (_container.Id is not null)
                     {
                         // The container existed after PrepareAsync, so if it is missing, it was removed.
@@ -196,7 +203,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 if (started)
                 {
-                    throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
+                    throw AlreadyStarted();
                 }
             },
             cancellationToken
@@ -336,7 +343,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
         if ((known ?? await _container.FindAsync(cancellationToken)) is not { } container)
         {
-            return null;
+            return _container.PrunedExitCode is { } code ? new ContainerStatus { ContainerId = _container.Id, ExitCode = code } : null;
         }
 
         Volumes ??= await ContainerVolumes.DescribeAsync(container, services.Access, cancellationToken);
@@ -557,6 +564,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     }
 
     private static TaskExitException Interrupted() => new("the Docker Engine restarted, or the container was stopped externally");
+
+    private TaskControllerException AlreadyStarted() => new(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
 
     private TaskControllerException Fatal(string what) => new(string.Create(CultureInfo.InvariantCulture, $"task {_task.Id} {what}"));
 }

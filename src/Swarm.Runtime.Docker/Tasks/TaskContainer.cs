@@ -76,6 +76,9 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether any inspection has found the program running.</summary>
     public bool WasSeenRunning { get; private set; }
 
+    /// <summary>Gets the exit code that <see cref="FindPrunedExitCodeAsync"/> has found, if any.</summary>
+    public int? PrunedExitCode { get; private set; }
+
     /// <summary>Finds the container.</summary>
     /// <returns>The container's state, or null if it does not exist or does not belong to this task.</returns>
     public async Task<ContainerInspectResponse?> FindAsync(CancellationToken stop)
@@ -292,6 +295,12 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             return null;
         }
 
+        // The engine may have forgotten the event by now.
+        if (PrunedExitCode is not null)
+        {
+            return PrunedExitCode;
+        }
+
         // A forced removal kills the program first, and the destroy event ends the search at once if it never ran.
         string[] actions = ["kill", "oom", "die", "destroy"];
         DateTimeOffset now = services.Time.GetUtcNow();
@@ -303,9 +312,15 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             now,
             stop
         );
-        return first is { ExitCode: { } code } exit && exit.TaskId == task.Id && !ContainerExitStatus.IsEngineRestartCode(code)
-            ? code
-            : null;
+        if (first is not { ExitCode: { } code } exit || exit.TaskId != task.Id || ContainerExitStatus.IsEngineRestartCode(code))
+        {
+            return null;
+        }
+
+        // After a node restart, only the event knows the ID.
+        SetId(exit.ContainerId!);
+        PrunedExitCode = code;
+        return code;
     }
 
     /// <summary>Asks the container to stop, kills it after the grace period, and waits for it to exit.</summary>

@@ -188,16 +188,44 @@ public sealed class EngineMaintenanceTests
         RunAsync(static async lab =>
         {
             ProxiedApplication app = await StartAsync(lab);
-            var prune = new Lazy<Task>(async () =>
-            {
-                await WaitForExitAsync(lab);
-                await PruneAsync(app.Docker);
-            });
-            app.Proxy.BeforeRequest = request => request.Kind == Inspect && app.Proxy.Count(Start) > 0 ? prune.Value : Task.CompletedTask;
+            PruneAfterExit(lab, app);
 
             RunResult result = await app.Client.RunAsync(lab.Shell("printf done; exit 3").Collect("/data"));
 
             result.ExpectExit(3, "done").Expect(static r => r.SkippedFiles.ContainsKey("/data"));
+        });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(3)]
+    public Task Run_StartResponseIsLostAndItsContainerPruned_KeepsItsExitCode(int code) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            _ = app.Proxy.Inject(Start, ProxyFault.DropResponse);
+            PruneAfterExit(lab, app);
+
+            RunResult result = await app.Client.RunAsync(lab.Shell($"echo >>/shared/run; printf done; exit {code}"));
+
+            result.Expect(r => r.ExitCode == code);
+            Assert.Equal(1, lab.CountMarks("run"));
+        });
+
+    [Theory]
+    [InlineData(0, TaskState.Complete)]
+    [InlineData(3, TaskState.Failed)]
+    public Task BatchJob_StartResponseIsLostAndItsContainerPruned_KeepsItsExitCode(int code, TaskState expected) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            _ = app.Proxy.Inject(Start, ProxyFault.DropResponse);
+            PruneAfterExit(lab, app);
+
+            await app.Client.Services.CreateAsync(BatchJob(lab, $"echo >>/shared/job; exit {code}"));
+
+            ClusterTask task = await WaitForTaskAsync(app, TaskState.Complete);
+            Assert.Equal((expected, code), (task.Status.State, task.Status.Container?.ExitCode ?? 0));
+            Assert.Equal(1, lab.CountMarks("job"));
         });
 
     [Fact]
@@ -247,6 +275,9 @@ public sealed class EngineMaintenanceTests
                 lab.Shell("echo before; echo >>/shared/run; until [ -e /shared/go ]; do sleep 0.1; done; echo after; exit 7")
             );
             await Eventually.TrueAsync(() => lab.CountMarks("command") > 0 && lab.CountMarks("run") > 0);
+            await Eventually.TrueAsync("the engine has confirmed both starts", async () =>
+                (await app.Client.Tasks.ListAsync()).All(static t => t.Status.State == TaskState.Running)
+            );
 
             await (isCrash ? engine.KillAsync() : engine.StopAsync());
             await engine.RestartAsync();
@@ -303,6 +334,17 @@ public sealed class EngineMaintenanceTests
         Eventually.TrueAsync("a container has exited", async () =>
             (await lab.ListEngineObjectsAsync()).Contains("Exited", StringComparison.Ordinal)
         );
+
+    // The node does not get to inspect the container between its start and the prune.
+    private static void PruneAfterExit(SandboxLab lab, ProxiedApplication app)
+    {
+        var prune = new Lazy<Task>(async () =>
+        {
+            await WaitForExitAsync(lab);
+            await PruneAsync(app.Docker);
+        });
+        app.Proxy.BeforeRequest = request => request.Kind == Inspect && app.Proxy.Count(Start) > 0 ? prune.Value : Task.CompletedTask;
+    }
 
     private static Task PruneBefore(ProxiedApplication app, string kind, int skip = 0, bool containers = true)
     {

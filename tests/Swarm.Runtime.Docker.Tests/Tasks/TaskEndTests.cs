@@ -499,6 +499,32 @@ public class TaskEndTests
         Assert.Equal(expected, (await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel))).ExitCode);
     }
 
+    [Fact]
+    public async Task Start_RunExitedAndWasPrunedWhileTheNodeWasDown_KeepsItsExitCode()
+    {
+        Dictionary<string, string> attributes = OneContainer.Labels();
+        attributes["exitCode"] = "3";
+        string exit = JsonSerializer.Serialize(new { Action = "die", Actor = new { ID = OneContainer.Id, Attributes = attributes } });
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/events" when call.Query.Contains("until=", StringComparison.Ordinal) => call.JsonAsync(exit),
+                "/events" => HangAsync(call),
+                _ => call.RejectAsync(404, "No such container"),
+            }
+        );
+        Api.Objects.ClusterTask task = OneContainer.Task();
+        task.ServiceId = "";
+        task.Status = new() { State = Api.TaskState.Starting };
+        await using var executor = new DockerExecutor(fake.Options());
+        await using ITaskController controller = OneContainer.ControllerOf(executor, task);
+
+        TaskControllerException start = await Assert.ThrowsAsync<TaskControllerException>(() => controller.StartAsync(Cancel));
+
+        Assert.Equal(TaskControllerErrorKind.AlreadyStarted, start.Kind);
+        Assert.Equal(3, (await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel))).ExitCode);
+    }
+
     private static ITaskController ControllerOfRun(DockerExecutor executor)
     {
         Api.Objects.ClusterTask task = OneContainer.Task();
