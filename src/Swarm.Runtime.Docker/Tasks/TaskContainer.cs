@@ -29,6 +29,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     // The engine's outage count when the container was last known not to have exited, and when it was first known to have.
     private int? _outagesWhenAlive;
     private int? _outagesWhenExited;
+    private int? _outagesWhenStartWasSent;
 
     // When a create request failed without an answer. The container can still appear.
     private long? _unconfirmedSince;
@@ -231,6 +232,12 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <exception cref="TaskExitException">The container was removed.</exception>
     public async Task StartAsync(RunAttachment? attachment, CancellationToken stop)
     {
+        // An engine that crashes during a start forgets it, even if the program ran. Runs and sandboxes must start at most once.
+        if (TaskSettings.IsStandalone(task) && _outagesWhenStartWasSent < services.Events.Outages)
+        {
+            throw new TaskExitException("the connection to the Docker Engine was lost during the start, so the program may have run");
+        }
+
         await services.Starts.WaitAsync(stop);
         try
         {
@@ -238,6 +245,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             lock (_lock)
             {
                 _outagesWhenAlive = services.Events.Outages;
+                _outagesWhenStartWasSent = _outagesWhenAlive;
             }
 
             _mayHaveStarted = true;
@@ -251,6 +259,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         catch (DockerApiException e)
         {
             attachment?.Disconnect();
+            _outagesWhenStartWasSent = null;
 
             // The error for a container that is removed while starting varies, so check its state instead.
             ContainerInspectResponse? state = await InspectAsync(Id!, stop);

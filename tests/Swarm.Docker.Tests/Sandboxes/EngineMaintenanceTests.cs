@@ -290,6 +290,28 @@ public sealed class EngineMaintenanceTests
             );
         });
 
+    // The node cannot tell this from a crash just after the program started: either way, the engine reports a new container.
+    [Fact]
+    public Task EngineCrash_DuringAStart_DoesNotStartTheRunAgain() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync(new() { LiveRestore = true });
+            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, engine));
+            var crash = new Lazy<Task>(async () =>
+            {
+                await engine.KillAsync();
+                await engine.RestartAsync();
+            });
+            _ = app.Proxy.Inject("POST /containers/{id}/start", ProxyFault.DropRequest);
+            app.Proxy.BeforeRequest = request => request.Kind == "POST /containers/{id}/start" ? crash.Value : Task.CompletedTask;
+            await app.StartAsync();
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("echo >>/shared/run"));
+
+            result.Expect(static r => r.Outcome == RunOutcome.NodeLost);
+            Assert.Equal(0, lab.CountMarks("run"));
+        });
+
     private static async Task<ProxiedApplication> StartAsync(SandboxLab lab, bool isBesideEngine = false)
     {
         ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync(), isBesideEngine));
