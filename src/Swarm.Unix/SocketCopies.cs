@@ -15,9 +15,6 @@ public static class SocketCopies
 {
     private const string SharedName = "docker.sock";
 
-    // Finding out which old copies are still mounted reads every process's mounts, so let some accumulate first.
-    private const int MaxOldCopies = 16;
-
     /// <summary>Creates a copy of the socket, replacing any with the same name.</summary>
     /// <param name="socket">The path of the socket.</param>
     /// <param name="name">The name of the copy, which must be a valid file name.</param>
@@ -76,10 +73,10 @@ public static class SocketCopies
         }
 
         string[] oldCopies = Array.FindAll(Directory.GetFiles(folder), file => file != copy);
-        HashSet<string>? mounted = oldCopies.Length > MaxOldCopies ? GetMountedNames() : null;
+        HashSet<string> mounted = oldCopies.Length > 0 ? GetMountedNames() : [];
         foreach (string old in oldCopies)
         {
-            if (mounted is null || mounted.Contains(Path.GetFileName(old)))
+            if (mounted.Contains(Path.GetFileName(old)))
             {
                 MountOver(old, socket);
             }

@@ -158,7 +158,7 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
         await Manager.RestartAsync();
         await UntilConnectedAsync();
 
-        // Enough old copies make the node delete those that no container uses.
+        // The node keeps only the current copy, and the old one that the container still uses.
         await Manager.SucceedAsync($"docker restart tool && touch '{Manager.Socket}.containers'/unused{{1..20}}");
         for (int i = 0; i < 2; i++)
         {
@@ -166,7 +166,7 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
             await UntilConnectedAsync();
         }
 
-        Assert.Equal(3, Directory.GetFiles(Manager.Socket + ".containers").Length);
+        Assert.Equal(2, Directory.GetFiles(Manager.Socket + ".containers").Length);
 
         // After a reboot, the sockets are gone and the engine starts first.
         await Manager.StopAsync();
