@@ -60,18 +60,23 @@ public sealed class DistantEngineTests : IDisposable
     [Fact]
     public async Task Wait_ContainerOutlivedThisMachinesReboot_ReportsItsExit()
     {
-        int inspections = 0;
-        await using var fake = new FakeEngine(call =>
-            call.JsonAsync(
-                OneContainer
-                    .Inspection(
-                        call.Path.EndsWith("/json", StringComparison.Ordinal) && inspections++ > 0
-                            ? OneContainer.Ended()
-                            : OneContainer.Running
-                    )
-                    .Replace("\"Labels\":{", "\"Labels\":{\"swarm.owner.boot\":\"before\",", StringComparison.Ordinal)
-            )
-        );
+        var seenRunning = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var fake = new FakeEngine(async call =>
+        {
+            if (call.Path == "/events")
+            {
+                // Opening the stream triggers the second inspection. Closing it would look like an engine restart.
+                await seenRunning.Task.WaitAsync(call.Stop);
+                await call.BeginAsync();
+                await call.HangAsync();
+            }
+
+            bool isFirst = call.Path.EndsWith("/json", StringComparison.Ordinal) && seenRunning.TrySetResult();
+            string inspection = OneContainer.Inspection(isFirst ? OneContainer.Running : OneContainer.Ended());
+            await call.JsonAsync(
+                inspection.Replace("\"Labels\":{", "\"Labels\":{\"swarm.owner.boot\":\"before\",", StringComparison.Ordinal)
+            );
+        });
         DockerExecutorOptions options = fake.Options();
         options.BootId = "after";
         await using var executor = new DockerExecutor(options);
