@@ -84,6 +84,13 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
             await node.RunAsync("docker swarm leave --force");
         }
 
+        if (run.Has("rotated"))
+        {
+            await Eventually.TrueAsync("the root CA rotation ends", async () =>
+                (await node.RunAsync("docker info --format '{{.Swarm.Cluster.RootRotationInProgress}}'")).Output.Trim() == "false"
+            );
+        }
+
         if (run.Has("worker"))
         {
             await Eventually.TrueAsync($"{node.Name} is a worker", async () =>
