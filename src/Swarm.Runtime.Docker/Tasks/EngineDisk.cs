@@ -13,6 +13,7 @@ internal sealed class EngineDisk
         + "and see 'swarmctl image prune'";
 
     private const long MinFreeBytes = 32 * 1024 * 1024;
+    private const long MaxIdBytes = 256;
 
     private volatile bool _hasFailed;
 
@@ -63,7 +64,10 @@ internal sealed class EngineDisk
     {
         try
         {
-            return File.ReadAllText(Path.Combine(info.DockerRootDir, "engine-id")).Trim() == info.ID;
+            // The engine chose the path. Devices and pipes, which could block or never end, have no length.
+            var file = new FileInfo(Path.Combine(info.DockerRootDir, "engine-id"));
+            bool isId = file.Length is > 0 and <= MaxIdBytes && file.LinkTarget is null;
+            return isId && File.ReadAllText(file.FullName).Trim() == info.ID;
         }
         catch (FileNotFoundException)
         {
