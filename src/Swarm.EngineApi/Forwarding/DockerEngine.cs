@@ -112,7 +112,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         };
         try
         {
-            using HttpResponseMessage response = await _link.Client.SendAsync(message, cancellationToken);
+            using HttpResponseMessage response = await _link.SendAsync(message, cancellationToken);
             byte[] json = await response.Content.ReadAsByteArrayAsync(cancellationToken);
             if (!response.IsSuccessStatusCode)
             {
@@ -171,7 +171,7 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
             Version newest = await _link.CheckAsync(cancellationToken);
             string prefix = EngineTransformer.GetPrefix(version < newest ? version : newest);
             using var message = new HttpRequestMessage(HttpMethod.Get, prefix + path);
-            return await _link.Client.SendAsync(message, cancellationToken);
+            return await _link.SendAsync(message, cancellationToken);
         }
         catch (Exception e) when (e is EngineApiException || EngineLink.IsConnectionError(e))
         {

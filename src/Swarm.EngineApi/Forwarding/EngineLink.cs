@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
+using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Internal;
 
 namespace Swarm.EngineApi.Forwarding;
@@ -48,7 +49,7 @@ internal sealed class EngineLink : IDisposable
     /// </summary>
     public static string Identity { get; } = SystemIdGenerator.Instance.NewId();
 
-    /// <summary>Gets the client for non-upgrade requests.</summary>
+    /// <summary>Gets the client for forwarding non-upgrade requests, whose responses can have any size.</summary>
     public HttpMessageInvoker Client { get; }
 
     /// <summary>Gets whether an engine is present, even if stopped. A stopped engine usually leaves its socket in place.</summary>
@@ -74,6 +75,14 @@ internal sealed class EngineLink : IDisposable
         {
             throw NotResponding();
         }
+    }
+
+    /// <summary>Sends a request whose response this process reads. <see cref="EngineResponseLimit"/> applies to it.</summary>
+    public async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        HttpResponseMessage response = await Client.SendAsync(request, cancellationToken);
+        await EngineResponseLimit.ApplyAsync(request, response);
+        return response;
     }
 
     /// <summary>Creates a client with a dedicated connection pool.</summary>
@@ -149,7 +158,7 @@ internal sealed class EngineLink : IDisposable
         try
         {
             using var message = new HttpRequestMessage(HttpMethod.Get, BaseAddress + "/_ping");
-            using HttpResponseMessage response = await Client.SendAsync(message, limit.Token);
+            using HttpResponseMessage response = await SendAsync(message, limit.Token);
             await response.Content.ReadAsByteArrayAsync(limit.Token);
             if (FindHeader(response, IdentityHeader) == Identity)
             {

@@ -147,7 +147,7 @@ internal sealed class EngineRequestHandlerFactory : IDockerHandlerFactory<Native
 
     private sealed class EngineRequestHandler : DelegatingHandler
     {
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             // Details are the labels and environment variables that the container's log options select. Requests without timestamps want
             // the raw output, so leave them alone.
@@ -160,18 +160,15 @@ internal sealed class EngineRequestHandlerFactory : IDockerHandlerFactory<Native
                 request.RequestUri = new UriBuilder(uri) { Query = uri.Query + "&details=1" }.Uri;
             }
 
-            return BufferErrorAsync(base.SendAsync(request, cancellationToken), cancellationToken);
-        }
-
-        // When it opens a stream, the client library reads the body of an error without the caller's deadline.
-        private static async Task<HttpResponseMessage> BufferErrorAsync(Task<HttpResponseMessage> sending, CancellationToken stop)
-        {
-            HttpResponseMessage response = await sending;
+            HttpResponseMessage response = await base.SendAsync(request, cancellationToken);
             try
             {
+                await EngineResponseLimit.ApplyAsync(request, response);
+
+                // When it opens a stream, the client library reads the body of an error without the caller's deadline.
                 if (response.StatusCode >= HttpStatusCode.BadRequest)
                 {
-                    await response.Content.LoadIntoBufferAsync(maxBufferSize: 1 << 20, stop);
+                    await response.Content.LoadIntoBufferAsync(maxBufferSize: 1 << 20, cancellationToken);
                 }
 
                 return response;

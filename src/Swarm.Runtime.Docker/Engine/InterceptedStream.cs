@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Runtime.Docker.Engine;
 
-/// <summary>Reads and owns a stream through a callback, which can apply a deadline to each read.</summary>
+/// <summary>Reads and owns a stream through a callback, which can apply a deadline or a size limit.</summary>
 internal sealed class InterceptedStream(Stream inner, Func<Memory<byte>, CancellationToken, Task<int>> read) : Stream
 {
     public override bool CanRead => true;
@@ -24,7 +24,8 @@ internal sealed class InterceptedStream(Stream inner, Func<Memory<byte>, Cancell
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         read(buffer.AsMemory(offset, count), cancellationToken);
 
-    public override int Read(byte[] buffer, int offset, int count) => inner.Read(buffer, offset, count);
+    // A synchronous read would bypass the callback.
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 

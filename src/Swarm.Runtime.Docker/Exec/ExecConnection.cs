@@ -124,6 +124,7 @@ internal sealed class ExecConnection(
             {
                 using (response)
                 {
+                    await EngineResponseLimit.ApplyAsync(request, response);
                     throw new DockerApiException(response.StatusCode, await response.Content.ReadAsStringAsync(cancellationToken));
                 }
             }

@@ -146,6 +146,23 @@ public sealed class EngineFaultTests : IAsyncDisposable
         Assert.Equal(status, (await app.PostAsync("/containers/a/start", "")).Status);
     }
 
+    [Theory]
+    [InlineData("/containers/json", "\n", false)]
+    [InlineData("/events", "", false)]
+    [InlineData("/events", "\n", true)]
+    [InlineData("/images/a/get", "", true)]
+    public async Task Response_Huge_IsReadOnlyIfItNeedNotBeHeld(string path, string separator, bool isRead)
+    {
+        await using FakeEngine engine = FakeEngines.Create(call => call.FloodAsync(65, separator));
+        using var link = new EngineLink(new DockerEngineConnector(new DockerExecutorOptions { Endpoint = engine.Endpoint }), _time);
+        using var request = new HttpRequestMessage(HttpMethod.Get, EngineLink.BaseAddress + path);
+        using HttpResponseMessage response = await link.SendAsync(request, TestContext.Current.CancellationToken);
+
+        Exception? error = await Record.ExceptionAsync(() => response.Content.CopyToAsync(Stream.Null));
+
+        Assert.Equal(isRead ? null : HttpRequestError.InvalidResponse, (error as HttpRequestException)?.HttpRequestError);
+    }
+
     private FakeEngine CreateEngine() =>
         FakeEngines.Create(call =>
         {

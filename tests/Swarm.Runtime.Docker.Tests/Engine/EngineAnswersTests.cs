@@ -65,6 +65,15 @@ public class EngineAnswersTests
         Assert.Contains(text, error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Describe_HugeResponse_IsRejected()
+    {
+        await using var fake = new FakeEngine(static call => call.FloodAsync(65));
+        await using var executor = new DockerExecutor(fake.Options());
+
+        await Assert.ThrowsAsync<SwarmException>(() => executor.DescribeAsync(Cancel));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

@@ -224,6 +224,21 @@ internal sealed class FakeCall
 
     public Task ChunkAsync(string text) => ChunkAsync(Encoding.UTF8.GetBytes(text));
 
+    /// <summary>Sends a JSON string of the given size, in chunks of 1 MiB that each end with the separator.</summary>
+    public async Task FloodAsync(int mebibytes, string separator = "")
+    {
+        byte[] chunk = Encoding.UTF8.GetBytes(separator.PadLeft(1 << 20, 'x'));
+        await BeginAsync();
+        await ChunkAsync("{\"Name\":\"");
+        for (int i = 0; i < mebibytes; i++)
+        {
+            await ChunkAsync(chunk);
+        }
+
+        await ChunkAsync("\"}");
+        await EndAsync();
+    }
+
     public Task EndAsync() => RawAsync("0\r\n\r\n");
 
     /// <summary>Reads the given number of bytes following the request, as UTF-8 text.</summary>

@@ -79,7 +79,7 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
             message.Headers.TryAddWithoutValidation(CredentialsHeader, call.RegistryCredentials);
         }
 
-        return link.Client.SendAsync(message, cancellationToken);
+        return link.SendAsync(message, cancellationToken);
     }
 
     private async Task<T> LimitAsync<T>(Func<CancellationToken, Task<T>> send, TimeSpan limit, CancellationToken cancellationToken)
