@@ -43,6 +43,9 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
                 (await Assert.ThrowsAsync<TaskControllerException>(() => replayed)).Message,
                 StringComparison.Ordinal
             );
+
+            // Unlike a complete replay, a failed one does not wait for the exit.
+            await ((ITaskController)adopted).WaitAsync(Cancel);
         }
 
         Assert.NotNull(adopted.RunTime);

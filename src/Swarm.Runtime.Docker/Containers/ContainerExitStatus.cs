@@ -38,12 +38,20 @@ internal static class ContainerExitStatus
     public static bool IsEngineRestartCode(long code) => code is Killed or Terminated or StatusLost;
 
     /// <summary>Gets how long an exited container ran, or null if unknown, such as after a power failure.</summary>
-    public static TimeSpan? GetRunTime(ContainerInspectResponse container) =>
-        DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset start)
-        && DateTimeOffset.TryParse(container.State?.FinishedAt, CultureInfo.InvariantCulture, out DateTimeOffset end)
-        && end >= start
-            ? end - start
-            : null;
+    public static TimeSpan? GetRunTime(ContainerInspectResponse container)
+    {
+        if (
+            !DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset start)
+            || !DateTimeOffset.TryParse(container.State?.FinishedAt, CultureInfo.InvariantCulture, out DateTimeOffset end)
+            || end == default
+        )
+        {
+            return null;
+        }
+
+        // Older engines record the start only after the process is running, by which time a short program may have exited.
+        return end > start ? end - start : TimeSpan.Zero;
+    }
 
     public static bool IsStartingHealth(ContainerInspectResponse container) => container.State?.Health?.Status == "starting";
 
