@@ -16,6 +16,7 @@ public sealed partial class FaultyProxy : IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly Socket _listener = CreateSocket();
     private readonly ConcurrentQueue<ProxiedRequest> _forwarded = new();
+    private readonly ConcurrentQueue<string> _dropped = new();
     private readonly List<Injection> _injections = [];
     private readonly string _enginePath;
     private readonly Task _accepting;
@@ -59,6 +60,25 @@ public sealed partial class FaultyProxy : IAsyncDisposable
         }
 
         return injection.Hit.Task;
+    }
+
+    /// <summary>
+    /// Delivers the oldest request that <see cref="ProxyFault.DropRequest"/> has dropped, as if it had only been delayed. Uploads are not
+    /// kept.
+    /// </summary>
+    /// <returns>The status code of the engine's response.</returns>
+    public async Task<int> DeliverLateAsync()
+    {
+        if (!_dropped.TryDequeue(out string? request))
+        {
+            throw new InvalidOperationException("no request was dropped");
+        }
+
+        using Socket socket = CreateSocket();
+        await socket.ConnectAsync(new UnixDomainSocketEndPoint(_enginePath), _stop.Token);
+        var engine = new Peer(socket, _stop.Token);
+        await engine.SendAsync(request);
+        return int.Parse((await engine.ReadHeadAsync()).Split(' ')[1], CultureInfo.InvariantCulture);
     }
 
     /// <summary>Stops listening and closes all connections.</summary>
@@ -186,6 +206,11 @@ public sealed partial class FaultyProxy : IAsyncDisposable
         ProxyFault? fault = TakeFault(request.Kind);
         if (fault == ProxyFault.DropRequest)
         {
+            if (!IsChunked(head))
+            {
+                _dropped.Enqueue(head + await client.ReadAsync(text => text.Length == (FindLength(head) ?? 0)));
+            }
+
             return false;
         }
 
@@ -312,10 +337,13 @@ public sealed partial class FaultyProxy : IAsyncDisposable
             }
         }
 
-        private async Task<string> ReadUntilAsync(string end)
+        private Task<string> ReadUntilAsync(string end) =>
+            ReadAsync(text => text.Length >= end.Length && text.ToString(text.Length - end.Length, end.Length) == end);
+
+        public async Task<string> ReadAsync(Func<StringBuilder, bool> isComplete)
         {
             var text = new StringBuilder();
-            while (text.Length < end.Length || text.ToString(text.Length - end.Length, end.Length) != end)
+            while (!isComplete(text))
             {
                 if (_unread.IsEmpty && !await FillAsync())
                 {

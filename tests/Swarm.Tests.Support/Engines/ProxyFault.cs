@@ -4,7 +4,7 @@ namespace Swarm.Tests.Engines;
 /// <summary>What a <see cref="FaultyProxy"/> does to a request.</summary>
 public enum ProxyFault
 {
-    /// <summary>Closes the connection without forwarding the request.</summary>
+    /// <summary>Closes the connection without forwarding the request. <see cref="FaultyProxy.DeliverLateAsync"/> can do so later.</summary>
     DropRequest,
 
     /// <summary>Forwards the request, and closes the connection when the engine responds.</summary>
