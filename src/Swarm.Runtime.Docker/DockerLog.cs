@@ -136,7 +136,7 @@ internal static partial class DockerLog
     [LoggerMessage(
         EventId = 620,
         Level = LogLevel.Information,
-        Message = "Task {TaskId}: its container was removed before it started, probably by a prune. Creating it again"
+        Message = "Task {TaskId}: creating its container again, after a prune or a request that got no answer"
     )]
     public static partial void ContainerRestored(ILogger logger, string taskId);
 }

@@ -88,6 +88,60 @@ internal static class EngineHistory
         }
     }
 
+    /// <summary>
+    /// Lists the <c>create</c>, <c>start</c>, <c>die</c> and <c>destroy</c> events that the engine remembers for a task's container, oldest
+    /// first. A name matches every container that has had it. Works with Podman too.
+    /// </summary>
+    /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
+    public static async Task<List<string>> ListLifecycleAsync(EngineAccess access, string container, string taskId, CancellationToken stop)
+    {
+        // The period has no end, because the engine's clock may differ from ours. Podman says "died" and "remove".
+        var desired = new ContainerEventsParameters
+        {
+            Since = EngineAccess.FormatTime(DateTimeOffset.UnixEpoch.AddSeconds(1)),
+            Filters = EngineAccess.Filters(("container", [container]), ("event", ["create", "start", "die", "died", "destroy", "remove"])),
+        };
+        try
+        {
+            return await access.CallAsync<List<string>>(ReadAsync, stop, MaxEventDelay);
+        }
+        catch (DockerApiException)
+        {
+            return [];
+        }
+
+        async Task<List<string>> ReadAsync(DockerClient client, CancellationToken token)
+        {
+#pragma warning disable CS0618 // The other overload does not signal when the stream opens.
+            await using Stream stream = await client.System.MonitorEventsAsync(desired, token);
+#pragma warning restore CS0618
+            using var reader = new StreamReader(stream);
+            using var limit = new CancellationTokenSource(MaxEventDelay, access.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(token, limit.Token);
+            List<string> actions = [];
+            try
+            {
+                while (await reader.ReadLineAsync(either.Token) is { Length: > 0 } line)
+                {
+                    if (EngineEvent.Parse(line) is { Action: { } action } found && found.TaskId == taskId)
+                    {
+                        actions.Add(action == "remove" ? "destroy" : action);
+                        if (actions[^1] == "destroy" && found.ContainerId == container)
+                        {
+                            break;
+                        }
+                    }
+                }
+            }
+            catch (OperationCanceledException) when (!token.IsCancellationRequested)
+            {
+                // Nothing marks the end of the past events.
+            }
+
+            return actions;
+        }
+    }
+
     private static DateTimeOffset? At(string? text) =>
         DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out DateTimeOffset at) && at.Year > 1 ? at : null;
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;
@@ -11,11 +12,16 @@ internal sealed partial class DockerTaskController
 {
     private const int MaxRestores = 3;
 
-    private readonly bool _wasPrepared = task.Status?.State == Api.TaskState.Ready;
+    private readonly bool _wasPrepared = task.Status?.State is Api.TaskState.Ready or Api.TaskState.Starting;
     private volatile bool _hasInputFiles;
+    private volatile bool _hasLostFiles;
+    private volatile bool _isUploadIncomplete;
 
-    // Files that a client has uploaded exist only in the container.
-    private bool IsReplaceable => _container.IsReplaceable && !_hasInputFiles && (_wasPrepared || _container.Id is not null);
+    public bool HasLostFiles => _hasLostFiles;
+
+    // Uploaded files exist only in the container, and only the callers of a held task send them again.
+    private bool IsReplaceable =>
+        _container.IsReplaceable && (!_hasInputFiles || TaskSettings.IsHeld(_task)) && (_wasPrepared || _container.Id is not null);
 
     private static bool IsPermanent(Exception error) =>
         TaskOutcome.From(TaskOperation.Start, error).Kind is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
@@ -80,8 +86,8 @@ internal sealed partial class DockerTaskController
                 }
 
                 // A failed start can leave the container bound to the old network's ID, so prefer a new container. However, one from
-                // before a node restart may hold uploaded files.
-                bool mayHoldFiles = exists && IsStandalone && _image is null;
+                // before a node restart may hold uploaded files that nobody would send again.
+                bool mayHoldFiles = exists && IsStandalone && _image is null && !TaskSettings.IsHeld(_task);
                 if (IsReplaceable && !mayHoldFiles)
                 {
                     await ReplaceContainerAsync(found, stop);
@@ -109,6 +115,7 @@ internal sealed partial class DockerTaskController
 
     private async Task ReplaceContainerAsync(ContainerInspectResponse? remains, CancellationToken stop)
     {
+        _hasLostFiles = _hasInputFiles;
         if (remains is not null && !await services.RemoveAsync(remains.ID, stop))
         {
             await _container.WaitUntilAsync(static c => c is null, stop);
@@ -123,14 +130,23 @@ internal sealed partial class DockerTaskController
         {
             // An earlier attempt, whose response was lost, has created it.
         }
+
+        _isUploadIncomplete = false;
     }
 
-    // A start whose response was lost may have run the program to its end.
+    // A start whose response was lost may have run the program to its end. One that was itself lost leaves the container replaceable.
     private async Task<bool> HasRunAndBeenPrunedAsync(CancellationToken stop) =>
-        !_container.IsReplaceable && await _container.FindPrunedExitCodeAsync(stop) is not null;
+        !_container.IsReplaceable
+        && !await _container.WasStartLostAsync(stop)
+        && await _container.FindPrunedExitCodeAsync(stop) is not null;
 
     private async Task ReportRemovedAsync(CancellationToken stop)
     {
+        if (await _container.WasStartLostAsync(stop))
+        {
+            throw NeverStarted();
+        }
+
         int exitCode = await _container.FindPrunedExitCodeAsync(stop) ?? throw ContainerExitStatus.Removed(_container.Name);
         ContainerExitStatus.ThrowIfFailed(new ContainerInspectResponse { State = new State { ExitCode = exitCode } }, _container.Name);
     }

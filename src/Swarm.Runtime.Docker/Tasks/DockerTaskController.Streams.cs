@@ -23,7 +23,11 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
 
     private bool IsStandalone => TaskSettings.IsStandalone(_task);
 
-    public void TrackInput(InputProgress saved, Func<InputProgress, Task<bool>> save) => _input = new RunInput(saved, save);
+    public void TrackInput(InputProgress saved, Func<InputProgress, Task<bool>> save, bool hasFiles = false)
+    {
+        _input = new RunInput(saved, save);
+        _hasInputFiles = hasFiles;
+    }
 
     public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
         ReadOnlyMemory<byte> input,
@@ -41,14 +45,13 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
         if (_justCreated is null)
         {
             bool isFound = await _container.WaitUntilFoundAsync(cancellationToken);
-            if (!isFound && !IsReplaceable && !await HasRunAndBeenPrunedAsync(cancellationToken))
+            ContainerInspectResponse? state = isFound ? await _container.WaitUntilAsync(static _ => true, cancellationToken) : null;
+            bool hasRun = state is null && await HasRunAndBeenPrunedAsync(cancellationToken);
+            if (!isFound && !hasRun && !IsReplaceable)
             {
                 throw ContainerExitStatus.Removed(_container.Name);
             }
 
-            ContainerInspectResponse? state = _container.Id is null
-                ? null
-                : await _container.WaitUntilAsync(static _ => true, cancellationToken);
             bool willStart = state is null ? IsReplaceable : !ContainerExitStatus.WasStarted(state);
             if (!willStart || _task.Status?.State.IsTerminal() == true)
             {
@@ -106,12 +109,21 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
 
     public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {
+        // An earlier upload may only be delayed, and would then overwrite what the program has written.
+        if (_isUploadIncomplete && IsReplaceable && TaskSettings.IsHeld(_task))
+        {
+            await CallAsync(async stop => await ReplaceContainerAsync(await _container.FindAsync(stop), stop), cancellationToken);
+        }
+
         try
         {
             using ArchiveTransfer transfer = _transfers.Begin(cancellationToken);
             using ContainerArchive archive = await OpenArchiveAsync(transfer, cancellationToken);
+            _isUploadIncomplete = true;
             await archive.WriteAsync(files);
+            _isUploadIncomplete = false;
             _hasInputFiles = true;
+            _hasLostFiles = false;
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable && IsReplaceable)
         {

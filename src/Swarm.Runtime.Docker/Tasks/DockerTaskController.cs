@@ -148,6 +148,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (host is null)
                 {
                     ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
+                    if (found is not null && await _container.RevokeStartAsync(stop))
+                    {
+                        found = null;
+                    }
+
                     if (found is null && await HasRunAndBeenPrunedAsync(stop))
                     {
                         // WaitAsync reports the exit code.
@@ -174,6 +179,14 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 if (!started)
                 {
+                    if (HasLostFiles)
+                    {
+                        throw new TaskControllerException(
+                            TaskControllerErrorKind.Temporary,
+                            "the container was replaced, so a caller must send the input files again"
+                        );
+                    }
+
                     await KeepTmpVisibleAsync(host, stop);
                     if (services.Files.IsNeeded(_task))
                     {
@@ -244,7 +257,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                         await _container.RemoveAsync(mayHaveData: false, stop);
                     }
 
-                    throw new TaskControllerException($"task {_task.Id} was never started") { Reason = StatusReason.ContainerNotStarted };
+                    throw NeverStarted();
                 }
 
                 if (end is not null && !ContainerExitStatus.HasExited(end))
@@ -564,6 +577,9 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     }
 
     private static TaskExitException Interrupted() => new("the Docker Engine restarted, or the container was stopped externally");
+
+    private TaskControllerException NeverStarted() =>
+        new($"task {_task.Id} was never started") { Reason = StatusReason.ContainerNotStarted };
 
     private TaskControllerException AlreadyStarted() => new(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
 

@@ -26,6 +26,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     private volatile bool _wasKilled;
     private volatile bool _mayHaveStarted = task.Status?.State >= Api.TaskState.Starting;
 
+    // Whether a start request may still be on its way, and whether the last one is known to have had no effect.
+    private volatile bool _isStartUnanswered = task.Status?.State == Api.TaskState.Starting;
+    private volatile bool _wasStartLost;
+
     // The engine's outage count when the container was last known not to have exited, and when it was first known to have.
     private int? _outagesWhenAlive;
     private int? _outagesWhenExited;
@@ -228,16 +232,64 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
-    /// <summary>Starts the container.</summary>
-    /// <exception cref="TaskExitException">The container was removed.</exception>
-    public async Task StartAsync(RunAttachment? attachment, CancellationToken stop)
+    /// <summary>
+    /// Removes a container that has not started, if an earlier start request is unanswered. That request may only be delayed, and would
+    /// otherwise run the program a second time after a retry has finished. The replacement has a different ID.
+    /// </summary>
+    /// <returns>Whether the container was removed.</returns>
+    /// <exception cref="TaskExitException">The program may have run.</exception>
+    public async Task<bool> RevokeStartAsync(CancellationToken stop)
     {
+        if (!_isStartUnanswered)
+        {
+            return false;
+        }
+
         // An engine that crashes during a start forgets it, even if the program ran. Runs and sandboxes must start at most once.
         if (TaskSettings.IsStandalone(task) && _outagesWhenStartWasSent < services.Events.Outages)
         {
             throw new TaskExitException("the connection to the Docker Engine was lost during the start, so the program may have run");
         }
 
+        try
+        {
+            // Without force, the engine refuses if the start has arrived since the inspection. The next attempt then finds it running.
+            var parameters = new ContainerRemoveParameters { RemoveVolumes = true };
+            await services.Access.CallAsync((client, token) => client.Containers.RemoveContainerAsync(Id!, parameters, token), stop);
+        }
+        catch (DockerApiException e)
+        {
+            string message = $"cannot replace container {Name} after an unanswered start request: {EngineAccess.GetMessage(e)}";
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, message, e);
+        }
+
+        // A short program can start and exit between the inspection and the removal, but its events would be the latest.
+        _lastState = null;
+        CheckStart(await EngineHistory.ListLifecycleAsync(services.Access, Id!, task.Id, stop));
+        return true;
+    }
+
+    /// <summary>Checks whether the last start request had no effect. Call this only if the container is gone.</summary>
+    /// <returns>False if the program has run, or the engine cannot tell.</returns>
+    public async Task<bool> WasStartLostAsync(CancellationToken stop)
+    {
+        if (_isStartUnanswered)
+        {
+            // The engine forgets its oldest events first, so none is missing if it remembers the creation.
+            List<string> events = await EngineHistory.ListLifecycleAsync(services.Access, Id ?? Name, task.Id, stop);
+            if (events.Contains("create"))
+            {
+                CheckStart(events);
+            }
+        }
+
+        return _wasStartLost;
+    }
+
+    /// <summary>Starts the container. Call <see cref="RevokeStartAsync"/> first.</summary>
+    /// <exception cref="TaskExitException">The container was removed.</exception>
+    public async Task StartAsync(RunAttachment? attachment, CancellationToken stop)
+    {
         await services.Starts.WaitAsync(stop);
         try
         {
@@ -249,7 +301,16 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             }
 
             _mayHaveStarted = true;
+            _wasStartLost = false;
+            _isStartUnanswered = true;
             await services.Access.CallAsync<bool>((client, token) => client.Containers.StartContainerAsync(Id!, null, token), stop);
+            _isStartUnanswered = false;
+        }
+        catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.GatewayTimeout)
+        {
+            // A proxy has given up waiting, but the engine may still act on the request.
+            attachment?.OnEngineLost();
+            throw services.Access.CreateUnreachableError(e);
         }
         catch (SwarmException)
         {
@@ -261,11 +322,13 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             attachment?.Disconnect();
             _outagesWhenStartWasSent = null;
 
+            // The inspection below can fail, so remember already what the status code proves.
+            _isStartUnanswered = false;
+            _mayHaveStarted &= e.StatusCode is not (HttpStatusCode.NotFound or HttpStatusCode.Conflict);
+
             // The error for a container that is removed while starting varies, so check its state instead.
             ContainerInspectResponse? state = await InspectAsync(Id!, stop);
-            _mayHaveStarted = state is null
-                ? e.StatusCode is not (HttpStatusCode.NotFound or HttpStatusCode.Conflict)
-                : ContainerExitStatus.WasStarted(state);
+            _mayHaveStarted = state is null ? _mayHaveStarted : ContainerExitStatus.WasStarted(state);
             if (ContainerExitStatus.IsRemoved(state))
             {
                 throw ContainerExitStatus.Removed(Name);
@@ -328,6 +391,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
         // After a node restart, only the event knows the ID.
         SetId(exit.ContainerId!);
+        _isStartUnanswered = false;
         PrunedExitCode = code;
         return code;
     }
@@ -394,6 +458,18 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
     }
 
+    // Only a container that was removed without ever starting can be replaced.
+    private void CheckStart(List<string> events)
+    {
+        if (events is [.., "destroy"] && events.TrueForAll(static action => action is "create" or "destroy"))
+        {
+            _wasStartLost = true;
+            _isStartUnanswered = false;
+            _mayHaveStarted = false;
+            _outagesWhenStartWasSent = null;
+        }
+    }
+
     // Docker 20.10 keeps serving open connections while it shuts down, but accepts no new ones. With socket activation, a new connection
     // waits for the next engine instead.
     private async Task<bool> IsEngineStoppingAsync(CancellationToken stop)
@@ -424,7 +500,13 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
                 {
                     _lastState = found;
                     WasSeenRunning |= found?.State is { Running: true };
-                    _mayHaveStarted |= found is not null && ContainerExitStatus.WasStarted(found);
+                    if (found is not null && ContainerExitStatus.WasStarted(found))
+                    {
+                        _mayHaveStarted = true;
+                        _isStartUnanswered = false;
+                        _wasStartLost = false;
+                    }
+
                     if (HasExited)
                     {
                         _outagesWhenExited = services.Events.Outages;

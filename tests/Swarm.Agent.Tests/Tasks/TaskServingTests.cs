@@ -12,6 +12,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
+using Swarm.Runtime;
 using Swarm.Runtime.Internal;
 using Swarm.Testing;
 using Swarm.Tests.Agents;
@@ -28,7 +29,7 @@ public sealed class TaskServingTests
     private readonly SimulationLoop _loop = new(7);
     private readonly InMemoryTaskStateStore _store = new();
     private readonly FaultyStore _disk;
-    private readonly FakeContainerExecutor _executor;
+    private IExecutor _executor;
     private SimulatedHost? _host;
     private Mailbox _mailbox = null!;
     private TaskSet _tasks = null!;
@@ -88,6 +89,31 @@ public sealed class TaskServingTests
         Send(new() { Start = true }, "second");
 
         Assert.Equal(("second", 1), (Read().Text, _starts));
+    }
+
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    public void Start_ExecutorLosesTheFiles_WaitsForTheCallerToSendThemAgain(bool crashes, bool isRejected)
+    {
+        _executor = new FileLosingExecutor(_executor) { RejectsSecondUpload = isRejected };
+        Restart();
+        Assign("echo", isRun: true);
+        TaskFile[] files = [new("/in")];
+        Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => Send(new() { Start = true }, "42", files)).Code);
+        if (crashes)
+        {
+            Restart();
+        }
+
+        _loop.RunFor(TimeSpan.FromSeconds(30));
+        Assert.Equal(0, _starts);
+
+        Send(new() { Start = true }, "42", files);
+
+        (string text, TaskExit exit) = Read();
+        Assert.Equal(isRejected ? ("", Outcome.FailedToStart, 0) : ("42", Outcome.Exited, 1), (text, exit.Outcome, _starts));
     }
 
     [Fact]
@@ -214,7 +240,7 @@ public sealed class TaskServingTests
 
     private void Run(Func<Task> work) => _loop.Run(_mailbox, work, TimeSpan.FromMinutes(1));
 
-    private void Send(TaskRequest request, string input) =>
+    private void Send(TaskRequest request, string input, TaskFile[]? files = null) =>
         Run(async () =>
         {
             await using TaskChannel channel = await OpenAsync(request);
@@ -222,7 +248,7 @@ public sealed class TaskServingTests
             {
                 if (request.Start)
                 {
-                    await channel.SendAsync(new TaskFrame { End = true }, None);
+                    await channel.SendFilesAsync((files ?? []).ToAsyncEnumerable(), None);
                 }
 
                 await channel.SendInputAsync(Encoding.UTF8.GetBytes(input), None);

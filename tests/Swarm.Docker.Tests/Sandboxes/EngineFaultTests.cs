@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
 
@@ -95,6 +96,123 @@ public sealed class EngineFaultTests
             }
         });
 
+    [Theory]
+    [Needs("podman")]
+    [InlineData(null)]
+    [InlineData("root")]
+    public Task Run_StartArrivesAfterItsRetryHasFinished_RunsOnce(string? podman) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await DropFirstAsync(lab, ContainerStart, podman);
+            SandboxBuilder run = lab.Shell("echo >>/shared/run; cat /in").File("/in", "data");
+
+            // With an ID, the container outlives the call.
+            RunResult result = await app.Client.RunAsync(run, new RunOptions { Id = "run" });
+
+            result.ExpectExit(0, "data");
+            Assert.Equal(404, await app.Proxy.DeliverLateAsync());
+            Assert.Equal(1, lab.CountMarks("run"));
+        });
+
+    [Fact]
+    public Task Run_StartArrivesAfterANodeRestart_RunsOnce() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await DropFirstAsync(lab, ContainerStart);
+            var starting = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            app.Proxy.BeforeRequest = request =>
+            {
+                bool isHeld = starting.Task.IsCompleted;
+                if (request.Kind == ContainerStart)
+                {
+                    starting.TrySetResult();
+                }
+
+                return isHeld ? stopped.Task : Task.CompletedTask;
+            };
+            SandboxBuilder run = lab.Shell("echo >>/shared/run; cat /in").File("/in", "data");
+            using var caller = new CancellationTokenSource();
+            Task<RunResult> first = app.Client.RunAsync(run, new RunOptions { Id = "run" }, caller.Token);
+            await starting.Task;
+            await caller.CancelAsync();
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+            await app.StopAsync();
+            stopped.SetResult();
+            await app.StartAsync();
+
+            (await app.Client.RunAsync(run, new RunOptions { Id = "run" })).ExpectExit(0, "data");
+
+            Assert.Equal(404, await app.Proxy.DeliverLateAsync());
+            Assert.Equal(1, lab.CountMarks("run"));
+        });
+
+    [Theory]
+    [Needs("podman")]
+    [InlineData(null, false)]
+    [InlineData(null, true)]
+    [InlineData("root", false)]
+    [InlineData("root", true)]
+    public Task Run_StartArrivesJustBeforeItsContainerIsReplaced_RunsOnce(string? podman, bool hasExited) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await DropFirstAsync(lab, ContainerStart, podman);
+            var delivery = new Lazy<Task>(async () =>
+            {
+                Assert.Equal(204, await app.Proxy.DeliverLateAsync());
+                if (hasExited)
+                {
+                    lab.Mark("go");
+                    await Eventually.TrueAsync(
+                        "the run has exited",
+                        async () => await app.Docker.Containers.ListContainersAsync(new()) is []
+                    );
+                }
+            });
+            app.Proxy.BeforeRequest = async request =>
+            {
+                if (request.Kind == "DELETE /containers/{id}" && !request.Path.Contains("swarm-", StringComparison.Ordinal))
+                {
+                    await delivery.Value;
+                }
+                else if (delivery.IsValueCreated && request.Kind == "GET /containers/{id}/json")
+                {
+                    lab.Mark("go");
+                }
+            };
+
+            RunResult result = await app.Client.RunAsync(
+                lab.Shell("echo >>/shared/run; printf done; until [ -e /shared/go ]; do sleep 0.1; done; exit 3")
+            );
+
+            result.Expect(r => r.ExitCode == 3 || (hasExited && podman is not null && r.Outcome == RunOutcome.NodeLost));
+            result.Expect(r => hasExited ? r.StandardOutput.IsTruncated : r.StandardOutput.Text == "done");
+            Assert.Equal((1, 0), (lab.CountMarks("run"), app.Proxy.Count(ContainerStart)));
+        });
+
+    [Fact]
+    public Task Run_UploadIsUnanswered_LeavesItNoContainerToOverwrite() =>
+        RunAsync(static async lab =>
+        {
+            const string upload = "PUT /containers/{id}/archive";
+            ProxiedApplication app = await DropFirstAsync(lab, upload);
+            var targets = new ConcurrentQueue<string>();
+            app.Proxy.BeforeRequest = request =>
+            {
+                if (request.Kind == upload)
+                {
+                    targets.Enqueue(request.Path.Split('/')[2]);
+                }
+
+                return Task.CompletedTask;
+            };
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("cat /in").File("/in", "data"), new RunOptions { Id = "run" });
+
+            result.ExpectExit(0, "data");
+            Assert.NotEqual(targets.First(), Assert.Single(await app.Docker.Containers.ListContainersAsync(new() { All = true })).ID);
+        });
+
     [Fact]
     public Task Run_NoStartRequestArrives_FailsToStart() =>
         RunAsync(static async lab =>
@@ -167,6 +285,14 @@ public sealed class EngineFaultTests
             await Eventually.TrueAsync(() => app.Proxy.Count("DELETE /containers/{id}") > 0);
             await app.WaitForNoLeftoversAsync();
         });
+
+    private static async Task<ProxiedApplication> DropFirstAsync(SandboxLab lab, string kind, string? podman = null)
+    {
+        ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync(new() { Podman = podman })));
+        _ = app.Proxy.Inject(kind, ProxyFault.DropRequest);
+        await app.StartAsync();
+        return app;
+    }
 
     // Finds the kinds of request in an undisturbed pass, and picks the first, middle and last use of each.
     private static async Task<List<(string Step, string Kind, int Skip)>> DiscoverAsync(SandboxLab lab, PrivateEngine engine)

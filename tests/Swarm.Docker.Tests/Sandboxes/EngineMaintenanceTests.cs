@@ -26,6 +26,7 @@ public sealed class EngineMaintenanceTests
             (string Step, string Kind, int Skip)[] moments =
             [
                 ("run", Upload, 0),
+                ("run", Start, 0),
                 ("run-timeout", "POST /containers/{id}/attach", 0),
                 ("run-timeout", Start, 0),
                 ("exec", "HEAD /containers/{id}/archive", 0),
@@ -147,17 +148,88 @@ public sealed class EngineMaintenanceTests
             await app.WaitForNoLeftoversAsync();
         });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task Run_PruneRemovesItsUploadedFiles_RunsOnceWithThem(bool isStartLost) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            _ = app.Proxy.Inject(Start, ProxyFault.DropRequest, count: isStartLost ? 1 : 0);
+            Task pruned = PruneBefore(app, Start);
+
+            RunResult result = await app.Client.RunAsync(lab.Shell("echo >>/shared/run; cat /in -").File("/in", "data").Input("input"));
+
+            result.ExpectExit(0, "datainput");
+            Assert.True(pruned.IsCompletedSuccessfully);
+            Assert.Equal(1, lab.CountMarks("run"));
+            await app.WaitForNoLeftoversAsync();
+        });
+
     [Fact]
-    public Task Run_PruneRemovesItsUploadedFiles_FailsToStartInsteadOfRunningWithoutThem() =>
+    public Task Run_FilesArePrunedAfterItsCallerHasLeft_FailsToStartInsteadOfRunningWithoutThem() =>
         RunAsync(static async lab =>
         {
             ProxiedApplication app = await StartAsync(lab);
+            SandboxBuilder run = lab.Shell("echo >>/shared/run").File("/in", "data").StartTimeout(TimeSpan.FromSeconds(8));
+            using var caller = new CancellationTokenSource();
+            app.Proxy.BeforeRequest = request =>
+                request.Kind == Start ? Task.WhenAll(caller.CancelAsync(), PruneAsync(app.Docker)) : Task.CompletedTask;
+
+            await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
+                app.Client.RunAsync(run, new RunOptions { Id = "run" }, caller.Token)
+            );
+            await WaitForTaskAsync(app, TaskState.Complete);
+
+            (await app.Client.RunAsync(run, new RunOptions { Id = "run" })).Expect(static r => r.Outcome == RunOutcome.FailedToStart);
+            Assert.Equal((0, 1), (lab.CountMarks("run"), app.Proxy.Count(Start)));
+        });
+
+    [Fact]
+    public Task Sandbox_PruneBeforeManyStarts_StartsWithItsFiles() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            app.Proxy.BeforeRequest = request =>
+                request.Kind == Start && app.Proxy.Count(Start) < 3 ? PruneAsync(app.Docker) : Task.CompletedTask;
+
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle").File("/in", "data"));
+
+            (await sandbox.ExecAsync(["cat", "/in"])).ExpectExit(0, "data");
+        });
+
+    [Fact]
+    public Task BatchJob_StartIsLostAndItsContainerPruned_RunsOnce() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            _ = app.Proxy.Inject(Start, ProxyFault.DropRequest);
             _ = PruneBefore(app, Start);
 
-            RunResult result = await app.Client.RunAsync(lab.Shell("echo >>/shared/run").File("/in", "data"));
+            await app.Client.Services.CreateAsync(BatchJob(lab, "echo >>/shared/job"));
 
-            result.Expect(static r => r.Outcome == RunOutcome.FailedToStart);
-            Assert.Equal(0, lab.CountMarks("run"));
+            Assert.Equal(TaskState.Complete, (await WaitForTaskAsync(app, TaskState.Complete)).Status.State);
+            Assert.Equal(404, await app.Proxy.DeliverLateAsync());
+            Assert.Equal(1, lab.CountMarks("job"));
+        });
+
+    [Theory]
+    [InlineData("HEAD /containers/{id}/archive")]
+    [InlineData("GET /containers/{id}/archive")]
+    public Task Run_PruneBeforeItsFilesAreCollected_ListsThemAsSkipped(string kind) =>
+        RunAsync(async lab =>
+        {
+            ProxiedApplication app = await StartAsync(lab);
+            app.Proxy.BeforeRequest = request =>
+                request.Kind == kind && lab.CountMarks("run") > 0 ? PruneAsync(app.Docker) : Task.CompletedTask;
+
+            RunResult result = await app.Client.RunAsync(
+                lab.Shell("echo >/data/out; echo >>/shared/run; printf done").Collect("/data/out")
+            );
+
+            result.ExpectExit(0, "done");
+            Assert.Empty(result.Files);
+            Assert.Equal(["/data/out"], result.SkippedFiles.Keys);
         });
 
     [Fact]
@@ -207,7 +279,7 @@ public sealed class EngineMaintenanceTests
 
             RunResult result = await app.Client.RunAsync(lab.Shell($"echo >>/shared/run; printf done; exit {code}"));
 
-            result.Expect(r => r.ExitCode == code);
+            result.Expect(r => r.ExitCode == code && (r.StandardOutput.Text == "done" || r.StandardOutput.IsTruncated));
             Assert.Equal(1, lab.CountMarks("run"));
         });
 

@@ -442,6 +442,24 @@ public class TaskEndTests
     }
 
     [Theory]
+    [InlineData(502)]
+    [InlineData(504)]
+    public async Task Start_ProxyGivesUp_IsNotSentToTheSameContainerAgain(int status)
+    {
+        await using var fake = new FakeEngine(call =>
+            call.Method == "GET" ? call.JsonAsync(OneContainer.Inspection(new { Status = "created" })) : call.RejectAsync(status, "timeout")
+        );
+        await using var executor = new DockerExecutor(fake.Options());
+        await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
+
+        SwarmException first = await Assert.ThrowsAsync<SwarmException>(() => controller.StartAsync(Cancel));
+        TaskControllerException second = await Assert.ThrowsAsync<TaskControllerException>(() => controller.StartAsync(Cancel));
+
+        Assert.Equal((SwarmErrorCode.Unavailable, TaskControllerErrorKind.Temporary), (first.Code, second.Kind));
+        Assert.Equal(["POST", "DELETE"], fake.Calls.Select(static call => call.Method).Where(static method => method != "GET"));
+    }
+
+    [Theory]
     [InlineData(3, 3)]
     [InlineData(137, TaskExitException.UnknownExitCode)]
     [InlineData(255, TaskExitException.UnknownExitCode)]

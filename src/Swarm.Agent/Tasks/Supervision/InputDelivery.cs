@@ -10,7 +10,8 @@ namespace Swarm.Agent.Tasks;
 
 /// <summary>
 /// Receives input for a task whose start is on hold, then lets it start. Callers upload one at a time and all send the same input, so each
-/// attempt overwrites any interrupted one. Runs in the agent's mailbox.
+/// attempt overwrites any interrupted one. If the executor loses the files before the start, the callers send them again. Runs in the
+/// agent's mailbox.
 /// </summary>
 internal sealed class InputDelivery(
     TaskScope scope,
@@ -30,6 +31,10 @@ internal sealed class InputDelivery(
     private TimeSpan _stallTimeout = TimeSpan.FromSeconds(15);
     private volatile TaskFile? _currentFile;
 
+    private bool NeedsInput => machine.NeedsInput || (program.NeedsUpload && IsWanted);
+
+    private bool IsWanted => !machine.MustStop && !machine.Status.State.IsTerminal();
+
     public async Task ServeAsync(TaskChannel channel, CancellationToken closed)
     {
         if (!TaskSettings.IsHeld(machine.Task))
@@ -41,9 +46,9 @@ internal sealed class InputDelivery(
         _callers.Add(channel);
         try
         {
-            await scope.UntilAsync(() => _callers[0] == channel || !machine.NeedsInput || closed.IsCancellationRequested);
+            await scope.UntilAsync(() => _callers[0] == channel || !NeedsInput || closed.IsCancellationRequested);
             scope.ThrowIfClosed(closed);
-            if (machine.NeedsInput)
+            if (NeedsInput)
             {
                 await ReceiveAsync(channel, closed);
             }
@@ -56,7 +61,14 @@ internal sealed class InputDelivery(
 
         // Until STARTING is durable, a crash would leave the task waiting for a caller that thinks it is done.
         await scope.UntilAsync(() => machine.SavedStatus.State >= TaskState.Starting || closed.IsCancellationRequested);
+
+        // The node keeps no copy of the files, which can have any size.
+        await scope.UntilAsync(() => !program.MayNeedUpload || !IsWanted || NeedsInput || closed.IsCancellationRequested);
         scope.ThrowIfClosed(closed);
+        if (NeedsInput)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "the task lost its input files before it started. Send them again");
+        }
     }
 
     private async Task ReportProgressAsync(TaskChannel channel, CancellationToken closed)
@@ -85,10 +97,11 @@ internal sealed class InputDelivery(
     private async Task ReceiveAsync(TaskChannel channel, CancellationToken closed)
     {
         ReadOnlyMemory<byte> input = default;
+        bool hasFiles = false;
         bool isDisplaced = false;
         Task<Exception?> upload = scope.CallAsync(
-            async token => input = await ReadAsync(channel, token),
-            () => isDisplaced || !machine.NeedsInput || closed.IsCancellationRequested
+            async token => (input, hasFiles) = await ReadAsync(channel, token),
+            () => isDisplaced || !NeedsInput || closed.IsCancellationRequested
         );
         scope.Track(upload);
         while (!upload.IsCompleted && !isDisplaced && !scope.IsStopped)
@@ -101,7 +114,7 @@ internal sealed class InputDelivery(
         Exception? error = await upload;
         _currentFile = null;
         scope.ThrowIfClosed(closed);
-        if (!machine.NeedsInput)
+        if (!NeedsInput)
         {
             return;
         }
@@ -118,25 +131,31 @@ internal sealed class InputDelivery(
             throw new SwarmException(SwarmErrorCode.Unavailable, $"the upload was interrupted: {error.Message}", error);
         }
 
-        string? problem = error?.Message ?? await program.StoreInputAsync(input);
-        if (problem is null)
+        string? reason = error?.Message ?? await program.StoreInputAsync(input, hasFiles);
+        string? problem = reason is null ? null : $"cannot write the task's input: {reason}";
+        if (program.NeedsUpload)
+        {
+            program.EndUpload(problem);
+        }
+        else if (problem is null)
         {
             update(static task => task.InputReceived());
         }
-        else if (machine.NeedsInput)
+        else if (NeedsInput)
         {
-            update(task => task.Reject($"cannot write the task's input: {problem}", scope.Time.GetUtcNow()));
+            update(task => task.Reject(problem, scope.Time.GetUtcNow()));
         }
     }
 
     private (TaskFile?, long) GetPosition() => _currentFile is { } file ? (file, file.Content.Position) : default;
 
     // Runs in the executor's mailbox.
-    private async Task<ReadOnlyMemory<byte>> ReadAsync(TaskChannel channel, CancellationToken cancellationToken)
+    private async Task<(ReadOnlyMemory<byte> Input, bool HasFiles)> ReadAsync(TaskChannel channel, CancellationToken cancellationToken)
     {
         await channel.SendAsync(new TaskFrame { Accepted = true }, cancellationToken);
         await using IAsyncEnumerator<TaskFile> files = channel.ReadFilesAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
-        if (await files.MoveNextAsync())
+        bool hasFiles = await files.MoveNextAsync();
+        if (hasFiles)
         {
             ITaskFileSource target = controller as ITaskFileSource ?? throw new TaskControllerException("its executor cannot copy files");
             _currentFile = files.Current;
@@ -147,7 +166,7 @@ internal sealed class InputDelivery(
             }
         }
 
-        return await channel.ReadInputAsync(program.Output is null ? 0 : TaskSettings.MaxInputBytes, cancellationToken);
+        return (await channel.ReadInputAsync(program.Output is null ? 0 : TaskSettings.MaxInputBytes, cancellationToken), hasFiles);
     }
 
     private async IAsyncEnumerable<TaskFile> TrackFilesAsync(IAsyncEnumerator<TaskFile> files)

@@ -42,6 +42,7 @@ internal sealed class MainProgram(
     private bool _isAttached;
     private bool _isDetached;
     private Exception? _attachError;
+    private string? _uploadProblem;
 
     /// <summary>Persists the record with the current status.</summary>
     public required Func<Task> Save { get; init; }
@@ -56,6 +57,12 @@ internal sealed class MainProgram(
 
     /// <summary>Gets whether this is a run that may have started, although the executor never confirmed it.</summary>
     public bool IsUnconfirmed => Output is not null && _mayHaveRun && _watchdog is null && Exit is null;
+
+    /// <summary>Gets whether the start is waiting for a caller to send the input again, because the executor has lost its files.</summary>
+    public bool NeedsUpload { get; private set; }
+
+    /// <summary>Gets whether <see cref="NeedsUpload"/> can still become true.</summary>
+    public bool MayNeedUpload => record.HasFiles && controller is ITrackedInput && _watchdog is null && !IsOver;
 
     private bool IsOver => Exit is not null || IsStopping || scope.IsStopped;
 
@@ -76,11 +83,20 @@ internal sealed class MainProgram(
 
     /// <summary>Keeps the input until the program starts. It needs no flush, because a reboot cancels the start.</summary>
     /// <returns>An error message, or null on success.</returns>
-    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input)
+    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input, bool hasFiles)
     {
+        record.HasFiles |= hasFiles;
         bool isInline = input.Length <= StoredBytes.MaxInlineBytes;
         record.Input = isInline ? new StoredBytes(0, ByteString.CopyFrom(input.Span)) : new StoredBytes(input.Length, ByteString.Empty);
         return isInline || await blobs.WriteAsync(InputBlob, 0, input, flush: false) ? null : blobs.Problem;
+    }
+
+    /// <summary>Resumes a start that <see cref="NeedsUpload"/>, or fails it if there is a problem.</summary>
+    public void EndUpload(string? problem)
+    {
+        _uploadProblem = problem;
+        NeedsUpload = false;
+        scope.Notify();
     }
 
     public async Task StartAsync(CancellationToken cancellationToken)
@@ -209,6 +225,17 @@ internal sealed class MainProgram(
             throw new TaskExitException("the node rebooted or lost its state while the task was starting");
         }
 
+        if (!await scope.UntilAsync(() => !NeedsUpload || cancellationToken.IsCancellationRequested) || NeedsUpload)
+        {
+            throw new OperationCanceledException(cancellationToken);
+        }
+
+        if (_uploadProblem is not null)
+        {
+            _mayHaveRun = false;
+            throw new TaskControllerException(_uploadProblem);
+        }
+
         if (Output is not null)
         {
             await AttachAsync(cancellationToken);
@@ -224,6 +251,8 @@ internal sealed class MainProgram(
         if (TaskOutcome.From(TaskOperation.Start, error).Kind != TaskOutcomeKind.Succeeded)
         {
             _mayHaveRun |= isOverdue || ProgramWatchdog.IsTransient(error);
+            NeedsUpload = !isOverdue && ProgramWatchdog.IsTransient(error) && controller is ITrackedInput { HasLostFiles: true };
+            scope.Notify();
             Exit = isOverdue ? TaskExits.Create(Outcome.TimedOut, ProgramWatchdog.DescribeTimeout(record)) : null;
             throw Exit is null ? error! : new TaskExitException(Exit.Message);
         }

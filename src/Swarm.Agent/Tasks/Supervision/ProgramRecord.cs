@@ -33,6 +33,9 @@ internal sealed class ProgramRecord
 
     public InputProgress InputProgress { get; set; }
 
+    /// <summary>Whether the input included files, which only the executor holds.</summary>
+    public bool HasFiles { get; set; }
+
     public StoredBytes Output { get; set; } = StoredBytes.Empty;
 
     public StoredBytes Error { get; set; } = StoredBytes.Empty;
@@ -54,6 +57,7 @@ internal sealed class ProgramRecord
             Output = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Error = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             InputProgress = (InputProgress)input.ReadEnum(),
+            HasFiles = !input.IsAtEnd && input.ReadBool(),
         };
     }
 
@@ -89,6 +93,7 @@ internal sealed class ProgramRecord
         }
 
         output.WriteEnum((int)InputProgress);
+        output.WriteBool(HasFiles);
         output.Flush();
         return UnsafeByteOperations.UnsafeWrap(buffer.ToArray());
     }

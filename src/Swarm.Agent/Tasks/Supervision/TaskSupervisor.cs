@@ -52,7 +52,7 @@ internal sealed class TaskSupervisor(
     {
         bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
         Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
-        (controller as ITrackedInput)?.TrackInput(_record.InputProgress, SaveInputProgressAsync);
+        (controller as ITrackedInput)?.TrackInput(_record.InputProgress, SaveInputProgressAsync, _record.HasFiles);
         _commands = new SandboxCommands(scope, blobs, controller, options)
         {
             IsTaskRunning = () => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false },
