@@ -103,7 +103,8 @@ internal sealed class DockerCommand(
     {
         if (connection is null && !await process.ResolveStartAsync(cancellationToken))
         {
-            throw new TaskExitException("the connection to the Docker Engine was lost, and the command did not start");
+            _ = process.KillIfStartedLateAsync();
+            throw new TaskExitException("the Docker Engine has not received the request to start the command");
         }
 
         if (_isDisconnected && hasFragileInput)

@@ -117,6 +117,26 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     /// <summary>Finds out whether the process has started, after its start request went unanswered.</summary>
     public async Task<bool> ResolveStartAsync(CancellationToken stop) => HasStarted(await SettleAsync(stop));
 
+    /// <summary>
+    /// Kills the process if a delayed start request still arrives, since nothing would enforce its timeout. The engine cannot delete an
+    /// exec, so this lasts until the container stops. Failures are logged.
+    /// </summary>
+    public async Task KillIfStartedLateAsync()
+    {
+        using ContainerWatch watch = Services.Events.Watch(target.Container.ID);
+        try
+        {
+            while (await InspectAsync(CancellationToken.None) is { ExitCode: null } state)
+            {
+                await (state.Running ? KillAsync(CancellationToken.None) : watch.WaitAsync(CancellationToken.None));
+            }
+        }
+        catch (Exception e) when (e is DockerApiException or SwarmException or ObjectDisposedException or OperationCanceledException)
+        {
+            DockerLog.ExecNotStopped(Services.Logger, target.Container.ID, e.Message);
+        }
+    }
+
     /// <summary>Waits for a read. A running program may be silent for any time, but the output of one that has exited must end.</summary>
     /// <exception cref="SwarmException">Unavailable: the connection has stalled.</exception>
     public async Task<ExecChunk?> WaitForOutputAsync(Task<ExecChunk?> read, CancellationToken stop)

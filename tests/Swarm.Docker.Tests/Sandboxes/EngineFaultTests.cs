@@ -96,6 +96,22 @@ public sealed class EngineFaultTests
             }
         });
 
+    [Fact]
+    public Task Command_StartArrivesAfterItsResult_IsKilled() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = await DropFirstAsync(lab, ExecStart);
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle"));
+            (await sandbox.ExecAsync(["sleep", "7777"])).Expect(static r => r.Outcome == RunOutcome.NodeLost);
+            string exec = app.Proxy.Forwarded.First(static request => request.Kind == "GET /exec/{id}/json").Path.Split('/')[2];
+
+            Assert.Equal(101, await app.Proxy.DeliverLateAsync());
+
+            await Eventually.TrueAsync("the command was killed", async () =>
+                await app.Docker.Exec.InspectContainerExecAsync(exec) is { Running: false, ExitCode: > 128 }
+            );
+        });
+
     [Theory]
     [Needs("podman")]
     [InlineData(null)]
