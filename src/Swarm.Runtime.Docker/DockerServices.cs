@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
@@ -31,6 +32,9 @@ internal sealed record DockerServices(
 {
     // Timers support at most 49 days.
     internal static readonly TimeSpan MaxGrace = TimeSpan.FromDays(40);
+
+    // Empty anonymous volumes that are still to be removed, by container ID. A retry cannot find them once the container is gone.
+    private readonly ConcurrentDictionary<string, string[]> _emptyVolumes = new(StringComparer.Ordinal);
 
     /// <summary>Enforces egress policies.</summary>
     public required EgressNetworks Egress { get; init; }
@@ -189,24 +193,30 @@ internal sealed record DockerServices(
         }
 
         List<MountPoint> kept = found is null ? [] : await ContainerVolumes.FindAnonymousWithFilesAsync(found, Access, cancellationToken);
-        await RemoveAsync(container, cancellationToken, keepVolumes: kept.Count > 0);
-        if (kept.Count == 0)
+        if (kept.Count > 0)
         {
-            return;
+            kept.ForEach(mount => DockerLog.VolumeKept(Logger, taskId, mount.Destination, mount.Name!));
+            _emptyVolumes[container] = [.. found!.Mounts.Except(kept).Select(static m => m.Name!).Where(VolumeIdentities.IsAnonymous)];
         }
 
-        kept.ForEach(mount => DockerLog.VolumeKept(Logger, taskId, mount.Destination, mount.Name!));
-        foreach (MountPoint other in found!.Mounts.Except(kept).Where(static m => VolumeIdentities.IsAnonymous(m.Name)))
+        await RemoveAsync(container, cancellationToken, keepVolumes: kept.Count > 0);
+        foreach (string volume in _emptyVolumes.GetValueOrDefault(container, []))
         {
             try
             {
-                await Access.CallAsync((client, token) => client.Volumes.RemoveAsync(other.Name!, force: false, token), cancellationToken);
+                await Access.CallAsync((client, token) => client.Volumes.RemoveAsync(volume, force: false, token), cancellationToken);
+            }
+            catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
+            {
+                // An earlier attempt has removed it.
             }
             catch (DockerApiException e)
             {
-                DockerLog.VolumeNotRemoved(Logger, taskId, other.Name!, EngineAccess.GetMessage(e));
+                DockerLog.VolumeNotRemoved(Logger, taskId, volume, EngineAccess.GetMessage(e));
             }
         }
+
+        _emptyVolumes.TryRemove(container, out _);
     }
 
     /// <summary>

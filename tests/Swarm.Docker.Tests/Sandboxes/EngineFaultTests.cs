@@ -302,6 +302,30 @@ public sealed class EngineFaultTests
             await app.WaitForNoLeftoversAsync();
         });
 
+    [Fact]
+    public Task Service_ResponseToItsRemovalIsLost_KeepsOnlyTheVolumeWithFiles() =>
+        RunAsync(static async lab =>
+        {
+            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
+            await app.StartAsync();
+            const string script = "echo >/data/file; echo >>/shared/started; trap exit TERM; sleep 200 & wait";
+            await app.Client.Services.CreateAsync(
+                ServiceBuilder
+                    .Replicated("db")
+                    .Image(SandboxLab.Image)
+                    .Container(c => c.Command("sh", "-c", script).Bind(lab.Shared, "/shared").Mount("type=volume,target=/empty"))
+            );
+            await Eventually.TrueAsync(() => lab.CountMarks("started") > 0);
+            Task lost = app.Proxy.Inject("DELETE /containers/{id}", ProxyFault.DropResponse);
+
+            await app.Client.Services.RemoveAsync("db");
+
+            await lost;
+            await Eventually.TrueAsync("one volume is left", async () =>
+                (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes.Count == 1
+            );
+        });
+
     private static async Task<ProxiedApplication> DropFirstAsync(SandboxLab lab, string kind, string? podman = null)
     {
         ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync(new() { Podman = podman })));
