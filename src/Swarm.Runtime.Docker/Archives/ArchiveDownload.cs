@@ -86,7 +86,7 @@ internal sealed class ArchiveDownload : Stream
             _transfer.ExpectCaller();
 
             // The reader stops at the archive's end marker, so it never sees the end of a complete response.
-            return count > 0 || buffer.IsEmpty ? count : throw new IOException("it sent an incomplete archive");
+            return count > 0 || buffer.IsEmpty ? count : throw new EndOfStreamException("it sent an incomplete archive");
         }
         catch (Exception e) when (_transfer.Token.IsCancellationRequested || !cancellationToken.IsCancellationRequested)
         {

@@ -169,7 +169,7 @@ internal sealed class ArchiveUpload : Stream
         string response = await _response;
         if (response.Split(' ', 3) is not [_, string code, _] || !int.TryParse(code, CultureInfo.InvariantCulture, out int status))
         {
-            throw _transfer.Translate(new IOException("it closed the connection during an upload"));
+            throw _transfer.Translate(new EndOfStreamException("it closed the connection during an upload"));
         }
 
         if (status != (int)HttpStatusCode.OK)

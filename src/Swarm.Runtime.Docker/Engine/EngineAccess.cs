@@ -19,6 +19,11 @@ namespace Swarm.Runtime.Docker.Engine;
 /// </summary>
 internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider time) : IDisposable
 {
+    // The Windows errors ERROR_BROKEN_PIPE, ERROR_NO_DATA and ERROR_PIPE_NOT_CONNECTED.
+    private const int BrokenPipe = unchecked((int)0x8007006D);
+    private const int ClosingPipe = unchecked((int)0x800700E8);
+    private const int DisconnectedPipe = unchecked((int)0x800700E9);
+
     /// <summary>The newest API version that this executor supports.</summary>
     private static readonly Version MaxApiVersion = new(1, 51);
 
@@ -206,9 +211,11 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         e switch
         {
             HttpRequestException or SocketException or TimeoutException or ObjectDisposedException => true,
+            HttpIOException or EndOfStreamException or IOException { InnerException: SocketException or ObjectDisposedException } => true,
 
-            // TLS streams and named pipes report a broken connection as a plain IOException.
-            IOException => !EngineMessages.IsErrorFrame(e.Message),
+            // TLS streams and named pipes report a broken connection as a plain IOException, as do files and parsers.
+            IOException { HResult: BrokenPipe or ClosingPipe or DisconnectedPipe } => true,
+            IOException { Source: "System.Net.Security" or "System.IO.Pipes" or "System.Net.Http" or "System.Net.Sockets" } => true,
 
             // A syntax error means that the response is incomplete, or that it does not come from an engine.
             JsonException => e.InnerException is JsonException || e.GetType() != typeof(JsonException),

@@ -21,9 +21,6 @@ internal static partial class EngineMessages
 
     public static bool IsNotRunning(string error) => error.Contains("is not running", StringComparison.Ordinal);
 
-    /// <summary>Returns whether the client library met the frame in which the engine says that it cannot read a log.</summary>
-    public static bool IsErrorFrame(string error) => error.Contains("unknown stream type", StringComparison.OrdinalIgnoreCase);
-
     public static bool IsNoSpace(string error) => error.Contains("no space left on device", StringComparison.OrdinalIgnoreCase);
 
     public static bool IsOverQuota(string error) => error.Contains("quota exceeded", StringComparison.OrdinalIgnoreCase);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net.Security;
 using Docker.DotNet;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
@@ -120,6 +121,18 @@ public class DeadlineTests
         );
 
         Assert.False(EngineAccess.IsUnreachable(error));
+    }
+
+    [Fact]
+    public async Task IOException_IsTransientOnlyIfAConnectionThrewIt()
+    {
+        await using var closed = new SslStream(new MemoryStream());
+        IOException cut = await Assert.ThrowsAsync<IOException>(() => closed.AuthenticateAsClientAsync("engine"));
+        IOException file = Assert.ThrowsAny<IOException>(static () => File.ReadAllText("no-such-file"));
+
+        Assert.True(EngineAccess.IsUnreachable(cut));
+        Assert.False(EngineAccess.IsUnreachable(file));
+        Assert.False(EngineAccess.IsUnreachable(new IOException()));
     }
 
     [Theory]
