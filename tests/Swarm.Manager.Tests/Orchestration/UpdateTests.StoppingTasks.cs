@@ -124,6 +124,49 @@ public sealed partial class UpdateTests
         Assert.Equal((2, State.Paused), (Updated(id, "web:1"), _world.Service(id).UpdateStatus.State));
     }
 
+    [Theory]
+    [InlineData(Order.StopFirst, false)]
+    [InlineData(Order.StartFirst, false)]
+    [InlineData(Order.StopFirst, true)]
+    [InlineData(Order.StartFirst, true)]
+    public void Update_ServicesSwapHostPorts_BothPauseAtOnceAndKeepRunning(Order order, bool isGlobal)
+    {
+        (string id, string other) = StartOnHostPorts(order, nodes: 2, isGlobal);
+
+        MoveToHostPortsTogether((id, 9002), (other, 9001));
+        _world.Advance(10);
+
+        Assert.Equal((2, State.Paused), (Updated(id, "web:1"), _world.Service(id).UpdateStatus.State));
+        Assert.Equal((2, State.Paused), (Updated(other, "web:1"), _world.Service(other).UpdateStatus.State));
+        Assert.All([id, other], s => Assert.Contains("To swap", _world.Service(s).UpdateStatus.Message, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(9004u, State.Completed)]
+    [InlineData(9001u, State.Paused)]
+    public void Update_ThreeServicesPassHostPortsOn_CompletesUnlessTheyFormACycle(uint lastPort, State expected)
+    {
+        (string id, string other) = StartOnHostPorts(Order.StopFirst, nodes: 2);
+        string last = _world.CreateService(TestSpecs.Replicated("last", 2, static s => s.Publish(80, 9003, PortConfig.Types.PublishMode.Host)));
+        _world.RunAgents();
+
+        MoveToHostPortsTogether((id, 9002), (other, 9003), (last, lastPort));
+        _world.Advance(90);
+
+        Assert.All([id, other, last], s => Assert.Equal(expected, _world.Service(s).UpdateStatus.State));
+    }
+
+    private void MoveToHostPortsTogether(params (string Id, uint Port)[] moves) => _world.Do(tx =>
+        {
+            foreach ((string id, uint port) in moves)
+            {
+                Service service = tx.Get<Service>(id)!;
+                ServiceSpec spec = service.Spec.WithImage($"{service.Spec.Annotations.Name}:2").Clone();
+                spec.Endpoint.Ports[0].PublishedPort = port;
+                tx.Update(service.WithSpec(spec).WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex }));
+            }
+        });
+
     // Runs "web" on host port 9001 and "other" on host port 9002 of every node.
     private (string Web, string Other) StartOnHostPorts(Order order, int nodes, bool isGlobal = false)
     {

@@ -144,11 +144,6 @@ internal sealed class ReplacementFit(PlacementOptions options)
     /// <summary>Checks whether a slot's new task could be scheduled if the tasks from <see cref="FindLeaving"/> were gone.</summary>
     public bool FitsWithout(ClusterTask[] leaving, Service service, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
-        if (leaving.Length == 0)
-        {
-            return false;
-        }
-
         LoadAll(head, now);
 
         // The cached rejection applies only while those tasks hold their resources.
@@ -166,12 +161,43 @@ internal sealed class ReplacementFit(PlacementOptions options)
         }
     }
 
-    /// <summary>Returns the tasks that will release their resources even if a service's update makes no further progress.</summary>
-    public static ClusterTask[] FindLeaving(Service service, IStoreReader head) =>
+    /// <summary>Finds the tasks that are meant to release their resources, if a service's update makes no further progress.</summary>
+    /// <returns>The tasks that will release them, and those that will not because their own update cannot proceed.</returns>
+    public (ClusterTask[] Leaving, ClusterTask[] Stuck) FindLeaving(
+        Service service,
+        Func<IStoreReader, string, SlotKey, SlotTasks> readSlot,
+        IStoreReader head,
+        DateTimeOffset now
+    )
+    {
+        ILookup<bool, ClusterTask> holders = head.All<ClusterTask>().Where(static t => t.HoldsResources()).ToLookup(t => IsLeaving(t, head));
+        ClusterTask[] leaving = [.. holders[true]];
+        List<IGrouping<string, ClusterTask>> updates =
         [
-            .. head.All<ClusterTask>()
-                .Where(t => t.HoldsResources() && (IsLeaving(t, head) || (t.ServiceId != service.Id && AwaitsResourceUpdate(t, head)))),
+            .. holders[false].Where(t => t.ServiceId != service.Id && AwaitsResourceUpdate(t, head)).GroupBy(static t => t.ServiceId),
         ];
+
+        // Each update that can proceed may unblock another. Updates that wait for each other, as in a port swap, are left over.
+        while (updates.Find(tasks => tasks.Any(CanBeReplaced)) is { } next)
+        {
+            updates.Remove(next);
+            leaving = [.. leaving, .. next];
+        }
+
+        return (leaving, [.. updates.SelectMany(static tasks => tasks)]);
+
+        bool CanBeReplaced(ClusterTask task)
+        {
+            Service owner = head.Get<Service>(task.ServiceId)!;
+            if (UpdateRules.IsPaused(owner) || owner.HasActiveCanaries())
+            {
+                return false;
+            }
+
+            var key = SlotKey.Of(task, owner);
+            return task.ObservedState() != TaskState.Running || FitsWithout(leaving, owner, key, readSlot(head, owner.Id, key), head, now);
+        }
+    }
 
     /// <summary>Explains why a slot's new task can never run on these nodes, or returns null if it might later.</summary>
     public string? FindSetupProblem(Service service, SlotKey key, IStoreReader head, DateTimeOffset now) =>
@@ -203,7 +229,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     // A rolling update that changes ports or reservations will also release those of the tasks it hasn't reached yet.
     private static bool AwaitsResourceUpdate(ClusterTask task, IStoreReader head)
     {
-        if (head.Get<Service>(task.ServiceId) is not { } service || UpdateRules.IsPaused(service) || service.HasActiveCanaries())
+        if (head.Get<Service>(task.ServiceId) is not { } service)
         {
             return false;
         }

@@ -227,7 +227,7 @@ internal sealed class UpdateSupervisor(
         }
 
         DateTimeOffset? due = null;
-        ClusterTask[]? leaving = null;
+        (ClusterTask[] Leaving, ClusterTask[] Stuck)? others = null;
         foreach (SlotKey key in progress.Dirty)
         {
             if (progress.WithoutNode.TryGetValue(key, out DateTimeOffset again) && again > now)
@@ -250,8 +250,9 @@ internal sealed class UpdateSupervisor(
             if (!waitsForApplication && !progress.Failed.ContainsKey(key))
             {
                 string? problem = null;
-                leaving ??= ReplacementFit.FindLeaving(service, head);
-                if (fit.FitsWithout(leaving, service, key, slot, head, now))
+                others ??= fit.FindLeaving(service, readSlot, head, now);
+                (ClusterTask[] leaving, ClusterTask[] stuck) = others.Value;
+                if (leaving.Length > 0 && fit.FitsWithout(leaving, service, key, slot, head, now))
                 {
                     progress.StopDeadline ??= now.After(options.UpdateStartTimeout);
                     if (now < progress.StopDeadline)
@@ -261,6 +262,12 @@ internal sealed class UpdateSupervisor(
                     }
 
                     problem = $"the tasks that hold these resources did not stop within {options.UpdateStartTimeout}";
+                }
+                else if (stuck.Length > 0 && fit.FitsWithout([.. leaving, .. stuck], service, key, slot, head, now))
+                {
+                    problem =
+                        "another service holds these resources, and its own update cannot proceed. To swap ports or resources, first "
+                        + "move one service out of the way, or scale it to 0";
                 }
                 else if (progress.Failed.Count == 0)
                 {
