@@ -141,6 +141,11 @@ public sealed class SwarmNodeOptions
         copy.Cluster = Cluster.Copy();
         copy.Addresses = Addresses.Copy();
         copy.Addresses.Advertise = GetAdvertiseWithPort();
+        if (Peers.Count == 0)
+        {
+            copy.Addresses.Listen = NodeAddresses.ListenAsAdvertised(Addresses.Listen, copy.Addresses.Advertise);
+        }
+
         copy.Storage = Storage.Copy();
         copy.NewCluster = NewCluster.Copy();
         copy.Recovery = Recovery.Copy();

@@ -12,12 +12,13 @@ public sealed class NodeAddressOptions
     /// </summary>
     /// <value>
     /// The default is <c>127.0.0.1:0</c>, which is reachable only from this machine. To accept remote nodes, use an address such as
-    /// <c>0.0.0.0:4242</c>. With <see cref="SwarmNodeOptions.Peers"/>, port 0 derives the address from this node's peer entry.
+    /// <c>0.0.0.0:4242</c>. With <see cref="SwarmNodeOptions.Peers"/>, port 0 derives the address from this node's peer entry. Otherwise, with
+    /// <see cref="Advertise"/>, port 0 means the advertised port, and the default becomes all interfaces unless loopback is advertised.
     /// </value>
     public string Listen { get; set; } = DefaultListen;
 
     /// <summary>Gets or sets the address that other nodes use to connect to this manager, as HOST or HOST:PORT.</summary>
-    /// <remarks>Without a port, <see cref="Listen"/> must have one, or <see cref="SwarmNodeOptions.Peers"/> must be set.</remarks>
+    /// <remarks>The port defaults to the one in <see cref="Listen"/> or <see cref="SwarmNodeOptions.Peers"/>, or else 4242.</remarks>
     /// <value>The default is null, which uses the listen address or, if that is a wildcard, the machine's first address.</value>
     public string? Advertise { get; set; }
 

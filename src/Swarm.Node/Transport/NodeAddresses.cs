@@ -11,7 +11,7 @@ namespace Swarm.Hosting;
 /// <summary>Helpers for choosing a manager's advertised and local addresses.</summary>
 internal static class NodeAddresses
 {
-    /// <summary>The port of a peer that is listed without one.</summary>
+    /// <summary>The port of a peer or an advertised address that is given without one.</summary>
     public const int DefaultPeerPort = 4242;
 
     /// <summary>
@@ -45,7 +45,7 @@ internal static class NodeAddresses
             : endpoint.ToString();
     }
 
-    /// <summary>Completes an advertised host with the port on which the node will listen, if that is known.</summary>
+    /// <summary>Completes an advertised host with the port on which the node will listen.</summary>
     public static string? AddDefaultPort(string? advertise, string listen, IEnumerable<string> peers)
     {
         string host = advertise ?? "";
@@ -64,18 +64,34 @@ internal static class NodeAddresses
         if (port is null or 0)
         {
             string? own = peers.FirstOrDefault(p => $"{p}:".StartsWith(host + ":", StringComparison.OrdinalIgnoreCase));
-            string? peer = own ?? peers.FirstOrDefault();
-            port = peer is null ? null : FindPort(peer).GetValueOrDefault(DefaultPeerPort);
+            port = FindPort(own ?? peers.FirstOrDefault()) ?? DefaultPeerPort;
         }
 
-        return port is null ? advertise : string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
+        return string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
+    }
 
-        static int? FindPort(string? address)
+    /// <summary>Completes a listen address that has no fixed port, because the advertised address would never reach a random one.</summary>
+    /// <param name="listen">The configured listen address.</param>
+    /// <param name="advertise">The advertised address with its port, or null.</param>
+    public static string ListenAsAdvertised(string listen, string? advertise)
+    {
+        if (advertise is null || FindPort(listen) != 0 || FindPort(advertise) is not ({ } port and > 0))
         {
-            int colon = address?.LastIndexOf(':') ?? -1;
-            bool hasPort = colon > 0 && Uri.CheckHostName(address) == UriHostNameType.Unknown;
-            return hasPort && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, null, out ushort port) ? port : null;
+            return listen;
         }
+
+        string host = listen[..listen.LastIndexOf(':')];
+        if (listen == NodeAddressOptions.DefaultListen && !advertise.StartsWith("localhost:", StringComparison.OrdinalIgnoreCase))
+        {
+            if (IPEndPoint.TryParse(advertise, out IPEndPoint? endpoint) && IPAddress.IsLoopback(endpoint.Address))
+            {
+                return advertise;
+            }
+
+            host = advertise.StartsWith('[') ? "[::]" : "0.0.0.0";
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{host}:{port}");
     }
 
     /// <summary>Checks whether these settings advertise the given address.</summary>
@@ -204,6 +220,13 @@ internal static class NodeAddresses
 
     /// <summary>Checks whether an address is the IPv4 or IPv6 wildcard.</summary>
     public static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+
+    private static int? FindPort(string? address)
+    {
+        int colon = address?.LastIndexOf(':') ?? -1;
+        bool hasPort = colon > 0 && Uri.CheckHostName(address) == UriHostNameType.Unknown;
+        return hasPort && ushort.TryParse(address.AsSpan(colon + 1), NumberStyles.None, null, out ushort port) ? port : null;
+    }
 
     // Link-local addresses are unusable from other machines, and also appear on the interfaces to local task networks.
     private static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];

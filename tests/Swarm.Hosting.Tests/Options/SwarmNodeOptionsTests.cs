@@ -170,4 +170,23 @@ public sealed class SwarmNodeOptionsTests
 
         Assert.Equal(expected, options.Copy().Addresses.Advertise);
     }
+
+    [Theory]
+    [InlineData("10.0.0.1", "127.0.0.1:0", "10.0.0.1:4242", "0.0.0.0:4242")]
+    [InlineData("app:7000", "127.0.0.1:0", "app:7000", "0.0.0.0:7000")]
+    [InlineData("fd00::1", "127.0.0.1:0", "[fd00::1]:4242", "[::]:4242")]
+    [InlineData("127.0.0.2", "127.0.0.1:0", "127.0.0.2:4242", "127.0.0.2:4242")]
+    [InlineData("localhost", "127.0.0.1:0", "localhost:4242", "127.0.0.1:4242")]
+    [InlineData("app", "10.0.0.1:0", "app:4242", "10.0.0.1:4242")]
+    [InlineData("app:7000", "127.0.0.1:7001", "app:7000", "127.0.0.1:7001")]
+    [InlineData("", "127.0.0.1:0", "", "127.0.0.1:0")]
+    public void Advertise_WithoutPeers_IsWhereTheNodeListens(string advertise, string listen, string advertised, string listening)
+    {
+        var options = new SwarmNodeOptions { Addresses = { Advertise = advertise, Listen = listen } };
+
+        options.Validate();
+
+        NodeAddressOptions used = options.Copy().Addresses;
+        Assert.Equal((advertised, listening), (used.Advertise, used.Listen));
+    }
 }
