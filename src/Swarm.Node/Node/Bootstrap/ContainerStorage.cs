@@ -8,7 +8,7 @@ internal static class ContainerStorage
 {
     public const string SingleHostRisk =
         "all jobs, services and sandboxes will be forgotten when this container is replaced. Mount a volume there, "
-        + "or set SwarmNodeOptions.StateDirectory to a directory on a volume";
+        + "or set --state-dir (in C#: SwarmNodeOptions.StateDirectory) to a directory on a volume";
 
     public const string PeerRisk =
         "this node is ephemeral: it leaves the cluster when it stops. If all hosts stop at once, the stored objects are lost. "
