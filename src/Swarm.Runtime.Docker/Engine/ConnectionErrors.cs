@@ -12,6 +12,11 @@ internal static class ConnectionErrors
 
     public static string Describe(EngineAddress address, Exception error)
     {
+        if (FindMissingMount(address.Endpoint) is { } missing)
+        {
+            return missing;
+        }
+
         string text = Describe(!address.IsTcp, error, out bool isClosed);
 
         // Some engines that require a client certificate close the connection without an error.

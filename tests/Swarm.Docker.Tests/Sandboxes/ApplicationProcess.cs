@@ -48,7 +48,9 @@ internal sealed class ApplicationProcess : LabApplication
 
     public override bool IsRunning => _isReady;
 
-    protected override IEnumerable<string> Log => _process?.Output.Split('\n') ?? [];
+    public string Output => _process?.Output ?? "";
+
+    protected override IEnumerable<string> Log => Output.Split('\n');
 
     // Unlike the port, this is reachable if the application has its own network.
     private string HttpSocket => Path.Combine(Home, "web.sock");

@@ -98,6 +98,8 @@ public sealed class PlacesTests
 
             Assert.Equal(ServiceOperations.UnsupportedReason, error.Reason);
             Assert.Contains("/var/run/docker.sock:/var/run/docker.sock", error.Message, StringComparison.Ordinal);
+            Assert.Contains("is not mounted", app.Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("Start the engine", app.Output, StringComparison.Ordinal);
         });
 
     // Without delegated cgroups, rootless Podman accepts every limit and applies none.
