@@ -66,4 +66,10 @@ public enum StatusReason
 
     /// <summary>The rollback completed before a backup was restored, so no update has failed in the new cluster.</summary>
     RolledBackBeforeBackup,
+
+    /// <summary>Like <see cref="ImageMissing"/>, but not because of an outage: the registry has no such image, or pulls are off.</summary>
+    ImageNotFound,
+
+    /// <summary>The task's program does not exist or is not executable.</summary>
+    CommandNotFound,
 }

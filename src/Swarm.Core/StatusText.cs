@@ -29,6 +29,8 @@ public static class StatusText
         [StatusReason.DataGone] = "data-gone",
         [StatusReason.ImageMissing] = "image-missing",
         [StatusReason.ImageDenied] = "image-denied",
+        [StatusReason.ImageNotFound] = "image-not-found",
+        [StatusReason.CommandNotFound] = "command-not-found",
         [StatusReason.Unsupported] = "unsupported",
         [StatusReason.ContainerUnhealthy] = "container-unhealthy",
         [StatusReason.CanariesStarting] = "canaries-start",

@@ -9,6 +9,7 @@ public sealed class PlacementOptions
 {
     /// <summary>
     /// Gets or sets how many recent failures of a service version cause a node to be avoided. Must be at least 1. The default is 5.
+    /// A node that cannot find the service's image or command is avoided after one failure.
     /// </summary>
     public int FailureThreshold { get; set; } = 5;
 

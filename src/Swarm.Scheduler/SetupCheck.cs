@@ -19,6 +19,12 @@ public static class SetupCheck
     private const int MaxReasons = 3;
     private const int MaxReasonLength = 400;
 
+    // The scheduler tries another node each time, which may have the image or program.
+    private const int MaxAttempts = 3;
+
+    // With a longer restart delay, further attempts would take too long to wait for.
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(10);
+
     /// <summary>Gets how long work waits before it is checked, so that nodes that start together can all join first.</summary>
     public static TimeSpan Delay { get; } = TimeSpan.FromSeconds(5);
 
@@ -32,10 +38,7 @@ public static class SetupCheck
     /// <returns>A one-line message, or null if waiting can help.</returns>
     public static string? FindProblem(Service service, IEnumerable<ClusterTask> tasks, IReadOnlyCollection<Node> nodes)
     {
-        ClusterTask[] current =
-        [
-            .. tasks.Where(t => Equals(t.SpecVersion, service.SpecVersion) || SpecNormalizer.HasCurrentWork(t, service)),
-        ];
+        ClusterTask[] current = [.. tasks.Where(t => IsCurrent(t, service))];
         ILookup<string, ClusterTask> rejected = current
             .Where(static t => t.Status.GetReason() == StatusReason.Unsupported)
             .ToLookup(static t => t.NodeId);
@@ -59,11 +62,54 @@ public static class SetupCheck
             return null;
         }
 
-        string? replicaConflict = nodes.Count == 1 ? FindReplicaConflict(service, task) : null;
-        return FindProblem(task, nodes, FindRejection) ?? replicaConflict;
+        return FindProblem(task, nodes, FindRejection) ?? FindReplicaConflict(service, task, nodes);
 
         string? FindRejection(Node node) => rejected[node.Id].FirstOrDefault()?.Status.Err;
     }
+
+    /// <summary>Finds a task whose replica keeps failing because of a wrong image or command, which restarts cannot fix.</summary>
+    /// <param name="tasks">The service's tasks. Leave out old failures, because their cause may have been fixed since.</param>
+    /// <returns>The replica's latest failed task, or null if waiting can help.</returns>
+    public static ClusterTask? FindRepeatedFailure(Service service, IReadOnlyCollection<ClusterTask> tasks)
+    {
+        // An update handles its own failures, and may still roll back.
+        if (service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.RollbackStarted)
+        {
+            return null;
+        }
+
+        HashSet<(ulong, string)> failing = [.. tasks.Where(IsWrongImageOrCommand).Select(SlotOf)];
+        foreach (var slot in tasks.Where(t => failing.Contains(SlotOf(t)) && IsCurrent(t, service)).GroupBy(SlotOf))
+        {
+            ClusterTask? failed = slot.Where(static t => t.ObservedState().IsTerminal())
+                .MaxBy(static t => (t.Meta?.CreatedAt.ToTime(), t.GetRestarts()));
+            if (failed is null || !IsWrongImageOrCommand(failed))
+            {
+                continue;
+            }
+
+            // A rejected task never became ready, so a replacement that does has got past the problem.
+            TaskState recovered = failed.ObservedState() == TaskState.Rejected ? TaskState.Ready : TaskState.Running;
+            bool hasRecovered = slot.Any(t => t.MustRun() && t.ObservedState() >= recovered);
+            bool isWanted = slot.Any(static t => t.DesiredState <= TaskState.Complete);
+            if (isWanted && !hasRecovered && (failed.GetRestarts() + 1 >= MaxAttempts || failed.GetRestartDelay() > MaxRetryDelay))
+            {
+                return failed;
+            }
+        }
+
+        return null;
+
+        (ulong, string) SlotOf(ClusterTask task) => (task.Slot, task.HasSlotNumber(service) ? "" : task.NodeId);
+    }
+
+    /// <summary>Determines whether a task failed in a way that its node would repeat, unlike a registry outage or a crash.</summary>
+    internal static bool IsWrongImageOrCommand(ClusterTask task) =>
+        task.ObservedState().IsTerminal()
+        && task.Status.GetReason() is StatusReason.ImageNotFound or StatusReason.ImageDenied or StatusReason.CommandNotFound;
+
+    private static bool IsCurrent(ClusterTask task, Service service) =>
+        Equals(task.SpecVersion, service.SpecVersion) || SpecNormalizer.HasCurrentWork(task, service);
 
     private static string? FindProblem(ClusterTask task, IEnumerable<Node> nodes, Func<Node, string?> findRejection)
     {
@@ -78,9 +124,7 @@ public static class SetupCheck
         bool isAnyReady = false;
         foreach (Node node in nodes.Where(n => Array.TrueForAll(selectors, c => c.Allows(n))))
         {
-            // Without tasks, all of the node's resources are free.
-            var info = new NodeInfo(node.Id);
-            info.SetNode(node);
+            NodeInfo info = CreateEmpty(node);
             if ((FindMissing(context, info) ?? findRejection(node)) is not { } reason)
             {
                 return null;
@@ -161,20 +205,51 @@ public static class SetupCheck
         return missing is null ? null : $"{missing.DescribeMissing(engine)} (upgrade Docker, or remove the setting)";
     }
 
-    // In a cluster, more replicas than nodes is a matter of capacity. On a single machine, it is a mistake.
-    private static string? FindReplicaConflict(Service service, ClusterTask task)
+    // As with a reservation that exceeds every node, only a new node would help, and nothing says that one is coming.
+    private static string? FindReplicaConflict(Service service, ClusterTask task, IReadOnlyCollection<Node> nodes)
     {
         ulong replicas = service.Spec.Replicated?.Replicas ?? 0;
-        if (replicas > 1 && TaskDemands.HostPorts(task).Any())
+        bool hasHostPort = TaskDemands.HostPorts(task).Any();
+        ulong perNode = hasHostPort ? 1 : task.Spec?.Placement?.MaxReplicas ?? 0;
+        if (perNode == 0 || nodes.Any(static n => n.Status?.State == NodeStatus.Types.State.Unknown))
         {
-            return $"its {replicas} replicas cannot share a host port on the only node (run one replica, or let each pick a free port: "
-                + "PublishOnHost(0, PORT), or mode=host without a published port)";
+            return null;
         }
 
-        ulong perNode = task.Spec?.Placement?.MaxReplicas ?? 0;
-        return perNode > 0 && replicas > perNode
-            ? $"its {replicas} replicas exceed the limit of {perNode} on the only node (add a node, or raise MaxReplicasPerNode or "
-                + "--replicas-max-per-node)"
-            : null;
+        int eligible = CountEligible(task, nodes);
+        if (eligible == 0 || replicas <= (UInt128)perNode * (ulong)eligible)
+        {
+            return null;
+        }
+
+        string available = eligible == 1 ? "only 1 node is eligible" : $"only {eligible} nodes are eligible";
+        return hasHostPort
+            ? $"its {replicas} replicas cannot share a host port, and {available} (add nodes, run fewer replicas, or let each pick a free "
+                + "port: PublishOnHost(0, PORT), or mode=host without a published port)"
+            : $"its {replicas} replicas exceed the limit of {perNode} per node, and {available} (add nodes, or raise MaxReplicasPerNode or "
+                + "--replicas-max-per-node)";
+    }
+
+    private static int CountEligible(ClusterTask task, IReadOnlyCollection<Node> nodes)
+    {
+        // In-process work is constrained to an application version, which reaches the nodes one by one.
+        if (RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess)
+        {
+            return nodes.Count;
+        }
+
+        var context = new PlacementContext(task);
+        ConstraintExpression[] selectors = Array.FindAll(context.Requirements.Constraints ?? [], static c => !c.IsCapability);
+        return context.Requirements.Constraints is null
+            ? 0
+            : nodes.Count(n => Array.TrueForAll(selectors, c => c.Allows(n)) && FindMissing(context, CreateEmpty(n)) is null);
+    }
+
+    // Without tasks, all of the node's resources are free.
+    private static NodeInfo CreateEmpty(Node node)
+    {
+        var info = new NodeInfo(node.Id);
+        info.SetNode(node);
+        return info;
     }
 }

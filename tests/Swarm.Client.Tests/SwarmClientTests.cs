@@ -249,7 +249,8 @@ public sealed class SwarmClientTests
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
             "service web is paused: the update failed (no suitable node). Fix the service with \"swarmctl service update web\". If the "
-                + "cause was outside the service, retry with \"swarmctl service update web --force\"",
+                + "cause was outside the service, retry with \"swarmctl service update web --force\". In C#, use Logs.ReadAsync, and "
+                + "Services.UpdateAsync or RollBackAsync. To retry, increment Task.ForceUpdate in the spec",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }
@@ -273,7 +274,8 @@ public sealed class SwarmClientTests
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
             "service web was rolled back: the update failed (command not found: /nope). Show the failed change with \"swarmctl service "
-                + "diff web\", and fix it with \"swarmctl service update web\"",
+                + "diff web\", and fix it with \"swarmctl service update web\". In C#, use Logs.ReadAsync, Services.GetHistoryAsync and "
+                + "Services.UpdateAsync",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }

@@ -18,6 +18,8 @@ public sealed class StatusTextTests
     [InlineData("data-gone", StatusReason.DataGone)]
     [InlineData("image-missing", StatusReason.ImageMissing)]
     [InlineData("image-denied", StatusReason.ImageDenied)]
+    [InlineData("image-not-found", StatusReason.ImageNotFound)]
+    [InlineData("command-not-found", StatusReason.CommandNotFound)]
     [InlineData("container-unhealthy", StatusReason.ContainerUnhealthy)]
     [InlineData("canaries-start", StatusReason.CanariesStarting)]
     [InlineData("canaries-wait", StatusReason.CanariesAwaitingPromotion)]

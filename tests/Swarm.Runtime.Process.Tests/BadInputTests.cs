@@ -105,6 +105,7 @@ public sealed class BadInputTests : IAsyncDisposable
         ITaskController controller = _fixture.Controller(spec);
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
         Assert.StartsWith(reason, error.Message);
+        Assert.Equal(reason.StartsWith("command ", StringComparison.Ordinal), error.Reason == Core.Internal.StatusReason.CommandNotFound);
         TaskOutcome outcome = TaskOutcome.From(TaskOperation.Prepare, error);
         Assert.Equal(TaskState.Rejected, TaskStateMachine.After(TaskState.Preparing, TaskState.Running, outcome).State);
         Assert.Empty(Directory.GetFileSystemEntries(_fixture.TasksDirectory));

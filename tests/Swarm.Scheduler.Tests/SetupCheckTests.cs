@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Scheduler.Internal;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
+using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -64,6 +65,31 @@ public sealed class SetupCheckTests
         Assert.Equal(waits, Check(Web().Reserve(memory: "9g").Constraint($"node.hostname=={host}"), CreateNode("a"), large) is null);
     }
 
+    [Theory]
+    [InlineData(true, 2, false)]
+    [InlineData(true, 3, true)]
+    [InlineData(false, 2, false)]
+    [InlineData(false, 3, true)]
+    public void Service_OneReplicaPerNode_WaitsOnlyIfEnoughNodesExist(bool hasHostPort, int count, bool waits)
+    {
+        ServiceSpec spec = hasHostPort ? Web().PublishOnHost(8080, 80) : Web().MaxReplicasPerNode(1);
+        Node[] nodes = [CreateNode("a"), CreateNode("b", NodeState.Down), CreateNode("c")];
+
+        Assert.Equal(waits, Check(spec, nodes[..count]) is null);
+    }
+
+    [Fact]
+    public void Service_WithAHostPort_CountsOnlyNodesThatCouldRunIt()
+    {
+        ServiceBuilder Published() => Web().PublishOnHost(8080, 80);
+        Node[] nodes = [CreateNode("a"), CreateNode("b"), CreateNode("c")];
+        nodes[2].Description.Resources.MemoryBytes = 1L << 30;
+
+        Assert.Contains("only 2 nodes", Check(Published().Reserve(memory: "2g"), nodes), StringComparison.Ordinal);
+        Assert.Contains("only 1 node", Check(Published().Constraint("node.hostname==a"), nodes), StringComparison.Ordinal);
+        Assert.Null(Check(Published().Constraint("node.hostname==not-joined-yet"), nodes));
+    }
+
     [Fact]
     public void Service_EngineIsNotResponding_WaitsUnlessAccessIsDenied()
     {
@@ -97,6 +123,28 @@ public sealed class SetupCheckTests
 
         Assert.Null(SetupCheck.FindProblem(service, tasks, [CreateNode("a"), CreateNode("b")]));
         Assert.EndsWith("not root", SetupCheck.FindProblem(service, tasks, [CreateNode("a")]), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(2, TaskState.Preparing, UpdateState.Unknown, true)]
+    [InlineData(1, TaskState.Preparing, UpdateState.Unknown, false)]
+    [InlineData(2, TaskState.Ready, UpdateState.Unknown, false)]
+    [InlineData(2, TaskState.Preparing, UpdateState.Updating, false)]
+    [InlineData(2, TaskState.Preparing, UpdateState.Completed, true)]
+    public void Service_ImageIsNotFound_FailsOnlyIfNothingElseCanHappen(int restarts, TaskState next, UpdateState update, bool fails)
+    {
+        var service = new Service { Spec = Web(), UpdateStatus = new UpdateStatus { State = update } };
+        var rejected = new ClusterTask
+        {
+            Slot = 1,
+            Annotations = new Annotations { Labels = { [RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts) } },
+            DesiredState = TaskState.Shutdown,
+            Status = new() { State = TaskState.Rejected, Message = StatusText.Create("rejected", StatusReason.ImageNotFound) },
+        };
+        var replacement = new ClusterTask { Slot = 1, DesiredState = TaskState.Ready, Status = new() { State = next } };
+
+        Assert.Same(fails ? rejected : null, SetupCheck.FindRepeatedFailure(service, [rejected, replacement]));
+        Assert.Null(SetupCheck.FindRepeatedFailure(service, [rejected]));
     }
 
     [Fact]

@@ -10,6 +10,8 @@ namespace Swarm.Client;
 /// <summary>Suggests fixes for common task problems.</summary>
 internal static class Advice
 {
+    private const string LoadImage = "send it to the nodes with \"docker save IMAGE | swarmctl image load\" (in C#: Images.LoadAsync)";
+
     /// <summary>Gets advice for a task that no node can run.</summary>
     /// <param name="obstacles">Why each node was rejected. The most common reason determines the advice.</param>
     /// <param name="missed">The constraints that the closest matching node fails.</param>
@@ -83,16 +85,17 @@ internal static class Advice
 
     /// <summary>Gets advice for a slot whose tasks are failing.</summary>
     /// <returns>
-    /// The advice, or an empty string if the task never started, in which case it has no logs and its error explains the failure.
+    /// The advice, or an empty string if the task did not start for another reason. It then has no logs, and its error says why.
     /// </returns>
     public static string ForFailure(ClusterTask task) =>
         task.Status.GetReason() switch
         {
             StatusReason.ImageDenied =>
                 "Check the image name. If it is correct, run \"docker login\" and send the credentials to the nodes with \"swarmctl "
-                    + $"service update {task.ServiceAnnotations?.Name ?? "SERVICE"} --with-registry-auth\"",
-            StatusReason.ImageMissing =>
-                "Push the image to a registry that the nodes can reach, or send it to the nodes with \"docker save IMAGE | swarmctl image load\"",
+                    + $"service update {task.ServiceAnnotations?.Name ?? "SERVICE"} --with-registry-auth\" (in C#: ContainerBuilder.Registry)",
+            StatusReason.ImageMissing => $"Push the image to a registry that the nodes can reach, or {LoadImage}",
+            StatusReason.ImageNotFound => $"Check the image name and tag. If they are correct, push the image, or {LoadImage}",
+            StatusReason.CommandNotFound => "Check the service's command, and pass the program and each argument as separate strings",
             _ => HasStarted(task) ? $"Check the task's output with \"swarmctl task logs {task.Id}\"" : "",
         };
 

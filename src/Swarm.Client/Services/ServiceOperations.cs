@@ -16,7 +16,8 @@ namespace Swarm.Client;
 public class ServiceOperations : ObjectOperations<Service, Filters>
 {
     /// <summary>
-    /// The <see cref="SwarmException.Reason"/> from <see cref="WaitAsync"/> if the nodes can never run the service as they are set up.
+    /// The <see cref="SwarmException.Reason"/> from <see cref="WaitAsync"/> if the nodes can never run the service as they are set up, or
+    /// keep failing to find its image or command.
     /// </summary>
     public const string UnsupportedReason = "unsupported-on-these-nodes";
 

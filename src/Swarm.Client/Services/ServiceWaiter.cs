@@ -53,6 +53,12 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         [
             .. cache.All<ClusterTask>().Where(static t => t.ObservedState().IsTerminal()).Select(static t => t.Id),
         ];
+
+        // A replacement that is already prepared can still fail because of an image that has since been fixed.
+        HashSet<string> oldRetries =
+        [
+            .. cache.All<ClusterTask>().Where(static t => t.GetRestarts() > 0 && t.ObservedState() >= TaskState.Ready).Select(static t => t.Id),
+        ];
         TimeSpan nextSetupCheck = SetupCheck.Delay;
         (string Reason, int Failures) lastChecked = ("", 0);
         while (true)
@@ -96,6 +102,11 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
 
             bool isStuck = seen.Phase == ServicePhase.Converging && seen.Reason.Length > 0;
             (string Reason, int Failures) symptoms = (seen.Reason, all.Count(static t => t.ObservedState() == TaskState.Rejected));
+            if (isStuck)
+            {
+                ThrowIfFailingRepeatedly(service, Array.FindAll(all, t => !oldFailures.Contains(t.Id) && !oldRetries.Contains(t.Id)));
+            }
+
             if (isStuck && now - start >= nextSetupCheck)
             {
                 nextSetupCheck = now - start + SetupCheck.Delay;
@@ -195,6 +206,21 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
     private static bool NeedsExplanation(ServiceProgress seen) =>
         seen.Phase == ServicePhase.Converging && (seen.Reason.Length == 0 || seen.Desired == 0);
 
+    private static void ThrowIfFailingRepeatedly(Service service, ClusterTask[] known)
+    {
+        if (SetupCheck.FindRepeatedFailure(service, known) is { } failed)
+        {
+            string error = UntrustedText.Sanitize(failed.Status.Err).TrimEnd('.');
+            throw CreateUnsupportedError(service, $"its tasks cannot start: {error}. {Advice.ForFailure(failed)}");
+        }
+    }
+
+    private static SwarmException CreateUnsupportedError(Service service, string problem) =>
+        new(SwarmErrorCode.FailedPrecondition, $"service {ObjectNaming.GetName(service)}: {problem}")
+        {
+            Reason = ServiceOperations.UnsupportedReason,
+        };
+
     private async Task ThrowIfUnsupportedAsync(Service service, IEnumerable<ClusterTask> known, CancellationToken cancellationToken)
     {
         IReadOnlyList<Node> nodes;
@@ -210,10 +236,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
 
         if (SetupCheck.FindProblem(service, known, nodes) is { } problem)
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"service {ObjectNaming.GetName(service)}: {problem}")
-            {
-                Reason = ServiceOperations.UnsupportedReason,
-            };
+            throw CreateUnsupportedError(service, problem);
         }
     }
 
@@ -244,6 +267,14 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         };
         if (state is not null)
         {
+            // The advice names swarmctl commands, which an application may not have.
+            advice += seen.Phase switch
+            {
+                ServicePhase.Paused => ". In C#, use Logs.ReadAsync, and Services.UpdateAsync or RollBackAsync. To retry, increment "
+                    + "Task.ForceUpdate in the spec",
+                ServicePhase.RolledBack => ". In C#, use Logs.ReadAsync, Services.GetHistoryAsync and Services.UpdateAsync",
+                _ => "",
+            };
             return new SwarmException(SwarmErrorCode.FailedPrecondition, $"service {seen.Name}{state}: {reason}{advice}");
         }
 

@@ -108,9 +108,15 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         }
 
         ClusterTask[] tasks = [.. state.TasksByService(service.Id)];
-        return ServiceProgress.Of(service, tasks).Phase == ServicePhase.Converging
-            ? SetupCheck.FindProblem(service, tasks.Where(static t => t.DesiredState <= TaskState.Complete), [.. state.All<Node>()])
-            : null;
+        if (ServiceProgress.Of(service, tasks).Phase != ServicePhase.Converging)
+        {
+            return null;
+        }
+
+        ClusterTask[] recent = Array.FindAll(tasks, t => t.MustRun() || t.Meta?.UpdatedAt.ToTime() >= service.Meta?.UpdatedAt.ToTime());
+        return SetupCheck.FindRepeatedFailure(service, recent) is { } failed
+            ? $"its tasks cannot start: {UntrustedText.Sanitize(failed.Status.Err)}"
+            : SetupCheck.FindProblem(service, tasks.Where(static t => t.DesiredState <= TaskState.Complete), [.. state.All<Node>()]);
     }
 
     // The Docker CLI shows only the update's message, so the reason has to be appended to it.

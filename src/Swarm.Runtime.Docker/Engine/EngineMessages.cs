@@ -14,8 +14,27 @@ internal static partial class EngineMessages
     // Registry errors contain these words when credentials are missing, wrong or expired, and sometimes when the image does not exist.
     private static readonly string[] LoginWords = ["unauthorized", "authentication", "basic auth", "denied", "forbidden"];
 
-    public static bool IsLoginRequired(string error) =>
-        Array.Exists(LoginWords, w => error.Contains(w, StringComparison.OrdinalIgnoreCase));
+    // The answers of a registry, or of the engine itself, for a name, tag or platform that does not exist.
+    private static readonly string[] NoImageWords =
+    [
+        "not found",
+        "manifest unknown",
+        "name unknown",
+        "no matching manifest",
+        "no match for platform",
+        "invalid reference format",
+    ];
+
+    // These errors can contain the words above without being an answer about the image.
+    private static readonly string[] OutageWords = ["dial tcp", "dial udp", "proxyconnect", "toomanyrequests", "status: 5"];
+
+    public static bool IsLoginRequired(string error) => ContainsAny(error, LoginWords) && !ContainsAny(error, OutageWords);
+
+    public static bool IsImageUnknown(string error) => ContainsAny(error, NoImageWords) && !ContainsAny(error, OutageWords);
+
+    /// <summary>Returns whether runc or crun could not start a container because its program is missing or not executable.</summary>
+    public static bool IsProgramUnusable(string error) =>
+        error.Contains("exec: \"", StringComparison.Ordinal) || error.Contains("a command that was not found", StringComparison.Ordinal);
 
     public static bool IsRemovalInProgress(string error) => error.Contains("already in progress", StringComparison.Ordinal);
 
@@ -72,6 +91,9 @@ internal static partial class EngineMessages
 
     [GeneratedRegex(@"network (?!bridge |host |none )\S+ not found")]
     private static partial Regex MissingNetwork { get; }
+
+    private static bool ContainsAny(string error, string[] words) =>
+        Array.Exists(words, w => error.Contains(w, StringComparison.OrdinalIgnoreCase));
 
     private static string? StripPrefix(string line, string start) =>
         line.StartsWith(start, StringComparison.Ordinal) ? line[start.Length..] : null;

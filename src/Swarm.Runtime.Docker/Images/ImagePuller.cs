@@ -84,6 +84,18 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
             ServerAddress = credentials.ServerAddress,
         };
 
+    private static StatusReason GetReason(ImageReference image, PullPolicy? policy, string error)
+    {
+        if (EngineMessages.IsLoginRequired(error))
+        {
+            return StatusReason.ImageDenied;
+        }
+
+        // An image named localhost/… is meant to be loaded, so no registry is expected to answer.
+        bool hasNoRegistry = policy == PullPolicy.Never || image.Registry == ImageReference.LocalRegistry;
+        return hasNoRegistry || EngineMessages.IsImageUnknown(error) ? StatusReason.ImageNotFound : StatusReason.ImageMissing;
+    }
+
     private async Task PullSharedAsync(
         ImageReference image,
         string? registryAuth,
@@ -132,10 +144,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         if (!hasFallback)
         {
             string problem = local ? "cannot be pulled" : "does not exist on this node and cannot be pulled";
-            throw new TaskControllerException($"image {image.Familiar} {problem}: {error}")
-            {
-                Reason = EngineMessages.IsLoginRequired(error) ? StatusReason.ImageDenied : StatusReason.ImageMissing,
-            };
+            throw new TaskControllerException($"image {image.Familiar} {problem}: {error}") { Reason = GetReason(image, policy, error) };
         }
 
         DockerLog.LocalImageUsed(logger, image.Familiar, error);

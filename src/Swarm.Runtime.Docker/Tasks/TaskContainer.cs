@@ -336,7 +336,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
             string message = EngineAccess.GetMessage(e);
             string? missing = TaskSettings.IsStandalone(task) ? EngineMessages.ExplainMissingProgram(message) : null;
-            throw new TaskControllerException(missing ?? $"{SwarmKitTexts.ContainerNotStarted}: {message}", e);
+            throw new TaskControllerException(missing ?? $"{SwarmKitTexts.ContainerNotStarted}: {message}", e)
+            {
+                Reason = EngineMessages.IsProgramUnusable(message) ? StatusReason.CommandNotFound : StatusReason.None,
+            };
         }
         finally
         {

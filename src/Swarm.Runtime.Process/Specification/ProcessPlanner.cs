@@ -158,26 +158,26 @@ internal static partial class ProcessPlanner
         {
             // Keep the path relative, because the user may not be able to traverse the parent directories.
             FileStatus file = FileStatus.Get(Path.Combine(work, command), followLink: true);
-            Require(file.Kind != FileKind.None, $"command not found: {command}");
-            Require(file.Kind == FileKind.Regular && (file.Mode & AnyExecute) != 0, $"command is not executable: {command}");
+            RequireProgram(file.Kind != FileKind.None, $"command not found: {command}");
+            RequireProgram(file.Kind == FileKind.Regular && (file.Mode & AnyExecute) != 0, $"command is not executable: {command}");
             return command.StartsWith('-') ? "./" + command : command;
         }
 
         if (command.Contains('/'))
         {
-            Require(
+            RequireProgram(
                 Path.IsPathFullyQualified(command) || directory is not null,
                 $"command must be an absolute path, or a name to look up in PATH: {command}"
             );
             string path = Path.GetFullPath(command, directory ?? "/");
-            Require(!Directory.Exists(path), $"command is a directory: {command}");
-            Require(File.Exists(path), $"command not found: {command}");
+            RequireProgram(!Directory.Exists(path), $"command is a directory: {command}");
+            RequireProgram(File.Exists(path), $"command not found: {command}");
             if ((File.GetUnixFileMode(path) & AnyExecute) != 0)
             {
                 CheckAccess(path, user);
             }
 
-            Require(IsExecutable(path, user), $"command is not executable: {command}");
+            RequireProgram(IsExecutable(path, user), $"command is not executable: {command}");
             return path;
         }
 
@@ -205,7 +205,10 @@ internal static partial class ProcessPlanner
 
         throw new TaskControllerException(
             blocked is null ? $"command not found: {command} (PATH is {options.SearchPath})" : $"command is not executable: {blocked}"
-        );
+        )
+        {
+            Reason = StatusReason.CommandNotFound,
+        };
     }
 
     private static bool IsExecutable(string path, UserAccount? user)
@@ -245,6 +248,14 @@ internal static partial class ProcessPlanner
         }
 
         return null;
+    }
+
+    private static void RequireProgram(bool isUsable, string error)
+    {
+        if (!isUsable)
+        {
+            throw new TaskControllerException(error) { Reason = StatusReason.CommandNotFound };
+        }
     }
 
     private static void Require(bool fine, string reason)

@@ -10,10 +10,12 @@ internal sealed class FailureHistory(PlacementOptions options)
     private readonly Dictionary<ServiceVersion, SortedDictionary<string, NodeInfo>> _nodes = [];
 
     /// <summary>Records a task failure on a node, if it falls within the failure window.</summary>
-    public void Add(NodeInfo node, ServiceVersion version, string taskId, DateTimeOffset at, DateTimeOffset now)
+    /// <remarks>A failure that the node is certain to repeat reaches the threshold on its own.</remarks>
+    public void Add(NodeInfo node, ServiceVersion version, string taskId, bool willRepeat, DateTimeOffset at, DateTimeOffset now)
     {
         RemoveOld(now);
-        if (at <= now - options.FailureWindow || !(node.Failures ??= new FailureList()).Add(version, taskId, at))
+        int weight = willRepeat ? options.FailureThreshold : 1;
+        if (at <= now - options.FailureWindow || !(node.Failures ??= new FailureList()).Add(version, taskId, at, weight))
         {
             return;
         }
@@ -67,14 +69,14 @@ internal sealed class FailureHistory(PlacementOptions options)
 /// <summary>One node's failed tasks and their failure times, grouped by service version.</summary>
 internal sealed class FailureList
 {
-    private readonly Dictionary<ServiceVersion, List<(string TaskId, DateTimeOffset At)>> _failures = [];
+    private readonly Dictionary<ServiceVersion, List<(string TaskId, DateTimeOffset At, int Weight)>> _failures = [];
 
     public bool IsEmpty => _failures.Count == 0;
 
     /// <summary>Records a task failure. Returns false if it was already recorded.</summary>
-    public bool Add(ServiceVersion version, string taskId, DateTimeOffset at)
+    public bool Add(ServiceVersion version, string taskId, DateTimeOffset at, int weight)
     {
-        if (!_failures.TryGetValue(version, out List<(string TaskId, DateTimeOffset At)>? list))
+        if (!_failures.TryGetValue(version, out var list))
         {
             list = [];
             _failures.Add(version, list);
@@ -85,14 +87,14 @@ internal sealed class FailureList
             return false;
         }
 
-        list.Add((taskId, at));
+        list.Add((taskId, at, weight));
         return true;
     }
 
     /// <summary>Removes a failure. Returns true if it was the last failure of its service version.</summary>
     public bool Remove(ServiceVersion version, string taskId)
     {
-        if (!_failures.TryGetValue(version, out List<(string TaskId, DateTimeOffset At)>? list))
+        if (!_failures.TryGetValue(version, out var list))
         {
             return false;
         }
@@ -102,5 +104,5 @@ internal sealed class FailureList
     }
 
     public int Count(ServiceVersion version, DateTimeOffset after) =>
-        _failures.TryGetValue(version, out List<(string TaskId, DateTimeOffset At)>? list) ? list.Count(f => f.At > after) : 0;
+        _failures.TryGetValue(version, out var list) ? int.CreateSaturating(list.Sum(f => f.At > after ? f.Weight : 0L)) : 0;
 }

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Scheduler.Internal;
 
 namespace Swarm.Scheduler;
 
@@ -290,7 +291,10 @@ public sealed class NodeSet
         // Prefer the manager's timestamp, because the agent's clock may be wrong.
         Timestamp? stamp = task.Status.AppliedAt ?? task.Status.Timestamp;
         DateTimeOffset at = stamp.ToTime() ?? now;
-        Failures.Add(node, version, task.Id, at < now ? at : now, now);
+
+        // Standalone tasks share their history per image, so one caller's wrong command must not steer everyone's work.
+        bool willRepeat = !TaskSettings.IsStandalone(task) && SetupCheck.IsWrongImageOrCommand(task);
+        Failures.Add(node, version, task.Id, willRepeat, at < now ? at : now, now);
     }
 
     private static bool UseSameResources(ClusterTask held, ClusterTask task)

@@ -55,7 +55,9 @@ public sealed class WithoutRootTests
             await Task.WhenAll(
                 AssertUnsupportedAsync(swarm, Web("mesh").Publish(8080, 80), "UseNetworks"),
                 AssertUnsupportedAsync(swarm, Web("host").PublishOnHost(8081, 80), "PublishOnHost(0"),
-                AssertUnsupportedAsync(swarm, ServiceBuilder.Global("process").Process("/bin/true"), "UseProcessExecutor")
+                AssertUnsupportedAsync(swarm, ServiceBuilder.Global("process").Process("/bin/true"), "UseProcessExecutor"),
+                AssertUnsupportedAsync(swarm, Web("image").Image("localhost/no-such-image"), "localhost/no-such-image"),
+                AssertUnsupportedAsync(swarm, Web("command").Container(static c => c.Command("/no/such/program")), "/no/such/program")
             );
 
             Assert.Equal(RunOutcome.FailedToStart, (await run).Outcome);

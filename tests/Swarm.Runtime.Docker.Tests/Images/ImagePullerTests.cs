@@ -51,14 +51,22 @@ public class ImagePullerTests
         );
     }
 
-    [Fact]
-    public async Task Prepare_PullFails_ReportsAMissingImage()
+    [Theory]
+    [InlineData("manifest for busybox:latest not found: manifest unknown", StatusReason.ImageNotFound)]
+    [InlineData("no matching manifest for linux/arm64/v8 in the manifest list entries", StatusReason.ImageNotFound)]
+    [InlineData("invalid reference format", StatusReason.ImageNotFound)]
+    [InlineData("pull access denied for busybox, repository does not exist or may require 'docker login'", StatusReason.ImageDenied)]
+    [InlineData("toomanyrequests: slow down", StatusReason.ImageMissing)]
+    [InlineData("dial tcp: lookup registry.example: no such host", StatusReason.ImageMissing)]
+    [InlineData("dial tcp 192.0.2.1:443: connect: permission denied", StatusReason.ImageMissing)]
+    [InlineData("received unexpected HTTP status: 503 Authentication Service Unavailable", StatusReason.ImageMissing)]
+    public async Task Prepare_PullFails_TellsAWrongImageFromAnOutage(string message, StatusReason expected)
     {
-        await using FakeEngine fake = Engine(FailAsync, isLocal: false);
+        await using FakeEngine fake = Engine(call => call.RejectAsync(500, message), isLocal: false);
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => PrepareAsync(fake));
 
-        Assert.Equal(StatusReason.ImageMissing, error.Reason);
+        Assert.Equal(expected, error.Reason);
     }
 
     [Theory]
