@@ -26,6 +26,16 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
         );
 
     [Fact]
+    public async Task Secret_CreatedAtEveryStart_IsUsedByTheService()
+    {
+        await DocumentedCode.RunAsync(Document, "Secrets.CreateAsync", _socket);
+        await DocumentedCode.RunAsync(Document, "Secrets.CreateAsync", _socket);
+
+        Assert.Contains("api-key", (await fixture.Cluster.CtlAsync("service", "inspect", "shop")).Succeeded().Output, StringComparison.Ordinal);
+        (await fixture.Cluster.CtlAsync("service", "rm", "shop")).Succeeded();
+    }
+
+    [Fact]
     public async Task Program_RunOnce_Completes() =>
         Assert.Equal("1/1 tasks have completed", (await DocumentedCode.RunAsync(Document, "/bin/true", _socket)).Trim());
 
