@@ -203,6 +203,11 @@ internal static partial class SwarmdCommand
         Option[] common = [.. options.Except([Check, version, .. ClusterFlags.StartupOnly, .. StandaloneFlags.All])];
         root.Subcommands.Add(Init(common));
         root.Subcommands.Add(Leave(common.Except(ClusterFlags.ForNewClusters)));
+        if (OperatingSystem.IsLinux())
+        {
+            root.Subcommands.Add(StandbyCommand.Create());
+        }
+
         return root;
     }
 
@@ -520,7 +525,16 @@ internal static partial class SwarmdCommand
         }
 
         await built.WaitForShutdownAsync(stop);
+
+        // The node's network driver keeps its socket until the host is disposed.
+        built.Dispose();
+        if (OperatingSystem.IsLinux() && HasNetworks(parsed.GetValue(Networks)!))
+        {
+            await StandbyCommand.StartAsync(GetNetworksDirectory(stateDirectory));
+        }
     }
+
+    private static string GetNetworksDirectory(string stateDirectory) => Path.Combine(stateDirectory, "networks");
 
     [SupportedOSPlatform("linux")]
     private static void UseProcesses(ISwarmBuilder builder, ParseResult parsed, string stateDirectory) =>
@@ -534,7 +548,7 @@ internal static partial class SwarmdCommand
     private static void UseNetworks(ISwarmBuilder builder, ParseResult parsed, string stateDirectory, string[] executors) =>
         builder.UseNetworks(networks =>
         {
-            networks.StateDirectory = Path.Combine(stateDirectory, "networks");
+            networks.StateDirectory = GetNetworksDirectory(stateDirectory);
             networks.Uplinks = CheckUplinks(parsed.GetValue(Uplinks)!);
             networks.HasDockerPlugin = executors.Contains(RuntimePlugins.Docker);
             networks.DockerGossip.IsEnabled = parsed.GetValue(DockerGossip);

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Networking;
 
@@ -74,6 +75,12 @@ public sealed class NodeNetworksOptions
     /// </summary>
     /// <value>The default is 5 seconds. Zero stops tasks immediately.</value>
     public TimeSpan MaxDrainWait { get; set; } = TimeSpan.FromSeconds(5);
+
+    internal string DockerPluginName => ContainerNetwork.DriverPrefix + Owner;
+
+    internal string DockerPluginSocket => Path.Combine(DockerPluginDirectory, DockerPluginName + ".sock");
+
+    internal string DockerStateFile => Path.Combine(StateDirectory, "docker-networks.json");
 
     internal IPNetwork ParseUplinks() => IPNetwork.Parse(Uplinks);
 

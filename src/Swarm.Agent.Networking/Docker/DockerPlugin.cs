@@ -21,10 +21,10 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private readonly Lock _lock = new();
 
     // The engine stores this name with its networks, so it stays the same even if the node ID changes.
-    private readonly string _name = ContainerNetwork.DriverPrefix + options.Owner;
-    private readonly DriverStateFile _file = new(Path.Combine(options.StateDirectory, "docker-networks.json"), logger);
+    private readonly string _name = options.DockerPluginName;
+    private readonly DriverStateFile _file = new(options.DockerStateFile, logger);
     private readonly SandboxWatch _sandboxes = new(time);
-    private DockerNetworkDriver _driver = new(ContainerNetwork.DriverPrefix + options.Owner, new DriverState());
+    private DockerNetworkDriver _driver = new(options.DockerPluginName, new DriverState());
     private volatile Phase _phase = new Phase.Starting();
     private int _savedChanges;
     private bool _hasFallbackSpec;
@@ -44,7 +44,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         _driver = new DockerNetworkDriver(_name, state);
         _attachments = new AttachmentAddresses(host, GetUsedAttachments, options.MaxNetworkWait, time, logger);
         _host = host;
-        string socket = Path.Combine(options.DockerPluginDirectory, _name + ".sock");
+        string socket = options.DockerPluginSocket;
         PluginFolder.RemoveUnused(options.DockerPluginDirectory, time.GetUtcNow() - TimeSpan.FromMinutes(1));
         PluginFolder.RemoveUnusedFallbackSpecs(options.DockerPluginSpecDirectory);
         lock (_lock)
@@ -52,8 +52,8 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             UpdateFallbackSpec();
         }
 
-        // Nodes in separate containers can end up with the same socket path while sharing one engine.
-        bool isUsed = PluginFolder.HasListener(socket);
+        // Nodes in separate containers can end up with the same socket path while sharing one engine. A link belongs to a standby.
+        bool isUsed = new FileInfo(socket).LinkTarget is null && PluginFolder.HasListener(socket);
         try
         {
             _phase = isUsed

@@ -67,8 +67,8 @@ internal static class PluginFolder
     }
 
     /// <summary>
-    /// Removes stale sockets left by killed nodes. Docker calls every plugin in the directory when it looks up a volume, and waits about 15
-    /// s for each unresponsive one.
+    /// Removes stale sockets and links left by killed nodes and by standbys. Docker calls every plugin in the directory when it looks up a
+    /// volume, and waits about 15 s for each unresponsive one.
     /// </summary>
     /// <param name="folder">The plugin socket directory, which need not exist.</param>
     /// <param name="createdBefore">The cutoff time. Newer sockets are kept because their nodes may still be starting.</param>
@@ -76,7 +76,7 @@ internal static class PluginFolder
     {
         try
         {
-            foreach (string socket in Directory.GetFiles(folder, ContainerNetwork.DriverPrefix + "*.sock"))
+            foreach (string socket in Directory.GetFiles(folder, ContainerNetwork.DriverPrefix + "*.sock*"))
             {
                 if (File.GetLastWriteTimeUtc(socket) < createdBefore.UtcDateTime && !HasListener(socket))
                 {
@@ -104,22 +104,26 @@ internal static class PluginFolder
     }
 
     /// <summary>Determines whether a process is listening on a socket.</summary>
-    public static bool HasListener(string socket)
-    {
-        if (!File.Exists(socket))
-        {
-            return false;
-        }
+    public static bool HasListener(string socket) =>
+        File.Exists(socket) && Probe(socket) is not (SocketError.ConnectionRefused or SocketError.AddressNotAvailable);
 
+    /// <summary>Connects to a socket without blocking. A missing file gives <see cref="SocketError.AddressNotAvailable"/>.</summary>
+    public static SocketError Probe(string socket)
+    {
         using var client = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified) { Blocking = false };
         try
         {
             client.Connect(new UnixDomainSocketEndPoint(socket));
-            return true;
+            return SocketError.Success;
         }
         catch (SocketException e)
         {
-            return e.SocketErrorCode != SocketError.ConnectionRefused;
+            return e.SocketErrorCode;
+        }
+        catch (ArgumentOutOfRangeException)
+        {
+            // The path is too long for a socket.
+            return SocketError.AddressNotAvailable;
         }
     }
 }

@@ -53,6 +53,10 @@ internal sealed record PluginResponse
     /// <summary>The error message for IPAM driver methods.</summary>
     public string? Error { get; init; }
 
+    /// <summary>Whether to send the error with an HTTP error status, which is the only way to fail a plugin activation.</summary>
+    [JsonIgnore]
+    public bool IsUnavailable { get; init; }
+
     /// <summary>Creates an error response.</summary>
     /// <param name="reason">A single-line message that the Docker CLI shows to the user.</param>
     public static PluginResponse Fail(string reason) => new() { Err = reason, Error = reason };

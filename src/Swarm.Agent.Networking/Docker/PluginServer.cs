@@ -40,7 +40,6 @@ internal sealed class PluginServer : IAsyncDisposable
     public static async Task<PluginServer> StartAsync(string socket, PluginHandler handler, CancellationToken cancellationToken)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(socket)!);
-        File.Delete(socket);
 
         // An empty builder reads no configuration from the environment or from files.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -82,6 +81,12 @@ internal sealed class PluginServer : IAsyncDisposable
                 context.RequestAborted
             );
             context.Response.StatusCode = response is null ? StatusCodes.Status404NotFound : StatusCodes.Status200OK;
+            if (response is { IsUnavailable: true })
+            {
+                // The engine would otherwise keep using this connection after the node has returned.
+                context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+                context.Response.Headers.Connection = "close";
+            }
         }
         catch (JsonException e)
         {
@@ -110,6 +115,8 @@ internal sealed class PluginServer : IAsyncDisposable
                 File.SetUnixFileMode(handle, UnixFileMode.UserRead | UnixFileMode.UserWrite);
             }
 
+            // Delete as late as possible, because a standby that is starting claims the path if it is free.
+            File.Delete(endPoint.ToString()!);
             socket.Bind(endPoint);
             return socket;
         }

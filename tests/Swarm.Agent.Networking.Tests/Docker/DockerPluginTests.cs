@@ -298,6 +298,34 @@ public sealed class DockerPluginTests : IAsyncLifetime
         Assert.Contains("it is in use by another node. Use a different state directory.", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Standby_NodeIsRunning_LeavesItsSocketAlone()
+    {
+        await DockerPluginStandby.RunAsync(CreateOptions(), static () => Assert.Fail("The standby took the socket."), Cancel);
+
+        Assert.Equal([SocketPath], Directory.GetFiles(Path.GetDirectoryName(SocketPath)!));
+        await CreateNetworkAsync();
+    }
+
+    [Fact]
+    public async Task Start_LinkToARunningStandby_TakesTheSocketBack()
+    {
+        await _plugin.DisposeAsync();
+        PluginResponse rejection = PluginResponse.Fail("stopped") with { IsUnavailable = true };
+        await using PluginServer standby = await PluginServer.StartAsync(
+            SocketPath + "-1",
+            (_, _, _) => Task.FromResult<PluginResponse?>(rejection),
+            Cancel
+        );
+        File.CreateSymbolicLink(SocketPath, SocketPath + "-1");
+        using HttpResponseMessage rejected = await SendAsync("Plugin.Activate", "");
+        Assert.Equal((HttpStatusCode.ServiceUnavailable, true), (rejected.StatusCode, rejected.Headers.ConnectionClose));
+
+        await StartAsync();
+
+        await CreateNetworkAsync();
+    }
+
     private static ClusterTask TaskOf(string id, string address) =>
         new()
         {
@@ -312,9 +340,8 @@ public sealed class DockerPluginTests : IAsyncLifetime
             },
         };
 
-    private async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(TimeSpan? wait = null)
-    {
-        var options = new NodeNetworksOptions
+    private NodeNetworksOptions CreateOptions(TimeSpan? wait = null) =>
+        new()
         {
             StateDirectory = _directory,
             Owner = "n1",
@@ -322,7 +349,10 @@ public sealed class DockerPluginTests : IAsyncLifetime
             DockerPluginSpecDirectory = Path.Combine(_directory, "specs"),
             MaxNetworkWait = wait ?? TestLimits.Hang,
         };
-        _plugin = new DockerPlugin(options, NullLogger.Instance, TimeProvider.System);
+
+    private async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(TimeSpan? wait = null)
+    {
+        _plugin = new DockerPlugin(CreateOptions(wait), NullLogger.Instance, TimeProvider.System);
         _host.OnChanged = _plugin.OnChanged;
         return await _plugin.StartAsync(_host, Cancel);
     }

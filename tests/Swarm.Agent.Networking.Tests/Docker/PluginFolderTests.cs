@@ -23,6 +23,21 @@ public sealed class PluginFolderTests : IDisposable
     }
 
     [Fact]
+    public void RemoveUnused_LinksAndSocketsOfStandbys_AreKeptOnlyWhileTheyRun()
+    {
+        using Socket running = Listen("swarm-running.sock-1");
+        Kill("swarm-killed.sock-2");
+        foreach (string socket in (string[])["swarm-running.sock-1", "swarm-killed.sock-2", "swarm-exited.sock-3"])
+        {
+            File.CreateSymbolicLink(Path.Combine(_directory, socket[..^2]), socket);
+        }
+
+        PluginFolder.RemoveUnused(_directory, DateTimeOffset.MaxValue);
+
+        Assert.Equal(["swarm-running.sock", "swarm-running.sock-1"], Names());
+    }
+
+    [Fact]
     public void RemoveUnused_MissingFolder_DoesNothing() =>
         PluginFolder.RemoveUnused(Path.Combine(_directory, "none"), DateTimeOffset.MaxValue);
 
