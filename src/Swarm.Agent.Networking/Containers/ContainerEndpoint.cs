@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.ObjectModel;
 using System.Net;
 
 namespace Swarm.Agent.Networking;
@@ -19,7 +20,8 @@ internal sealed record ContainerEndpoint(string Id, string NetworkId, string Own
     public bool IsInternal { get; init; }
 
     /// <summary>
-    /// The path of the container's network namespace, or empty until the engine has created it. Required for direct server return.
+    /// The path of the container's network namespace, or empty until the engine has created it. Required for direct server return and for a
+    /// DNS server in front of the engine's.
     /// </summary>
     public string Namespace { get; init; } = "";
 
@@ -28,6 +30,12 @@ internal sealed record ContainerEndpoint(string Id, string NetworkId, string Own
     /// default is false.
     /// </summary>
     public bool HasDnsServer { get; init; }
+
+    /// <summary>The container's <c>--link</c> aliases, each mapped to a name on the network. Empty by default.</summary>
+    public IReadOnlyDictionary<string, string> DnsAliases { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
+    /// <summary>Whether the executor has yet to read <see cref="DnsAliases"/> from the engine. The default is false.</summary>
+    public bool AreDnsAliasesPending { get; init; }
 
     /// <summary>
     /// The DNS servers of a container that cannot use the network's DNS server directly. Queries to them are routed to the load balancer,

@@ -127,6 +127,18 @@ internal sealed class ContainerHost(
         }
     }
 
+    public async Task UpdateAsync(
+        string endpointId,
+        Func<ContainerEndpoint, ContainerEndpoint> change,
+        CancellationToken cancellationToken = default
+    )
+    {
+        if (state.UpdateContainer(endpointId, change))
+        {
+            await worker.ApplyAsync().WaitAsync(cancellationToken);
+        }
+    }
+
     public async Task DisconnectAsync(string endpointId, CancellationToken cancellationToken = default)
     {
         if (state.RemoveContainer(endpointId))

@@ -42,6 +42,13 @@ internal interface IContainerHost
     /// </exception>
     Task ConnectAsync(ContainerEndpoint endpoint, CancellationToken cancellationToken = default);
 
+    /// <summary>Changes an endpoint. Does nothing if it does not exist, because its container may have just exited.</summary>
+    /// <param name="endpointId">The endpoint ID.</param>
+    /// <param name="change">Returns the changed endpoint. Must not block.</param>
+    /// <param name="cancellationToken">Cancels the wait, but not the change.</param>
+    /// <returns>A task that completes when the change has been applied.</returns>
+    Task UpdateAsync(string endpointId, Func<ContainerEndpoint, ContainerEndpoint> change, CancellationToken cancellationToken = default);
+
     /// <summary>Removes a container's link. Does nothing if the endpoint does not exist.</summary>
     /// <param name="endpointId">The endpoint ID.</param>
     /// <param name="cancellationToken">Cancels the wait, but not the removal.</param>

@@ -65,6 +65,14 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
     }
 
+    public Task SetDnsAliasesAsync(
+        string endpointId,
+        IReadOnlyDictionary<string, string> aliases,
+        CancellationToken cancellationToken = default
+    ) =>
+        _host?.UpdateAsync(endpointId, e => e with { DnsAliases = aliases, AreDnsAliasesPending = false }, cancellationToken)
+        ?? Task.CompletedTask;
+
     public async Task RemoveEndpointsAsync(IReadOnlyCollection<string> endpointIds, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(endpointIds);

@@ -199,16 +199,17 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             case DriverStep.Connect connect:
                 NodeNetwork network = await host.GetNetworkAsync(connect.Endpoint.NetworkId, taskId: null, aborted);
                 string sandbox = request.SandboxKey ?? "";
-                ContainerEndpoint endpoint = AddNamespace(connect.Endpoint, sandbox);
+
+                // The request has no links, and the engine reports them only once the container is running and may already be using them.
+                ContainerEndpoint endpoint = AddNamespace(connect.Endpoint, sandbox) with
+                {
+                    AreDnsAliasesPending = Attachments.ContainsKey(connect.Endpoint.Id),
+                };
                 await host.ConnectAsync(endpoint, aborted);
                 OnJoined(endpoint.Id);
-                if (IsDirect(network) && sandbox.Length > 0 && endpoint.Namespace.Length == 0)
+                if (sandbox.Length > 0 && endpoint.Namespace.Length == 0)
                 {
-                    _sandboxes.Wait(
-                        sandbox,
-                        () => IsConnected(endpoint.Id),
-                        stop => host.ConnectAsync(endpoint with { Namespace = sandbox }, stop)
-                    );
+                    _sandboxes.Wait(sandbox, () => IsConnected(endpoint.Id), stop => OnNamespaceCreatedAsync(endpoint.Id, sandbox, stop));
                 }
 
                 IReadOnlyList<IPAddress> gateways = EngineNetworkMapping.GetGateways(network, request.HasEnginePorts());
@@ -292,22 +293,19 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         }
     }
 
-    private static bool IsDirect(NodeNetwork network) => network.Network.GetOption(NetworkObjects.DirectReturnOption) is not null;
+    private ContainerEndpoint AddNamespace(ContainerEndpoint endpoint, string sandbox) =>
+        SandboxWatch.IsNamespace(sandbox)
+            ? endpoint with
+            {
+                Namespace = sandbox,
+                HasDnsServer = Attachments.ContainsKey(endpoint.Id),
+            }
+            : endpoint;
 
-    private ContainerEndpoint AddNamespace(ContainerEndpoint endpoint, string sandbox)
+    private Task OnNamespaceCreatedAsync(string endpointId, string sandbox, CancellationToken cancellationToken)
     {
-        bool isAttachment = Attachments.ContainsKey(endpoint.Id);
-        bool needsNamespace = isAttachment || _host!.Networks.Any(n => n.Network.Id == endpoint.NetworkId && IsDirect(n));
-        if (!needsNamespace || !SandboxWatch.IsNamespace(sandbox))
-        {
-            return endpoint;
-        }
-
-        return endpoint with
-        {
-            Namespace = sandbox,
-            HasDnsServer = isAttachment && endpoint.DnsServers.Count == 0,
-        };
+        bool isAttachment = Attachments.ContainsKey(endpointId);
+        return _host!.UpdateAsync(endpointId, e => e with { Namespace = sandbox, HasDnsServer = isAttachment }, cancellationToken);
     }
 
     // The caller must hold the lock. The fallback spec file is needed only while the engine has networks that use this plugin.

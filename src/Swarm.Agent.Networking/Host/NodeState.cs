@@ -298,6 +298,21 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         }
     }
 
+    /// <summary>Changes a container endpoint. Returns false if it is unknown or stays the same.</summary>
+    public bool UpdateContainer(string endpointId, Func<ContainerEndpoint, ContainerEndpoint> change)
+    {
+        lock (_gate)
+        {
+            if (!_containers.TryGetValue(endpointId, out ContainerEndpoint? known))
+            {
+                return false;
+            }
+
+            _containers[endpointId] = change(known);
+            return _containers[endpointId] != known;
+        }
+    }
+
     /// <summary>Removes a task. Returns false if it had no namespace.</summary>
     public bool RemoveTask(string taskId)
     {

@@ -203,6 +203,8 @@ internal sealed class DesiredNetworks
                         IsExternal = true,
                         IsInternal = container.IsInternal,
                         HasDnsServer = container.HasDnsServer,
+                        DnsAliases = container.DnsAliases,
+                        AreDnsAliasesPending = container.AreDnsAliasesPending,
                         IsDefaultRoute = input is { IsIngress: true, IsInternal: false },
                     }
                 );

@@ -117,7 +117,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             AddPeer(host.Id, reservations.Reserve($"node {host.Id}", Parse(at.Addresses)));
         }
 
-        IReadOnlyList<OverlayEndpoint> endpoints = CreateEndpoints(reservations);
+        List<DnsTask> names = CreateNames(services, name, out bool hasSharedName);
+        IReadOnlyList<OverlayEndpoint> endpoints = CreateEndpoints(reservations, hasSharedName && !IsIngress);
         return new OverlayNetwork(name, Network.GetVxlanId(), Subnets, balancer)
         {
             Mtu = GetMtu(),
@@ -129,7 +130,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             Endpoints = endpoints,
             Peers = _peers,
             Services = services,
-            Names = CreateNames(services, name),
+            Names = names,
             ClientAddressPreservation = IsIngress && !IsInternal ? CreateClientAddressPreservation(_peers.Skip(taskPeers)) : null,
 
             // No DNS on the ingress network. Unrelated services share it and must not discover each other through it.
@@ -228,7 +229,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         return services;
     }
 
-    private List<OverlayEndpoint> CreateEndpoints(AddressReservations reservations)
+    private List<OverlayEndpoint> CreateEndpoints(AddressReservations reservations, bool hasSharedName)
     {
         var endpoints = new List<OverlayEndpoint>();
         var connected = new HashSet<IPAddress>();
@@ -246,6 +247,9 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
                         Addresses = addresses,
                         Group = _stacks.GetValueOrDefault(service, ""),
                         IsInternal = endpoint.IsInternal || internalTasks.Contains(endpoint.Name),
+
+                        // The engine would answer for a shared name with only its own containers, so its DNS server must not be first.
+                        HasDnsServer = endpoint.HasDnsServer || (hasSharedName && endpoint is { IsExternal: true, Namespace.Length: > 0 }),
                     }
                 );
             }
@@ -254,7 +258,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         return endpoints;
     }
 
-    private List<DnsTask> CreateNames(IReadOnlyList<OverlayService> services, string network)
+    // A name is shared if it belongs to tasks on both this node and another one.
+    private List<DnsTask> CreateNames(IReadOnlyList<OverlayService> services, string network, out bool hasSharedName)
     {
         // Workers choose their containers' names, so those must never capture a name that the managers assigned.
         var taken = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
@@ -275,6 +280,8 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
         // A container on a DOWN node may be gone, so it keeps only the names that no replacement has taken over.
         var inUse = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var local = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var remote = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var names = new List<DnsTask>();
         var lostLast = _named.OrderBy(static n => IsLost(n.Task));
         foreach ((NetworkTask task, IReadOnlyList<IPAddress> addresses, IEnumerable<string> aliases) in lostLast)
@@ -291,6 +298,9 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
                 inUse.UnionWith(own);
             }
 
+            HashSet<string> side = task.NodeId == settings.NodeId ? local : remote;
+            side.UnionWith(own);
+
             // A task that receives traffic is already registered under its backend name.
             if (hasService && !ReceivesTraffic(task))
             {
@@ -303,6 +313,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             }
         }
 
+        hasSharedName = local.Overlaps(remote);
         return names;
     }
 

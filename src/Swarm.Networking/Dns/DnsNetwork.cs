@@ -51,6 +51,23 @@ public sealed partial class DnsNetwork
     /// <summary>Looks up an encoded name, which must not include the terminating zero.</summary>
     internal bool TryFind(ReadOnlySpan<byte> name, out DnsAddresses? addresses) => _bySpan.TryGetValue(name, out addresses);
 
+    /// <summary>Creates a network that contains only aliases for this network's names, skipping invalid and unknown ones.</summary>
+    internal DnsNetwork CreateAliases(IReadOnlyDictionary<string, string> aliases)
+    {
+        var created = new DnsNetwork(Name, []);
+        foreach ((string alias, string target) in aliases)
+        {
+            if (IsName(alias) && IsName(target) && _names.TryGetValue(Encode(target), out DnsAddresses? addresses))
+            {
+                created.Add(alias, addresses);
+            }
+        }
+
+        return created;
+
+        static bool IsName(string name) => name is not ("" or ".") && DnsName.IsValid(name);
+    }
+
     private static byte[] Encode(string name) =>
         DnsName.Encode(name) is { Length: > 1 } bytes
             ? bytes[..^1]

@@ -12,13 +12,19 @@ namespace Swarm.Networking.Dns;
 public sealed class DnsServer : IAsyncDisposable
 {
     private const int ListenBacklog = 128;
+    private const int MaxHeldQueries = 64;
+
+    // Two seconds in total, which is well within the timeouts of common resolvers.
+    private const int MaxHoldChecks = 100;
     private const string NotBound = "The socket is not bound. Create the sockets with DnsServer.Listen.";
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan HoldInterval = TimeSpan.FromMilliseconds(20);
     private readonly Socket _udp;
     private readonly Socket _tcp;
     private readonly DnsServerState _responder;
     private readonly DnsTcpServer _tcpServer;
     private int _isDisposed;
+    private int _heldQueries;
 
     /// <summary>Starts a server on a pair of bound sockets. See <see cref="Listen"/>.</summary>
     /// <param name="udp">A UDP socket bound to a specific address, so that responses come from the address that was queried.</param>
@@ -174,7 +180,7 @@ public sealed class DnsServer : IAsyncDisposable
 
                 hasFailed = true;
                 int received = await _udp.ReceiveFromAsync(query, SocketFlags.None, client);
-                Respond(query.AsSpan(0, received), response, client);
+                Respond(query.AsSpan(0, received), response, client, canHold: Volatile.Read(ref _heldQueries) < MaxHeldQueries);
                 hasFailed = false;
             }
             catch (Exception) when (_responder.Stop.IsCancellationRequested)
@@ -190,9 +196,11 @@ public sealed class DnsServer : IAsyncDisposable
         _responder.EndOperation();
     }
 
-    private void Respond(ReadOnlySpan<byte> query, Span<byte> response, SocketAddress client)
+    private DnsZone GetZone(SocketAddress client) => _responder.ClientZones.Find(client) ?? _responder.Zone;
+
+    private void Respond(ReadOnlySpan<byte> query, Span<byte> response, SocketAddress client, bool canHold)
     {
-        DnsZone zone = _responder.ClientZones.Find(client) ?? _responder.Zone;
+        DnsZone zone = GetZone(client);
         DnsResult result = _responder.WriteResponse(zone, query, response, isStream: false, out int length);
         if (result == DnsResult.Answered)
         {
@@ -200,12 +208,41 @@ public sealed class DnsServer : IAsyncDisposable
         }
         else if (result == DnsResult.NotInZone)
         {
-            var exchange = new DnsExchange(isStream: false);
-            exchange.SetQuery(query);
             var copy = new SocketAddress(client.Family, client.Size);
             client.Buffer.Span[..client.Size].CopyTo(copy.Buffer.Span);
             _responder.BeginOperation();
+            if (canHold && zone.IsIncomplete)
+            {
+                _ = HoldAsync(query.ToArray(), copy);
+                return;
+            }
+
+            var exchange = new DnsExchange(isStream: false);
+            exchange.SetQuery(query);
             _ = ForwardAsync(exchange, copy);
+        }
+    }
+
+    private async Task HoldAsync(byte[] query, SocketAddress client)
+    {
+        Interlocked.Increment(ref _heldQueries);
+        try
+        {
+            for (int check = 0; check < MaxHoldChecks && GetZone(client).IsIncomplete; check++)
+            {
+                await Task.Delay(HoldInterval, _responder.Options.Time, _responder.Stop);
+            }
+
+            Respond(query, new byte[_responder.Options.MaxUdpBytes], client, canHold: false);
+        }
+        catch (Exception) when (_responder.Stop.IsCancellationRequested)
+        {
+            // The server is shutting down, so drop the query.
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _heldQueries);
+            _responder.EndOperation();
         }
     }
 

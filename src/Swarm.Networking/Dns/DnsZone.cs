@@ -50,6 +50,9 @@ public sealed class DnsZone
     /// </summary>
     internal bool IsClosed { get; init; }
 
+    /// <summary>Whether more names are about to arrive, in which case UDP queries for unknown names briefly wait for them.</summary>
+    internal bool IsIncomplete { get; init; }
+
     /// <summary>Writes the response to a query.</summary>
     /// <param name="query">The raw query, which may be malformed.</param>
     /// <param name="response">The response buffer, at least <see cref="MinResponseBytes"/> long.</param>

@@ -40,6 +40,7 @@ public sealed class HostNetworking : IAsyncDisposable
     private readonly bool _usesNftables;
     private bool _canFilterPorts;
     private HostNetworks? _desired;
+    private string[]? _redirected;
     private bool _isDisposed;
 
     /// <summary>Creates an instance without modifying kernel state.</summary>
@@ -317,15 +318,28 @@ public sealed class HostNetworking : IAsyncDisposable
     {
         foreach (string task in _dnsServers?.Shared ?? [])
         {
-            try
-            {
-                _namespaces.Get(task)?.Kernel.Rules.Remove(isIPv6: false);
-            }
-            catch (IOException)
-            {
-                // The task has already exited.
-            }
+            _namespaces.RemoveRules(task, _desired!.Owner);
         }
+    }
+
+    // A task can outlive its DNS server, for example by leaving its last network. A leftover redirect would then break all of its lookups.
+    private void UpdateDnsServers(TaskDnsServers servers, HostNetworks desired, List<Exception> failures)
+    {
+        // A killed process may have left a redirect in any external task.
+        _redirected ??=
+        [
+            .. desired
+                .Networks.SelectMany(static n => n.Endpoints)
+                .Where(static e => e.IsExternal && e.Namespace.Length > 0)
+                .Select(static e => e.Namespace),
+        ];
+        servers.Update(desired, _namespaces.Open, failures);
+        foreach (string task in _redirected.Except(servers.Shared))
+        {
+            _namespaces.RemoveRules(task, desired.Owner);
+        }
+
+        _redirected = [.. servers.Shared];
     }
 
     private HostNetworks WithoutUnsupported(HostNetworks desired)
@@ -430,7 +444,10 @@ public sealed class HostNetworking : IAsyncDisposable
         var removedDestinations = new List<string>();
         var failures = new List<Exception>();
         desired = WithoutUnconfined(desired, failures);
-        _dnsServers?.Update(desired, _namespaces.Open, failures);
+        if (_dnsServers is not null)
+        {
+            UpdateDnsServers(_dnsServers, desired, failures);
+        }
 
         // Order matters: remove old tunnels before disabling their encryption, and enable encryption before creating new ones.
         IEnumerable<string> removed = _namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.ObjectModel;
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Text.Json.Serialization;
@@ -52,6 +53,18 @@ public sealed record OverlayEndpoint(string Name, string Namespace, IReadOnlyLis
     /// passing on the rest. Requires <see cref="Namespace"/> and <see cref="HostNetworkingOptions.Dns"/>. The default is false.
     /// </summary>
     public bool HasDnsServer { get; init; }
+
+    /// <summary>
+    /// Gets names that only this task can resolve, each mapped to another name on this network. They take precedence over the network's
+    /// names. An alias is ignored if it is not a valid DNS name, or while its target does not exist. The default is empty.
+    /// </summary>
+    public IReadOnlyDictionary<string, string> DnsAliases { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+
+    /// <summary>
+    /// Gets whether <see cref="DnsAliases"/> is not known yet. Until it is, the task's UDP queries for unknown names wait for up to two
+    /// seconds. The default is false.
+    /// </summary>
+    public bool AreDnsAliasesPending { get; init; }
 
     /// <summary>
     /// Gets the <see cref="OverlayService.Group"/> whose services take precedence in the task's DNS lookups. The default is empty, meaning

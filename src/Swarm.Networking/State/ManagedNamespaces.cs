@@ -103,6 +103,26 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         );
     }
 
+    /// <summary>Removes the owner's IPv4 rules from a task's namespace, if it still exists.</summary>
+    public void RemoveRules(string name, string owner)
+    {
+        // Forget the applied state, so that a later plan for this namespace starts from the kernel's.
+        if (_namespaces.ContainsKey(name))
+        {
+            Close(name);
+        }
+
+        try
+        {
+            using ManagedNamespace managed = OpenExisting(name, owner);
+            managed.Kernel.Rules.Remove(isIPv6: false);
+        }
+        catch (IOException)
+        {
+            // The task has already exited.
+        }
+    }
+
     /// <summary>Gets an owner's namespace name prefix. The colon sets these names apart from those used by other software.</summary>
     public static string PrefixOf(string owner) => owner + ":";
 

@@ -62,7 +62,11 @@ internal sealed class AttachmentController(ClusterTask task, AttachedContainers 
 /// <param name="Name">The container name, as listed by the network.</param>
 /// <param name="Names">The status tag with its DNS names on that network, or null if the engine has not reported them yet.</param>
 /// <param name="Problem">A description of the names that had to be left out, or null.</param>
-internal sealed record AttachedContainer(string Id, string Name, string? Names = null, string? Problem = null);
+internal sealed record AttachedContainer(string Id, string Name, string? Names = null, string? Problem = null)
+{
+    /// <summary>A map from each <c>--link</c> alias to the name that it stands for, or null if the engine has not reported them yet.</summary>
+    public IReadOnlyDictionary<string, string>? Links { get; init; }
+}
 
 /// <summary>Maps attachment tasks to user-created containers on cluster networks. Thread-safe.</summary>
 internal sealed class AttachedContainers

@@ -134,6 +134,10 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
                 if (container.Length > 0 && attachments.TryGetValue(endpoint, out string? taskId))
                 {
                     containers[taskId] = await DescribeAsync(taskId, new AttachedContainer(container, name), network, cancellationToken);
+                    if (containers[taskId].Links is { } links)
+                    {
+                        await source.SetDnsAliasesAsync(endpoint, links, cancellationToken);
+                    }
                 }
 
                 if (container.Length > 0 && disconnected.Contains(endpoint))

@@ -31,11 +31,9 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         IList<ContainerListResponse> connected = await ListAsync([network.Name], states, cancellationToken);
         foreach (ContainerListResponse container in connected.Where(c => !onlyOfUsers || IsUserContainer(c)))
         {
-            // Keep only the aliases, since the replacement network may use different addresses.
-            EndpointSettings endpoint = new()
-            {
-                Aliases = GetEndpoint(await TryInspectAsync(container.ID, cancellationToken), network.Name)?.Aliases,
-            };
+            // Keep only the names, since the replacement network may use different addresses.
+            EndpointSettings current = GetEndpoint(await TryInspectAsync(container.ID, cancellationToken), network.Name);
+            EndpointSettings endpoint = new() { Aliases = current?.Aliases, Links = current?.Links };
             await DisconnectAsync(network.ID, container.ID, cancellationToken);
             if (IsUserContainer(container))
             {
@@ -79,6 +77,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         var endpoint = new EndpointSettings
         {
             Aliases = current.Aliases,
+            Links = current.Links,
             DriverOpts = current.DriverOpts,
             IPAMConfig = current.IPAMConfig,
         };
@@ -205,7 +204,23 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
             ? null
             : $"other nodes cannot resolve '{omitted}' for container {container.Name} on network {network}. "
                 + $"Use at most {ContainerNames.MaxCount} names, each a valid DNS name";
-        return container with { Names = ContainerNames.Format(all), Problem = problem };
+        return container with { Names = ContainerNames.Format(all), Problem = problem, Links = ParseLinks(endpoint.Links) };
+    }
+
+    /// <summary>Parses an endpoint's links, which have the form <c>NAME</c>, <c>NAME:ALIAS</c> or <c>/NAME:/CONTAINER/ALIAS</c>.</summary>
+    /// <returns>A map from alias to name.</returns>
+    public static IReadOnlyDictionary<string, string> ParseLinks(IEnumerable<string>? links)
+    {
+        var aliases = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
+        foreach (string link in links ?? [])
+        {
+            if (link.Split(':') is [string name, string alias])
+            {
+                aliases[alias[(alias.LastIndexOf('/') + 1)..]] = name.TrimStart('/');
+            }
+        }
+
+        return aliases;
     }
 
     /// <summary>Returns whether a container has a restart policy and failed to start because of the driver.</summary>

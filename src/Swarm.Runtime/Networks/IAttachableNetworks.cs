@@ -45,6 +45,20 @@ public interface IAttachableNetworks
     IReadOnlyDictionary<string, string> Attachments { get; }
 
     /// <summary>
+    /// Sets the names that only one standalone container can resolve, as with <c>docker run --link</c>. Call it even if there are none,
+    /// because the container's lookups of unknown names are delayed until then. The default does nothing.
+    /// </summary>
+    /// <param name="endpointId">The container's endpoint ID. An unknown ID is ignored.</param>
+    /// <param name="aliases">A map from each alias to a name on the endpoint's network. Must not be modified afterward.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A task that completes when the container can resolve the aliases.</returns>
+    Task SetDnsAliasesAsync(
+        string endpointId,
+        IReadOnlyDictionary<string, string> aliases,
+        CancellationToken cancellationToken = default
+    ) => Task.CompletedTask;
+
+    /// <summary>
     /// Disconnects endpoints that no longer exist in the engine. Removal notifications are missed if the engine is killed or this process
     /// is not running.
     /// </summary>

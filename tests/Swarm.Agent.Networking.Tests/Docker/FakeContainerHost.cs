@@ -76,6 +76,16 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
         return Task.CompletedTask;
     }
 
+    public Task UpdateAsync(string endpointId, Func<ContainerEndpoint, ContainerEndpoint> change, CancellationToken cancellationToken = default)
+    {
+        if (Links.TryGetValue(endpointId, out ContainerEndpoint? known))
+        {
+            Links.TryUpdate(endpointId, change(known), known);
+        }
+
+        return Task.CompletedTask;
+    }
+
     public Task DisconnectAsync(string endpointId, CancellationToken cancellationToken = default)
     {
         Links.TryRemove(endpointId, out _);

@@ -275,6 +275,22 @@ public sealed class DesiredNetworksTests
         );
     }
 
+    [Theory]
+    [InlineData("POOL", true)]
+    [InlineData("other", false)]
+    public void Names_SharedWithAnotherNode_AreNotLeftToTheEngine(string remoteAlias, bool hasDnsServer)
+    {
+        NetworkChange local = Container(3, TaskState.Ready, "near", "pool");
+        local.Task.NodeId = "n1";
+        NetworkChange remote = Container(2, TaskState.Ready, "far", remoteAlias);
+        NetworkContent content = Content(BackNetwork(), NodeItem(1), NodeItem(2), Web(1, 1), WebService(), local, remote);
+        var task = new ContainerEndpoint("a", Back, "task1", [IPAddress.Parse("10.0.1.11")], "link") { Namespace = "/run/task" };
+
+        HostNetworks desired = _desired.Create(content, Settings, [], [task]);
+
+        Assert.Equal(hasDnsServer, Assert.Single(Assert.Single(desired.Networks).Endpoints).HasDnsServer);
+    }
+
     [Fact]
     public void AddressOfAnEndedTask_BelongsToTheNewTask()
     {

@@ -182,6 +182,25 @@ public sealed class DnsServerTests
     }
 
     [Fact]
+    public async Task IncompleteZone_UnknownName_WaitsForTheNextZoneButNotForever()
+    {
+        await using var host = new DnsHost(new DnsZone([new DnsNetwork("backend", [], [new DnsTask("known", [IPAddress.Loopback])])])
+        {
+            IsIncomplete = true,
+        });
+        using Socket client = host.Connect(ProtocolType.Udp);
+
+        // There is no upstream server, so forwarding fails.
+        Assert.DoesNotContain("None", DnsText.Read(await host.AskAsync(DnsText.Query("web"))), StringComparison.Ordinal);
+
+        await client.SendAsync(DnsText.Query("web", id: 1));
+        await client.SendAsync(DnsText.Query("known", id: 2));
+        Assert.Equal("None 127.0.0.1", DnsText.Read(await DnsHost.ReceiveAsync(client)));
+        host.Server.Zone = Zone;
+        Assert.Equal("None 10.0.1.2", DnsText.Read(await DnsHost.ReceiveAsync(client)));
+    }
+
+    [Fact]
     public async Task Server_MadeInAMailbox_LeavesItAlone()
     {
         SynchronizationContext? before = SynchronizationContext.Current;

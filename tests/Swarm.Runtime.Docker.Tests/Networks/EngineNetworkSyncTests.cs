@@ -13,6 +13,13 @@ public class EngineNetworkSyncTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
+    [Theory]
+    [InlineData("db:sql", "sql=db")]
+    [InlineData("/db:/client/sql", "sql=db")]
+    [InlineData("db", "")]
+    public void ParseLinks_EachForm_MapsTheAliasToTheName(string link, string expected) =>
+        Assert.Equal(expected, string.Concat(UserContainers.ParseLinks([link]).Select(static l => $"{l.Key}={l.Value}")));
+
     [Fact]
     public async Task UseNetworks_AttachableNetworks_ExistWhileTheyAreDefined()
     {

@@ -43,9 +43,17 @@ internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks n
         [
             .. networks.SelectMany(static n => n.Endpoints).Where(static e => e.IsInternal).Select(static e => e.Name),
         ];
+        HashSet<string> pending =
+        [
+            .. networks.SelectMany(static n => n.Endpoints).Where(static e => e.AreDnsAliasesPending).Select(static e => e.Name),
+        ];
         Dictionary<string, DnsZone> tasks = names
             .GetNamesOfTasks(desired, static e => e.IsExternal ? e.Name : "")
-            .ToDictionary(static t => t.Key, t => new DnsZone(t.Value) { IsClosed = closed.Contains(t.Key) }, StringComparer.Ordinal);
+            .ToDictionary(
+                static t => t.Key,
+                t => new DnsZone(t.Value) { IsClosed = closed.Contains(t.Key), IsIncomplete = pending.Contains(t.Key) },
+                StringComparer.Ordinal
+            );
         foreach (OverlayNetwork network in networks)
         {
             var zones = new Dictionary<IPAddress, DnsZone>();

@@ -26,8 +26,8 @@ internal sealed class DnsNetworks
             );
 
     /// <summary>
-    /// Gets the names that each local task can resolve. Services in the task's group come first, followed by its networks in desired-state
-    /// order.
+    /// Gets the names that each local task can resolve. Its own aliases come first, then the services in its group, then its networks in
+    /// desired-state order.
     /// </summary>
     /// <param name="desired">The desired state.</param>
     /// <param name="key">Returns a key identifying the endpoint's task, or an empty string to skip the endpoint.</param>
@@ -35,13 +35,14 @@ internal sealed class DnsNetworks
         (
             from network in desired.Networks
             from endpoint in network.Endpoints
-            group (network, endpoint.Group) by key(endpoint) into task
+            group (network, endpoint.Group, endpoint.DnsAliases) by key(endpoint) into task
             where task.Key.Length > 0
             let named = task.Where(static t => t.network.HasNames).Distinct().ToArray()
             select (
                 task.Key,
                 Names: (DnsNetwork[])
                     [
+                        .. named.Where(static t => t.DnsAliases.Count > 0).Select(t => GetNames(t.network).CreateAliases(t.DnsAliases)),
                         .. named.Where(static t => t.Group.Length > 0).Select(t => GetNames(t.network, t.Group)),
                         .. named.Select(t => GetNames(t.network)),
                     ]

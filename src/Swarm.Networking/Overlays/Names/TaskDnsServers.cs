@@ -32,16 +32,22 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
     public void Update(HostNetworks desired, Func<string, NetworkNamespace> open, ICollection<Exception> failures)
     {
         _upstreams = desired.DnsServers ?? options.Upstreams;
-        Dictionary<string, DnsNetwork[]> zones = names.GetNamesOfTasks(desired, static e =>
-            !e.IsExternal || e.HasDnsServer ? e.Namespace : ""
-        );
         HashSet<string> shared =
         [
             .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.HasDnsServer).Select(static e => e.Namespace),
         ];
+
+        // The server resolves all of a task's networks, even if only one of them asks for it, so that their precedence stays the same.
+        Dictionary<string, DnsNetwork[]> zones = names.GetNamesOfTasks(desired, e =>
+            !e.IsExternal || shared.Contains(e.Namespace) ? e.Namespace : ""
+        );
         HashSet<string> closed =
         [
             .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.IsInternal).Select(static e => e.Namespace),
+        ];
+        HashSet<string> pending =
+        [
+            .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.AreDnsAliasesPending).Select(static e => e.Namespace),
         ];
         foreach (string gone in _servers.Keys.Except(zones.Keys).ToArray())
         {
@@ -52,7 +58,8 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         {
             try
             {
-                Update(task, new DnsZone(zone) { IsClosed = closed.Contains(task) }, shared.Contains(task), open);
+                var visible = new DnsZone(zone) { IsClosed = closed.Contains(task), IsIncomplete = pending.Contains(task) };
+                Update(task, visible, shared.Contains(task), open);
             }
             catch (Exception e) when (e is IOException or SocketException)
             {
