@@ -21,7 +21,13 @@ internal sealed class ApiCluster : IAsyncDisposable
     /// <param name="count">The number of machines.</param>
     /// <param name="arguments">Returns additional swarmd arguments for a machine number.</param>
     /// <param name="sharesMounts">Whether <see cref="Directory"/> has shared mount propagation, as on machines with systemd.</param>
-    public static async Task<ApiCluster> StartAsync(int count, Func<int, string[]>? arguments = null, bool sharesMounts = false)
+    /// <param name="isInstalled">Whether to use this machine's engine instead of the current one.</param>
+    public static async Task<ApiCluster> StartAsync(
+        int count,
+        Func<int, string[]>? arguments = null,
+        bool sharesMounts = false,
+        bool isInstalled = false
+    )
     {
         var cluster = new ApiCluster();
         try
@@ -43,6 +49,7 @@ internal sealed class ApiCluster : IAsyncDisposable
                                 $"node{n}",
                                 cluster.Directory,
                                 $"engine.zone={(char)('a' + n - 1)}",
+                                isInstalled,
                                 arguments?.Invoke(n) ?? []
                             )
                         )

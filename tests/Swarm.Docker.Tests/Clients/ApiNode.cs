@@ -58,9 +58,24 @@ internal sealed class ApiNode : IAsyncDisposable
     /// <param name="name">The host name.</param>
     /// <param name="directory">A directory for files, which several machines can share.</param>
     /// <param name="label">An engine label.</param>
+    /// <param name="isInstalled">Whether to use this machine's engine instead of the current one.</param>
     /// <param name="arguments">Additional swarmd arguments.</param>
-    public static async Task<ApiNode> CreateAsync(string name, string directory, string? label = null, params string[] arguments) =>
-        new(name, directory, await PrivateEngine.StartAsync(new PrivateEngineOptions { Name = name, Label = label }), arguments);
+    public static async Task<ApiNode> CreateAsync(
+        string name,
+        string directory,
+        string? label = null,
+        bool isInstalled = false,
+        params string[] arguments
+    )
+    {
+        var options = new PrivateEngineOptions
+        {
+            Name = name,
+            Label = label,
+            IsInstalled = isInstalled,
+        };
+        return new(name, directory, await PrivateEngine.StartAsync(options), arguments);
+    }
 
     /// <summary>Gives the machine a non-loopback address, which a node needs even if it has no peers.</summary>
     public async Task AddAddressAsync()

@@ -5,7 +5,7 @@ using Swarm.Tests.Engines;
 namespace Swarm.DockerClients.Tests;
 
 /// <summary>Runs standalone containers next to services on a manager and a worker, using the Docker CLI.</summary>
-public sealed class StandaloneContainerTests : IAsyncLifetime
+public sealed class StandaloneContainerTests : IAsyncDisposable
 {
     private const string Image = PrivateEngine.Image;
 
@@ -15,18 +15,12 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
 
     private ApiNode Worker => _cluster![2];
 
-    public async ValueTask InitializeAsync()
-    {
-        _cluster = await ApiCluster.StartAsync(2, static _ => ["--keep-tasks"], sharesMounts: true);
-        await _cluster.CreateSwarmAsync();
-        await Manager.SucceedAsync("docker network create --driver overlay --attachable shared");
-    }
-
     public ValueTask DisposeAsync() => _cluster?.DisposeAsync() ?? default;
 
     [Fact]
     public async Task Names_OfContainersAndTasks_ResolveOnTheOtherNode()
     {
+        await StartAsync();
         string task = await StartServiceAsync("app", Manager);
         await Manager.SucceedAsync($"docker run --detach --name client --network shared {Image}");
         string id = await Worker.SucceedAsync(
@@ -79,9 +73,66 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
         await ResolveAsync("", "rows", "again");
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Names_ThatTheEngineCannotResolveAlone_ResolveAsInSwarmMode(bool isInstalled)
+    {
+        await StartAsync(isInstalled);
+        string task = await StartServiceAsync("app", Worker);
+        await Manager.SucceedAsync($"docker run --detach --name far --network shared --network-alias pool {Image}");
+        await Worker.SucceedAsync(
+            $"""
+            set -e
+            docker run --detach --name near --network shared --network-alias pool {Image}
+            docker run --detach --name client --network shared --link far:sql --link later:near --dns 192.0.2.1 {Image}
+            """
+        );
+        string far = await GetAddressAsync(Manager, "far");
+        string near = await GetAddressAsync(Worker, "near");
+        string both = string.Join(' ', ((string[])[far, near]).Order(StringComparer.Ordinal));
+        await UntilResolvedAsync(Worker, task, "pool", both);
+        await UntilResolvedAsync(Worker, "client", "pool", both);
+
+        // A link is private to its container, hides the network's name, and may refer to a container that starts later.
+        await UntilResolvedAsync(Worker, "client", "sql", far);
+        await UntilResolvedAsync(Worker, "client", "sql.shared", far);
+        string first = await Worker.SucceedAsync($"docker run --rm --network shared --link far:sql {Image} nslookup -type=a sql");
+        Assert.Contains($"Address: {far}\n", first, StringComparison.Ordinal);
+        await UntilResolvedAsync(Worker, "near", "sql", "");
+        await Manager.SucceedAsync($"docker run --detach --name later --network shared {Image}");
+        await UntilResolvedAsync(Worker, "client", "near", await GetAddressAsync(Manager, "later"));
+        await Worker.RestartAsync();
+        await UntilResolvedAsync(Worker, "client", "sql", far);
+        await UntilResolvedAsync(Worker, task, "pool", both);
+
+        // Once the alias is no longer shared, the task goes back to the engine's DNS server.
+        await Worker.SucceedAsync("docker stop near");
+        await UntilResolvedAsync(Worker, task, "pool", far);
+
+        // A container keeps its remaining names when it leaves its first overlay network, and then its last.
+        await Manager.SucceedAsync(
+            $"docker network create --driver overlay --attachable second && docker run --detach --name other --network second {Image}"
+        );
+        await UntilAsync(Worker, "docker network connect second client && echo connected", "connected");
+        await Worker.SucceedAsync("docker network disconnect shared client");
+        await UntilResolvedAsync(Worker, "client", "other", (await Manager.SucceedAsync("docker exec other hostname -i")).Trim());
+        await Worker.SucceedAsync(
+            $"""
+            set -e
+            docker network create local
+            docker run --detach --name neighbor --network local {Image}
+            docker network connect local client
+            docker network disconnect second client
+            """
+        );
+        await UntilResolvedAsync(Worker, "client", "neighbor", (await Worker.SucceedAsync("docker exec neighbor hostname -i")).Trim());
+    }
+
     [Fact]
     public async Task Network_OnEitherNode_IsAnOverlayWithPeers()
     {
+        await StartAsync();
         foreach (ApiNode node in (ApiNode[])[Manager, Worker])
         {
             await node.SucceedAsync($"docker run --detach --network shared {Image}");
@@ -106,23 +157,47 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
     [Fact]
     public async Task Node_CalledWhileItWasStopped_ConnectsContainersAgain()
     {
+        await StartAsync();
         await StartServiceAsync("app", Worker);
         await Worker.StopAsync();
         await Worker.SucceedAsync($"! docker --host {Worker.Engine.Endpoint.OriginalString} run --detach --network shared {Image}");
+        await UntilStandbysAsync(1);
 
         await Worker.StartAsync();
 
         await StartServiceAsync("other", Worker);
+        await UntilStandbysAsync(0);
+
+        // The standby also exits with the last container, and with a crashed engine.
+        await Worker.SucceedAsync($"docker run --detach --name last --network shared {Image}");
+        await Worker.StopAsync();
+        await UntilStandbysAsync(1);
+        string docker = $"docker --host {Worker.Engine.Endpoint.OriginalString}";
+        await Worker.SucceedAsync($"{docker} kill $({docker} ps --quiet)");
+        await UntilStandbysAsync(0);
+        await Worker.StartAsync();
+        await StartServiceAsync("third", Worker);
+        await Worker.StopAsync();
+        await UntilStandbysAsync(1);
+        await Worker.Engine.KillAsync(TestContext.Current.CancellationToken);
+        await UntilStandbysAsync(0);
     }
 
-    [Fact]
-    public async Task Engine_RestartedWithoutTheNode_HasItsContainersStartedLater()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Engine_RestartedWithoutTheNode_HasItsContainersStartedLater(bool isInstalled)
     {
+        await StartAsync(isInstalled);
         await StartServiceAsync("app", Worker);
         await Worker.SucceedAsync($"docker run --detach --name database --restart always --network shared {Image}");
 
         await Worker.StopAsync();
         await Worker.Engine.StopAsync(TestContext.Current.CancellationToken);
+        string log = await File.ReadAllTextAsync(Path.Combine(Worker.Engine.Root, "dockerd.log"), TestContext.Current.CancellationToken);
+        Assert.DoesNotContain("Unable to connect to plugin", log, StringComparison.Ordinal);
+        Assert.DoesNotContain("Force shutdown", log, StringComparison.Ordinal);
+        await UntilStandbysAsync(0);
 
         // The engine cannot connect the container without the node, which therefore starts it later.
         await Worker.Engine.RestartAsync(TestContext.Current.CancellationToken);
@@ -135,6 +210,7 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
     [Fact]
     public async Task Socket_InAComposeContainer_LeadsToTheClusterAfterEveryKindOfRestart()
     {
+        await StartAsync();
         await File.WriteAllTextAsync(
             Path.Combine(_cluster!.Directory, "compose.yml"),
             $$"""
@@ -181,6 +257,7 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
     [Needs("traefik")]
     public async Task Traefik_WithTheSocketOfTheEngine_RoutesAStackOnBothNodes()
     {
+        await StartAsync();
         await File.WriteAllTextAsync(
             Path.Combine(_cluster!.Directory, "stack.yml"),
             $$"""
@@ -232,6 +309,17 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
         await UntilRoutedAsync("new.test");
     }
 
+    private async Task StartAsync(bool isInstalled = false)
+    {
+        _cluster = await ApiCluster.StartAsync(2, static _ => ["--keep-tasks"], sharesMounts: true, isInstalled);
+        await _cluster.CreateSwarmAsync();
+        await Manager.SucceedAsync("docker network create --driver overlay --attachable shared");
+    }
+
+    // The brackets keep the pattern from matching the script that contains it.
+    private Task UntilStandbysAsync(int count) =>
+        UntilAsync(Worker, $"pgrep --count --full '[s]tandby {_cluster!.Directory}/{Worker.Name}/'", $"{count}");
+
     private static Task UntilAsync(ApiNode node, string script, string expected) =>
         Eventually.TrueAsync(
             $"'{script}' prints '{expected}' on {node.Name}",
@@ -239,13 +327,13 @@ public sealed class StandaloneContainerTests : IAsyncLifetime
             async () => $"{await node.RunAsync(script)}\n{(await node.RunAsync("docker ps --all --no-trunc")).Output}\n{node.Log}"
         );
 
-    // Looks up a name's addresses, or an address's name. An empty string means that there are none.
+    // Looks up a name's sorted addresses, or an address's name. An empty string means that there are none.
     private static Task UntilResolvedAsync(ApiNode node, string container, string query, string expected)
     {
         string type = query.StartsWith("10.", StringComparison.Ordinal) ? "" : "-type=a";
         return UntilAsync(
             node,
-            $"docker exec {container} nslookup -timeout=1 {type} {query} | sed -n 's/^Address: //p; s/.*name = //p'",
+            $"docker exec {container} nslookup -timeout=1 {type} {query} | sed -n 's/^Address: //p; s/.*name = //p' | sort | xargs",
             expected
         );
     }
