@@ -67,7 +67,7 @@ internal static class StandbyCommand
         if (problem.Length > 0)
         {
             await Console.Error.WriteLineAsync(
-                $"Warning: cannot start 'swarmd {Name}': {problem.TrimEnd('.')}. Docker will be slow to stop containers until this node starts."
+                $"Warning: cannot start 'swarmd {Name}': {problem.TrimEnd('.')}. Docker will stop containers slowly until this node starts."
             );
         }
     }

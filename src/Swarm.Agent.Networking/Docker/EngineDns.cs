@@ -6,10 +6,10 @@ using Swarm.Core.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>
-/// Lets user-started containers resolve cluster names, since Docker's embedded DNS server knows only local containers. The node places a DNS
-/// server in front of Docker's (<see cref="Swarm.Agent.Networking.ContainerEndpoint.HasDnsServer"/>). Before version 28, Docker creates the
-/// container's namespace after its last call to the plugin, so that server can miss the first queries. Those versions forward queries to
-/// the host's DNS servers from inside the container, so we also route those addresses to the network's load balancer.
+/// Lets user-started containers resolve cluster names, since Docker's embedded DNS server knows only local containers. The node places a
+/// DNS server in front of Docker's (<see cref="Swarm.Agent.Networking.ContainerEndpoint.HasDnsServer"/>). Before version 28, Docker creates
+/// the container's namespace after its last call to the plugin, so that server can miss the first queries. Those versions forward queries
+/// to the host's DNS servers from inside the container, so we also route those addresses to the network's load balancer.
 /// </summary>
 internal static class EngineDns
 {

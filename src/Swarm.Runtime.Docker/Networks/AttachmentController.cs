@@ -64,7 +64,7 @@ internal sealed class AttachmentController(ClusterTask task, AttachedContainers 
 /// <param name="Problem">A description of the names that had to be left out, or null.</param>
 internal sealed record AttachedContainer(string Id, string Name, string? Names = null, string? Problem = null)
 {
-    /// <summary>A map from each <c>--link</c> alias to the name that it stands for, or null if the engine has not reported them yet.</summary>
+    /// <summary>A map from each <c>--link</c> alias to its target, or null if the engine has not reported them yet.</summary>
     public IReadOnlyDictionary<string, string>? Links { get; init; }
 }
 
