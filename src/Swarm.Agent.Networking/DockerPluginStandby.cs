@@ -30,7 +30,11 @@ public static class DockerPluginStandby
     /// <exception cref="IOException">The socket cannot be created.</exception>
     /// <exception cref="SocketException">The socket cannot be created.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot create the socket.</exception>
-    public static async Task RunAsync(NodeNetworksOptions options, Action? onListening = null, CancellationToken cancellationToken = default)
+    public static async Task RunAsync(
+        NodeNetworksOptions options,
+        Action? onListening = null,
+        CancellationToken cancellationToken = default
+    )
     {
         string[] sandboxes = ReadSandboxes(options);
 

@@ -31,7 +31,11 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
         await DocumentedCode.RunAsync(Document, "Secrets.CreateAsync", _socket);
         await DocumentedCode.RunAsync(Document, "Secrets.CreateAsync", _socket);
 
-        Assert.Contains("api-key", (await fixture.Cluster.CtlAsync("service", "inspect", "shop")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "api-key",
+            (await fixture.Cluster.CtlAsync("service", "inspect", "shop")).Succeeded().Output,
+            StringComparison.Ordinal
+        );
         (await fixture.Cluster.CtlAsync("service", "rm", "shop")).Succeeded();
     }
 

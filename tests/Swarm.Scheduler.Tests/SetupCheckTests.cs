@@ -133,7 +133,11 @@ public sealed class SetupCheckTests
     [InlineData(2, TaskState.Preparing, UpdateState.Completed, true)]
     public void Service_ImageIsNotFound_FailsOnlyIfNothingElseCanHappen(int restarts, TaskState next, UpdateState update, bool fails)
     {
-        var service = new Service { Spec = Web(), UpdateStatus = new UpdateStatus { State = update } };
+        var service = new Service
+        {
+            Spec = Web(),
+            UpdateStatus = new UpdateStatus { State = update },
+        };
         var rejected = new ClusterTask
         {
             Slot = 1,
@@ -141,7 +145,12 @@ public sealed class SetupCheckTests
             DesiredState = TaskState.Shutdown,
             Status = new() { State = TaskState.Rejected, Message = StatusText.Create("rejected", StatusReason.ImageNotFound) },
         };
-        var replacement = new ClusterTask { Slot = 1, DesiredState = TaskState.Ready, Status = new() { State = next } };
+        var replacement = new ClusterTask
+        {
+            Slot = 1,
+            DesiredState = TaskState.Ready,
+            Status = new() { State = next },
+        };
 
         Assert.Same(fails ? rejected : null, SetupCheck.FindRepeatedFailure(service, [rejected, replacement]));
         Assert.Null(SetupCheck.FindRepeatedFailure(service, [rejected]));

@@ -57,7 +57,10 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         // A replacement that is already prepared can still fail because of an image that has since been fixed.
         HashSet<string> oldRetries =
         [
-            .. cache.All<ClusterTask>().Where(static t => t.GetRestarts() > 0 && t.ObservedState() >= TaskState.Ready).Select(static t => t.Id),
+            .. cache
+                .All<ClusterTask>()
+                .Where(static t => t.GetRestarts() > 0 && t.ObservedState() >= TaskState.Ready)
+                .Select(static t => t.Id),
         ];
         TimeSpan nextSetupCheck = SetupCheck.Delay;
         (string Reason, int Failures) lastChecked = ("", 0);

@@ -76,7 +76,11 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
         return Task.CompletedTask;
     }
 
-    public Task UpdateAsync(string endpointId, Func<ContainerEndpoint, ContainerEndpoint> change, CancellationToken cancellationToken = default)
+    public Task UpdateAsync(
+        string endpointId,
+        Func<ContainerEndpoint, ContainerEndpoint> change,
+        CancellationToken cancellationToken = default
+    )
     {
         if (Links.TryGetValue(endpointId, out ContainerEndpoint? known))
         {

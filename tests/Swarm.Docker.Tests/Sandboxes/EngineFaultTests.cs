@@ -179,9 +179,8 @@ public sealed class EngineFaultTests
                 if (hasExited)
                 {
                     lab.Mark("go");
-                    await Eventually.TrueAsync(
-                        "the run has exited",
-                        async () => await app.Docker.Containers.ListContainersAsync(new()) is []
+                    await Eventually.TrueAsync("the run has exited", async () =>
+                        await app.Docker.Containers.ListContainersAsync(new()) is []
                     );
                 }
             });

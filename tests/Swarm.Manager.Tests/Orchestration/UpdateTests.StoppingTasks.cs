@@ -147,7 +147,9 @@ public sealed partial class UpdateTests
     public void Update_ThreeServicesPassHostPortsOn_CompletesUnlessTheyFormACycle(uint lastPort, State expected)
     {
         (string id, string other) = StartOnHostPorts(Order.StopFirst, nodes: 2);
-        string last = _world.CreateService(TestSpecs.Replicated("last", 2, static s => s.Publish(80, 9003, PortConfig.Types.PublishMode.Host)));
+        string last = _world.CreateService(
+            TestSpecs.Replicated("last", 2, static s => s.Publish(80, 9003, PortConfig.Types.PublishMode.Host))
+        );
         _world.RunAgents();
 
         MoveToHostPortsTogether((id, 9002), (other, 9003), (last, lastPort));
@@ -156,7 +158,8 @@ public sealed partial class UpdateTests
         Assert.All([id, other, last], s => Assert.Equal(expected, _world.Service(s).UpdateStatus.State));
     }
 
-    private void MoveToHostPortsTogether(params (string Id, uint Port)[] moves) => _world.Do(tx =>
+    private void MoveToHostPortsTogether(params (string Id, uint Port)[] moves) =>
+        _world.Do(tx =>
         {
             foreach ((string id, uint port) in moves)
             {

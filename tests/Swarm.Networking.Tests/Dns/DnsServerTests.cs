@@ -184,10 +184,9 @@ public sealed class DnsServerTests
     [Fact]
     public async Task IncompleteZone_UnknownName_WaitsForTheNextZoneButNotForever()
     {
-        await using var host = new DnsHost(new DnsZone([new DnsNetwork("backend", [], [new DnsTask("known", [IPAddress.Loopback])])])
-        {
-            IsIncomplete = true,
-        });
+        await using var host = new DnsHost(
+            new DnsZone([new DnsNetwork("backend", [], [new DnsTask("known", [IPAddress.Loopback])])]) { IsIncomplete = true }
+        );
         using Socket client = host.Connect(ProtocolType.Udp);
 
         // There is no upstream server, so forwarding fails.

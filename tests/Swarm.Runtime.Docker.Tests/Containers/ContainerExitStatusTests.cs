@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Tests.Containers;
 

@@ -170,7 +170,9 @@ internal sealed class ReplacementFit(PlacementOptions options)
         DateTimeOffset now
     )
     {
-        ILookup<bool, ClusterTask> holders = head.All<ClusterTask>().Where(static t => t.HoldsResources()).ToLookup(t => IsLeaving(t, head));
+        ILookup<bool, ClusterTask> holders = head.All<ClusterTask>()
+            .Where(static t => t.HoldsResources())
+            .ToLookup(t => IsLeaving(t, head));
         ClusterTask[] leaving = [.. holders[true]];
         List<IGrouping<string, ClusterTask>> updates =
         [

@@ -47,7 +47,10 @@ internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names
         ];
         HashSet<string> pending =
         [
-            .. desired.Networks.SelectMany(static n => n.Endpoints).Where(static e => e.AreDnsAliasesPending).Select(static e => e.Namespace),
+            .. desired
+                .Networks.SelectMany(static n => n.Endpoints)
+                .Where(static e => e.AreDnsAliasesPending)
+                .Select(static e => e.Namespace),
         ];
         foreach (string gone in _servers.Keys.Except(zones.Keys).ToArray())
         {
