@@ -404,7 +404,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
 
     private Task StopAgentAsync(bool endTasks)
     {
-        string tasks = endTasks ? "is leaving its tasks running where possible" : "is stopping its tasks";
+        string tasks = endTasks ? "is stopping its tasks" : "is leaving its tasks running where possible";
         HostingLog.NodeStopping(_context.Logger, _context.Current.NodeId, tasks);
         return _agent.StopAsync(endTasks, _machine.WillNotReturn);
     }
