@@ -49,7 +49,7 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     /// <param name="networkId">The cluster network ID.</param>
     /// <param name="requested">The address the user requested, or null for any address.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <exception cref="TaskControllerException">No address could be allocated.</exception>
+    /// <exception cref="TaskControllerException">No address could be allocated. Temporary if no manager responded.</exception>
     public async Task<NetworkTask> AttachAsync(string networkId, IPAddress? requested, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(_limit, _time);
@@ -75,8 +75,10 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
                 Release(taskId);
             }
 
+            bool isRefused =
+                e is RpcException { StatusCode: not (StatusCode.Unavailable or StatusCode.Cancelled or StatusCode.DeadlineExceeded) };
             throw new TaskControllerException(
-                TaskControllerErrorKind.Temporary,
+                taskId is null && !isRefused ? TaskControllerErrorKind.Temporary : TaskControllerErrorKind.Fatal,
                 limit.IsCancellationRequested || e is not RpcException rejection
                     ? GetTimeoutReason(taskId)
                     : RpcErrors.ToSwarmException(rejection).Message,

@@ -18,6 +18,10 @@ namespace Swarm.Agent.Networking;
 /// <param name="logger">Receives errors.</param>
 internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger logger, TimeProvider time) : IAsyncDisposable
 {
+    private const int MaxTeardownWaits = 10;
+
+    private static readonly TimeSpan TeardownWait = TimeSpan.FromMilliseconds(500);
+
     private readonly Lock _lock = new();
 
     // The engine stores this name with its networks, so it stays the same even if the node ID changes.
@@ -26,6 +30,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private readonly SandboxWatch _sandboxes = new(time);
     private DockerNetworkDriver _driver = new(options.DockerPluginName, new DriverState());
     private volatile Phase _phase = new Phase.Starting();
+    private long? _lastTeardown;
     private int _savedChanges;
     private bool _hasFallbackSpec;
 
@@ -154,6 +159,12 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
 
         if (_phase is Phase.Listening listening)
         {
+            // Detaching a container takes several calls. If the socket closed between two, the engine would retry the next for 15 s.
+            for (int i = 0; i < MaxTeardownWaits && IsTearingDown(); i++)
+            {
+                await Task.Delay(TeardownWait, time);
+            }
+
             await listening.Server.DisposeAsync();
         }
 
@@ -171,6 +182,11 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         {
             _driver.EngineDnsServers = dns;
             step = _driver.Handle(method, request, tasks);
+            if (method is "NetworkDriver.Leave" or "NetworkDriver.DeleteEndpoint" or "IpamDriver.ReleaseAddress")
+            {
+                _lastTeardown = time.GetTimestamp();
+            }
+
             Save();
         }
 
@@ -187,8 +203,22 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         catch (Exception e) when (e is TaskControllerException or OperationCanceledException)
         {
             string reason = e is OperationCanceledException ? "the request was canceled by the Docker Engine or this node" : e.Message;
+            if (e is TaskControllerException { Kind: TaskControllerErrorKind.Temporary })
+            {
+                // The executor later starts the containers that have a restart policy and an error that names the driver.
+                reason = $"{_name}: {reason}";
+            }
+
             DockerPluginLog.RequestFailed(logger, method, reason);
             return PluginResponse.Fail(reason);
+        }
+    }
+
+    private bool IsTearingDown()
+    {
+        lock (_lock)
+        {
+            return _lastTeardown is { } last && time.GetElapsedTime(last) < TeardownWait;
         }
     }
 

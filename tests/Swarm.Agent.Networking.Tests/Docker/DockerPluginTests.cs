@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
 using Swarm.Networking;
 using Swarm.Runtime;
@@ -200,6 +201,30 @@ public sealed class DockerPluginTests : IAsyncLifetime
 
         JsonObject response = await CallAsync("IpamDriver.RequestAddress", """{"PoolID":"net1/10.0.1.0/24","Address":""}""");
         Assert.Contains("no manager is responding", (string?)response["Error"], StringComparison.Ordinal);
+
+        // The executor retries only the errors that name the driver.
+        Assert.Contains("swarm-n1", (string?)response["Error"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Stop_WhileAContainerDetaches_AnswersTheRemainingCalls()
+    {
+        var time = new FakeTimeProvider();
+        await _plugin.DisposeAsync();
+        _plugin = new DockerPlugin(CreateOptions(), NullLogger.Instance, time);
+        await _plugin.StartAsync(_host, Cancel);
+        await CallAsync("NetworkDriver.Leave", "{}");
+
+        Task stopped = _plugin.DisposeAsync().AsTask();
+        await CallAsync("IpamDriver.ReleaseAddress", """{"PoolID":"net1/10.0.1.0/24","Address":"10.0.1.5"}""");
+
+        Assert.False(stopped.IsCompleted);
+        await Eventually.TrueAsync(() =>
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            return stopped.IsCompleted;
+        });
+        await StartAsync();
     }
 
     [Fact]
