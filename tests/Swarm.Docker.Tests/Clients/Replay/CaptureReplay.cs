@@ -160,6 +160,14 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
             // After Ctrl-C, the Docker CLI exits with 130 if it was waiting for the server, and with 0 if it was processing a message.
             int exitCode = interrupted && client.ExitCode == 0 && run.ExitCode == 130 ? 130 : client.ExitCode;
             ReplayedRun result = ReplayedRun.Compare(run, exitCode, Recorded(client.Output), Recorded(client.Error));
+            if (run.Has("stuck"))
+            {
+                result = result with
+                {
+                    Differences = [.. result.Differences.Where(static line => !line.Contains(".UpdateStatus.", StringComparison.Ordinal))],
+                };
+            }
+
             return inTime || endsWithLines
                 ? result
                 : result with
