@@ -43,6 +43,9 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
     {
         private static readonly TimeSpan RejectionTime = TimeSpan.FromMinutes(1);
 
+        // Streams can stay open for days, so they soon try a link again, but not for each stream that a new session opens.
+        private static readonly TimeSpan StreamRejectionTime = TimeSpan.FromSeconds(5);
+
         private readonly Lock _gate = new();
         private readonly List<DialedLink> _retired = [];
         private readonly RpcTrust _trust;
@@ -130,12 +133,8 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
                 ObjectDisposedException.ThrowIf(_isDisposed, typeof(IRpcConnection));
                 RetireOutdatedLink();
 
-                // Streams can stay open for days, so they try a link even after a rejection, in case the server has been upgraded.
-                if (
-                    type == MethodType.Unary
-                    && _current is { Link.IsRejected: true }
-                    && _options.Time.GetElapsedTime(_current.Time) < RejectionTime
-                )
+                TimeSpan rejectionTime = type == MethodType.Unary ? RejectionTime : StreamRejectionTime;
+                if (_current is { Link.IsRejected: true } && _options.Time.GetElapsedTime(_current.Time) < rejectionTime)
                 {
                     return null;
                 }

@@ -18,10 +18,13 @@ public interface ILinkHost
     TimeSpan HandshakeTimeout { get; }
 
     /// <summary>
-    /// Checks whether a peer's address belongs to a cluster node. This is not authentication; it only keeps unknown peers from crowding out
-    /// nodes.
+    /// Gets the role of the cluster node that has a peer's address, or <see cref="CallerRole.None"/>. This is not authentication; it only
+    /// keeps unknown peers from crowding out nodes, and workers from crowding out managers.
     /// </summary>
-    bool IsNodeAddress(EndPoint? peer);
+    CallerRole GetAddressRole(EndPoint? peer);
+
+    /// <summary>Records that a connection was closed because no handshake slot became free in time.</summary>
+    void OnOverloaded();
 
     /// <summary>Counts an unauthenticated connection against the handshake quota until the result is disposed.</summary>
     /// <param name="peer">The remote endpoint.</param>
@@ -29,7 +32,9 @@ public interface ILinkHost
     IDisposable EnterHandshake(EndPoint? peer, Action close);
 
     /// <summary>Takes ownership of a connection that did not request a link. None of its data has been consumed.</summary>
-    void AcceptHttp2(Socket socket);
+    /// <param name="socket">The connection.</param>
+    /// <param name="release">Must be called once, on any thread, when the server has capacity for another handshake.</param>
+    void AcceptHttp2(Socket socket, Action release);
 
     /// <summary>Creates TLS handshake options that validate the client certificate.</summary>
     SslServerAuthenticationOptions CreateTlsOptions();

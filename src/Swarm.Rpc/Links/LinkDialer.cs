@@ -64,6 +64,11 @@ internal sealed class LinkDialer(ClientLink link, EndPoint endPoint, TlsDialer t
                 link.Mailbox.Post(link.Reject);
             }
         }
+        catch (SwarmException) when (_stream is { IsDeclined: true })
+        {
+            link.Mailbox.Post(link.Reject);
+            Stop();
+        }
         catch (Exception e)
         {
             SwarmException reason = e switch

@@ -57,6 +57,9 @@ internal static class LinkFrames
     /// <summary>Gets the ALPN protocol name for links.</summary>
     public static SslApplicationProtocol Protocol { get; } = new("swarm-link/1");
 
+    /// <summary>Gets the TLS alert no_application_protocol (RFC 7301), with which a server declines a link before the handshake.</summary>
+    public static ReadOnlySpan<byte> DeclineAlert => [21, 3, 3, 0, 2, 2, 120];
+
     public static void Write(IBufferWriter<byte> output, FrameType type, uint call, ReadOnlySpan<byte> payload)
     {
         Span<byte> frame = output.GetSpan(HeaderSize + payload.Length);

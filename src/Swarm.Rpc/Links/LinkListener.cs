@@ -14,7 +14,7 @@ namespace Swarm.Rpc.Internal;
 
 /// <summary>
 /// Accepts connections on a port without using the thread pool. It serves those that request a link and hands the rest to its host.
-/// Thread-safe.
+/// Connections wait here for a handshake slot, where rejecting them is cheapest. Thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LinkListener
@@ -34,7 +34,7 @@ public sealed class LinkListener
     private const int MaxNodeHandshakes = 512;
     private const int MaxUnknownPeerHandshakes = 64;
 
-    // Tasks share their node's address, so handshakes beyond this limit are treated as coming from unknown peers.
+    // Tasks share their node's address, so handshakes beyond this limit wait apart from the others.
     private const int MaxHandshakesPerAddress = 8;
     private const int MaxAcceptsPerTurn = 64;
     private const int MaxHelloSize = 4 * 1024;
@@ -42,6 +42,9 @@ public sealed class LinkListener
     private const byte TlsHandshake = 22;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
+
+    // A link handshake that takes longer gives up its slot, so that stalled clients cannot block the queue.
+    private static readonly TimeSpan LinkSlotTime = TimeSpan.FromMilliseconds(50);
 
     private readonly Socket _port;
     private readonly ILinkHost _host;
@@ -56,8 +59,13 @@ public sealed class LinkListener
     private int _waitingUnknownPeers;
 
     // Accessed only on the poller thread.
-    private readonly List<IPAddress> _nodesInHandshake = [];
-    private readonly HashSet<Socket> _silent = [];
+    private readonly Dictionary<Origin, int> _handshakes = [];
+    private readonly HandshakeGate _workerLinks;
+    private readonly HandshakeGate _managers;
+    private readonly HandshakeGate _workers;
+    private readonly HandshakeGate _unknownPeers;
+    private readonly HandshakeGate _busyAddresses;
+    private readonly HashSet<Socket> _waiting = [];
     private readonly Dictionary<ServerLink, (string NodeId, CallerRole Role)> _links = [];
     private readonly byte[] _hello = new byte[MaxHelloSize];
     private bool _isStopping;
@@ -84,6 +92,11 @@ public sealed class LinkListener
         _mailboxes = mailboxes;
         _mailbox = mailboxes.CreateDedicated("link-listener");
         _methods.AddAll(services, authorizer, logger);
+        _workerLinks = new HandshakeGate(HandshakeGate.MaxWorkerWait, _mailbox.Time);
+        _managers = new HandshakeGate(host.HandshakeTimeout, _mailbox.Time);
+        _workers = new HandshakeGate(HandshakeGate.MaxWorkerWait, _mailbox.Time);
+        _unknownPeers = new HandshakeGate(host.HandshakeTimeout, _mailbox.Time);
+        _busyAddresses = new HandshakeGate(host.HandshakeTimeout, _mailbox.Time);
         port.Blocking = false;
         Poller.Post(() => _mailbox.Observe(AcceptAsync()));
     }
@@ -117,7 +130,7 @@ public sealed class LinkListener
     {
         _isStopping = true;
         Poller.Close(_port);
-        _silent.ToList().ForEach(Poller.Close);
+        _waiting.ToList().ForEach(Poller.Close);
         foreach (ServerLink link in _links.Keys)
         {
             link.Mailbox.Post(link.Stop);
@@ -180,17 +193,25 @@ public sealed class LinkListener
         {
             socket.Blocking = false;
             var peer = (IPEndPoint)socket.RemoteEndPoint!;
-            if (!await WaitForHelloAsync(socket, peer))
+            bool requestsLink = await WaitForHelloAsync(socket, peer);
+            CallerRole role = _host.GetAddressRole(peer);
+            var origin = new Origin(ConnectionQuota.SourceOf(peer), role == CallerRole.None ? null : peer.Address, requestsLink);
+            _handshakes[origin] = _handshakes.GetValueOrDefault(origin) + 1;
+            bool isBusy = _handshakes[origin] > MaxHandshakesPerAddress;
+            try
             {
-                _host.AcceptHttp2(socket);
+                await (
+                    requestsLink
+                        ? ServeLinkAsync(socket, peer, isBusy ? CallerRole.None : role)
+                        : ServeHttp2Async(socket, peer, role, isBusy)
+                );
             }
-            else if (_host.IsNodeAddress(peer) && _nodesInHandshake.Count(peer.Address.Equals) < MaxHandshakesPerAddress)
+            finally
             {
-                await ServeNodeAsync(socket, peer);
-            }
-            else
-            {
-                ServeUnknownPeer(socket, peer);
+                if (--_handshakes[origin] == 0)
+                {
+                    _handshakes.Remove(origin);
+                }
             }
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
@@ -199,12 +220,84 @@ public sealed class LinkListener
         }
     }
 
-    private async Task ServeNodeAsync(Socket socket, IPEndPoint peer)
+    // Separate queues keep a flood of one kind of peer from delaying the others.
+    private async Task ServeHttp2Async(Socket socket, IPEndPoint peer, CallerRole role, bool isBusy)
     {
-        var stream = new PolledStream(socket, Poller, _mailbox.Time);
-        _nodesInHandshake.Add(peer.Address);
-        await HandshakeAsync(stream, peer, _nodeHandshakes);
-        _nodesInHandshake.Remove(peer.Address);
+        HandshakeGate gate = role switch
+        {
+            _ when isBusy => _busyAddresses,
+            CallerRole.Manager => _managers,
+            CallerRole.Worker => _workers,
+            _ => _unknownPeers,
+        };
+        if (await AdmitAsync(socket, peer, gate))
+        {
+            var released = new TaskCompletionSource();
+            _host.AcceptHttp2(socket, () => Poller.Post(released.SetResult));
+            await released.Task;
+            gate.Exit();
+        }
+    }
+
+    private async Task ServeLinkAsync(Socket socket, IPEndPoint peer, CallerRole role)
+    {
+        if (role == CallerRole.None)
+        {
+            ServeUnknownPeer(socket, peer);
+        }
+        else if (role == CallerRole.Manager)
+        {
+            await HandshakeAsync(new PolledStream(socket, Poller, _mailbox.Time), peer, _nodeHandshakes);
+        }
+        else if (!TryDecline(socket) && await AdmitAsync(socket, peer, _workerLinks))
+        {
+            Task handshake = TryDecline(socket)
+                ? Task.CompletedTask
+                : HandshakeAsync(new PolledStream(socket, Poller, _mailbox.Time), peer, _nodeHandshakes);
+            await Task.WhenAny(handshake, Poller.DelayAsync(LinkSlotTime, _mailbox.Time));
+            _workerLinks.Exit();
+            await handshake;
+        }
+    }
+
+    // Most workers of a large cluster get no link. Telling them so before the handshake halves the cost of a reconnect.
+    private bool TryDecline(Socket socket)
+    {
+        if (CountWorkerLinks() < MaxTotalWorkerLinks)
+        {
+            return false;
+        }
+
+        // Closing a socket with unread data would reset the connection, and could discard the alert.
+        socket.Receive(_hello, SocketFlags.None, out _);
+        socket.Send(LinkFrames.DeclineAlert, SocketFlags.None, out _);
+        Poller.Close(socket);
+        return true;
+    }
+
+    // Closes the connection and returns false, unless it gets a slot while its client is still waiting.
+    private async Task<bool> AdmitAsync(Socket socket, EndPoint peer, HandshakeGate gate)
+    {
+        _waiting.Add(socket);
+        using IDisposable place = _host.EnterHandshake(peer, () => CloseIfWaiting(socket));
+        bool hasSlot = await gate.EnterAsync();
+        _waiting.Remove(socket);
+        if (hasSlot && !TcpMonitor.IsClosed(socket))
+        {
+            return true;
+        }
+
+        if (hasSlot)
+        {
+            gate.Exit();
+        }
+        else
+        {
+            _host.OnOverloaded();
+        }
+
+        Poller.Close(socket);
+        return false;
     }
 
     private void ServeUnknownPeer(Socket socket, IPEndPoint peer)
@@ -227,9 +320,9 @@ public sealed class LinkListener
     // Returns whether the client requests a link.
     private async Task<bool> WaitForHelloAsync(Socket socket, EndPoint? peer)
     {
-        _silent.Add(socket);
-        using IDisposable place = _host.EnterHandshake(peer, Close);
-        using ITimer timer = _mailbox.Time.CreateTimer(_ => Close(), null, _host.HandshakeTimeout, Timeout.InfiniteTimeSpan);
+        _waiting.Add(socket);
+        using IDisposable place = _host.EnterHandshake(peer, () => CloseIfWaiting(socket));
+        using ITimer timer = _mailbox.Time.CreateTimer(_ => CloseIfWaiting(socket), null, _host.HandshakeTimeout, Timeout.InfiniteTimeSpan);
         try
         {
             for (TimeSpan delay = RetryDelay; await Poller.WaitAsync(socket, SelectMode.SelectRead); delay *= 2)
@@ -253,18 +346,18 @@ public sealed class LinkListener
         }
         finally
         {
-            _silent.Remove(socket);
+            _waiting.Remove(socket);
         }
-
-        void Close() =>
-            Poller.Post(() =>
-            {
-                if (_silent.Contains(socket))
-                {
-                    Poller.Close(socket);
-                }
-            });
     }
+
+    private void CloseIfWaiting(Socket socket) =>
+        Poller.Post(() =>
+        {
+            if (_waiting.Contains(socket))
+            {
+                Poller.Close(socket);
+            }
+        });
 
     private async Task HandshakeAsync(PolledStream stream, EndPoint address, ConnectionQuota quota)
     {
@@ -337,12 +430,16 @@ public sealed class LinkListener
     private int GetMaxCalls(string nodeId, CallerRole role)
     {
         int ofNode = _links.Values.Count(other => other.NodeId == nodeId);
-        int ofWorkers = _links.Values.Count(static other => other.Role == CallerRole.Worker);
         return role switch
         {
             CallerRole.Manager when ofNode < MaxLinksPerManager => MaxManagerCalls,
-            CallerRole.Worker when ofNode < MaxLinksPerWorker && ofWorkers < MaxTotalWorkerLinks => ClientLink.GuaranteedMaxCalls,
+            CallerRole.Worker when ofNode < MaxLinksPerWorker && CountWorkerLinks() < MaxTotalWorkerLinks => ClientLink.GuaranteedMaxCalls,
             _ => 0,
         };
     }
+
+    private int CountWorkerLinks() => _links.Values.Count(static link => link.Role == CallerRole.Worker);
+
+    // Nodes often share an IPv6 prefix, so each is identified by its full address.
+    private readonly record struct Origin(ulong Source, IPAddress? NodeAddress, bool RequestsLink);
 }

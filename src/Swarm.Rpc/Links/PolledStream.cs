@@ -36,6 +36,9 @@ internal sealed class PolledStream : Stream
     /// <summary>Gets or sets the callback invoked when <see cref="Unsent"/> reaches 0.</summary>
     public Action? Drained { get; set; }
 
+    /// <summary>Gets whether the first bytes received were <see cref="LinkFrames.DeclineAlert"/>, or null before any arrive.</summary>
+    public bool? IsDeclined { get; private set; }
+
     public override bool CanRead => true;
 
     public override bool CanWrite => true;
@@ -87,6 +90,7 @@ internal sealed class PolledStream : Stream
             int count = _socket.Receive(buffer.Span, SocketFlags.None, out SocketError error);
             if (error != SocketError.WouldBlock)
             {
+                IsDeclined ??= buffer.Span[..count].SequenceEqual(LinkFrames.DeclineAlert);
                 return error == SocketError.Success ? count : throw new IOException(new SocketException((int)error).Message);
             }
         }

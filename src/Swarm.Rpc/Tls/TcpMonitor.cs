@@ -44,6 +44,19 @@ internal sealed class TcpMonitor : IDisposable
         }
     }
 
+    /// <summary>Checks whether either side has closed a connection, even if data is still unread. Only Linux reports the peer's side.</summary>
+    public static bool IsClosed(Socket socket)
+    {
+        const byte Established = 1;
+        Span<byte> state = [Established];
+        if (OperatingSystem.IsLinux() && !socket.SafeHandle.IsClosed)
+        {
+            socket.GetRawSocketOption(TcpLevel, TcpInfo, state);
+        }
+
+        return socket.SafeHandle.IsClosed || state[0] != Established;
+    }
+
     public void Dispose() => _timer?.Dispose();
 
     // The timer runs only while data is unacknowledged. TCP keep-alive covers idle connections.

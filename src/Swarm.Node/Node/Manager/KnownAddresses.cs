@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting;
 
-/// <summary>Caches the IP addresses of the cluster's nodes for up to one second. Thread-safe.</summary>
+/// <summary>Caches the IP addresses and roles of the cluster's nodes for up to one second. Thread-safe.</summary>
 internal sealed class KnownAddresses(SwarmManager manager, TimeProvider time)
 {
     // Cached because every new connection is checked and a cluster can have thousands of nodes.
@@ -13,7 +15,7 @@ internal sealed class KnownAddresses(SwarmManager manager, TimeProvider time)
 
     private volatile Copy? _copy;
 
-    public bool Contains(IPAddress address)
+    public CallerRole GetRole(IPAddress address)
     {
         if (_copy is not { } copy || time.GetElapsedTime(copy.Time) >= MaxAge)
         {
@@ -21,17 +23,32 @@ internal sealed class KnownAddresses(SwarmManager manager, TimeProvider time)
             _copy = copy;
         }
 
-        return copy.Addresses.Contains(address);
+        return copy.Roles.GetValueOrDefault(address);
     }
 
-    private HashSet<IPAddress> Read()
+    private Dictionary<IPAddress, CallerRole> Read()
     {
-        IEnumerable<string> ofNodes = manager.Writer.Committed.All<Node>().Select(static node => node.Status?.Addr ?? "");
-        IEnumerable<string> ofManagers = manager.Consensus.Members.All.Select(static member => member.Addr);
-        return [.. ofNodes.Concat(ofManagers).Select(Parse).OfType<IPAddress>()];
+        var roles = new Dictionary<IPAddress, CallerRole>();
+        foreach (Node node in manager.Writer.Committed.All<Node>())
+        {
+            Add(node.Status?.Addr ?? "", node.Role == NodeRole.Manager ? CallerRole.Manager : CallerRole.Worker);
+        }
+
+        foreach (string address in manager.Consensus.Members.All.Select(static member => member.Addr))
+        {
+            Add(address, CallerRole.Manager);
+        }
+
+        return roles;
+
+        void Add(string text, CallerRole role)
+        {
+            if (IPEndPoint.TryParse(text, out IPEndPoint? endPoint) && roles.GetValueOrDefault(endPoint.Address) != CallerRole.Manager)
+            {
+                roles[endPoint.Address] = role;
+            }
+        }
     }
 
-    private static IPAddress? Parse(string text) => IPEndPoint.TryParse(text, out IPEndPoint? endPoint) ? endPoint.Address : null;
-
-    private sealed record Copy(HashSet<IPAddress> Addresses, long Time);
+    private sealed record Copy(Dictionary<IPAddress, CallerRole> Roles, long Time);
 }

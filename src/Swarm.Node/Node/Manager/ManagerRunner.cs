@@ -331,7 +331,7 @@ internal sealed class ManagerRunner(
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsReservedWorker = manager.IsReservedWorker,
-            IsNodeAddress = new KnownAddresses(manager, context.Time).Contains,
+            GetAddressRole = new KnownAddresses(manager, context.Time).GetRole,
             HasNewerCertificate = manager.HasNewerCertificate,
             IsLatestCertificate = manager.IsLatestCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,

@@ -126,7 +126,7 @@ internal static class RpcServerMeter
     private static readonly Counter<long> Rejected = Meter.CreateCounter<long>(
         "swarm.rpc.connections.rejected",
         "{connection}",
-        "Connections closed by the server because of a rejected certificate or a limit"
+        "Connections closed by the server because of a rejected certificate, a limit or overload"
     );
 
     /// <summary>Records a connection rejected for an invalid certificate.</summary>
@@ -134,4 +134,7 @@ internal static class RpcServerMeter
 
     /// <summary>Records a connection that exceeded an anonymous caller limit.</summary>
     public static void LimitExceeded() => Rejected.Measure(1, new KeyValuePair<string, object?>("reason", "limit"));
+
+    /// <summary>Records a connection that waited too long for its handshake.</summary>
+    public static void Overloaded() => Rejected.Measure(1, new KeyValuePair<string, object?>("reason", "overload"));
 }

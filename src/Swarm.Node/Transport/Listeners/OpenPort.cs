@@ -14,7 +14,7 @@ namespace Swarm.Hosting;
 /// </summary>
 internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener, IDisposable
 {
-    private readonly Channel<(Socket Socket, IDisposable Place)> _accepted = Channel.CreateUnbounded<(Socket, IDisposable)>();
+    private readonly Channel<Accepted> _accepted = Channel.CreateUnbounded<Accepted>();
     private readonly ILogger _logger;
     private SocketConnectionContextFactory? _connections;
 
@@ -47,9 +47,10 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
     /// The connection's quota slot, which limits the number of open sockets in the queue, for example during thread pool starvation.
     /// Evicted sockets are closed but remain queued.
     /// </param>
-    public void Add(Socket socket, IDisposable place)
+    /// <param name="slot">The connection's handshake slot, which becomes one of its features.</param>
+    public void Add(Socket socket, IDisposable place, HandshakeSlot slot)
     {
-        if (!_accepted.Writer.TryWrite((socket, place)))
+        if (!_accepted.Writer.TryWrite(new Accepted(socket, place, slot)))
         {
             socket.Dispose();
             place.Dispose();
@@ -68,13 +69,15 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
 
     public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
     {
-        await foreach ((Socket socket, IDisposable place) in _accepted.Reader.ReadAllAsync(cancellationToken))
+        await foreach ((Socket socket, IDisposable place, HandshakeSlot slot) in _accepted.Reader.ReadAllAsync(cancellationToken))
         {
             place.Dispose();
             try
             {
                 socket.NoDelay = true;
-                return _connections!.Create(socket);
+                ConnectionContext connection = _connections!.Create(socket);
+                connection.Features.Set(slot);
+                return connection;
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
@@ -96,7 +99,7 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
     public void Close()
     {
         _accepted.Writer.TryComplete();
-        while (_accepted.Reader.TryRead(out (Socket Socket, IDisposable Place) waiting))
+        while (_accepted.Reader.TryRead(out Accepted waiting))
         {
             waiting.Socket.Dispose();
             waiting.Place.Dispose();
@@ -114,4 +117,6 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
         Close();
         Interlocked.Exchange(ref _connections, null)?.Dispose();
     }
+
+    private readonly record struct Accepted(Socket Socket, IDisposable Place, HandshakeSlot Slot);
 }

@@ -44,7 +44,6 @@ public sealed class RpcServer : IAsyncDisposable
     private readonly CallerAuthorizer _authorizer;
     private readonly ConnectionQuota _nodeHandshakes;
     private readonly ConnectionQuota _unknownPeerHandshakes;
-    private readonly HandshakeQueue _handshakeQueue;
     private readonly ConnectionQuota _anonymousConnections;
     private readonly ConnectionRules _rules;
     private OpenPort? _port;
@@ -68,7 +67,6 @@ public sealed class RpcServer : IAsyncDisposable
         _authorizer = new CallerAuthorizer(options, credentials, options.Time);
         _nodeHandshakes = new ConnectionQuota(options.MaxHandshakes);
         _unknownPeerHandshakes = new ConnectionQuota(options.MaxHandshakes);
-        _handshakeQueue = new HandshakeQueue(2 * Environment.ProcessorCount, options.HandshakeTimeout, options.Time);
         _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections);
         _rules = new ConnectionRules(options, credentials, _logger);
     }
@@ -310,22 +308,9 @@ public sealed class RpcServer : IAsyncDisposable
         async connection =>
         {
             using IDisposable place = Enter(SelectHandshakes(connection.RemoteEndPoint), connection);
-            IDisposable slot;
-            try
-            {
-                slot = await _handshakeQueue.EnterAsync(connection);
-            }
-            catch (Exception e) when (e is OperationCanceledException or IOException)
-            {
-                // The client sent nothing or disconnected.
-                return;
-            }
-
-            using (slot)
-            {
-                connection.Features.Set(new HandshakeInProgress(place, slot));
-                await next(connection);
-            }
+            using HandshakeSlot slot = connection.Features.GetRequiredFeature<HandshakeSlot>();
+            connection.Features.Set(new HandshakeInProgress(place, slot));
+            await next(connection);
         };
 
     // Once the handshake completes, only anonymous connections count against a quota.
@@ -339,10 +324,13 @@ public sealed class RpcServer : IAsyncDisposable
             await next(connection);
         };
 
-    private bool IsNodeAddress(EndPoint? peer) =>
-        peer is IPEndPoint { Address: var address } && _options.IsNodeAddress(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+    private CallerRole GetAddressRole(EndPoint? peer) =>
+        peer is IPEndPoint { Address: var address }
+            ? _options.GetAddressRole(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
+            : CallerRole.None;
 
-    private ConnectionQuota SelectHandshakes(EndPoint? peer) => IsNodeAddress(peer) ? _nodeHandshakes : _unknownPeerHandshakes;
+    private ConnectionQuota SelectHandshakes(EndPoint? peer) =>
+        GetAddressRole(peer) == CallerRole.None ? _unknownPeerHandshakes : _nodeHandshakes;
 
     private IDisposable Enter(ConnectionQuota quota, ConnectionContext connection) =>
         Enter(quota, connection.RemoteEndPoint, () =>
@@ -390,9 +378,12 @@ public sealed class RpcServer : IAsyncDisposable
 
         public IDisposable EnterHandshake(EndPoint? peer, Action close) => server.Enter(server.SelectHandshakes(peer), peer, close);
 
-        public bool IsNodeAddress(EndPoint? peer) => server.IsNodeAddress(peer);
+        public CallerRole GetAddressRole(EndPoint? peer) => server.GetAddressRole(peer);
 
-        public void AcceptHttp2(Socket socket) => port.Add(socket, EnterHandshake(socket.RemoteEndPoint, socket.Dispose));
+        public void OnOverloaded() => RpcServerMeter.Overloaded();
+
+        public void AcceptHttp2(Socket socket, Action release) =>
+            port.Add(socket, EnterHandshake(socket.RemoteEndPoint, socket.Dispose), new HandshakeSlot(release, server._options.Time));
 
         public SslServerAuthenticationOptions CreateTlsOptions() => server._rules.CreateTlsOptions(askClient: true);
 

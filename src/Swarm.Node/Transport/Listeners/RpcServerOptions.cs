@@ -37,10 +37,10 @@ public sealed class RpcServerOptions : CallerRules
     internal IMailboxFactory? Mailboxes { get; set; }
 
     /// <summary>
-    /// Gets or sets a predicate that tests whether an address belongs to a cluster node. It must not block. Handshakes from other addresses
-    /// are limited separately.
+    /// Gets or sets a function that returns the role of the cluster node with an address, if any. It must not block. Handshakes are limited
+    /// separately for each role.
     /// </summary>
-    internal Func<IPAddress, bool> IsNodeAddress { get; set; } = static _ => false;
+    internal Func<IPAddress, CallerRole> GetAddressRole { get; set; } = static _ => CallerRole.None;
 
     /// <summary>Gets or sets the services exposed by the remote API. Each call is authorized by the caller's role.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];

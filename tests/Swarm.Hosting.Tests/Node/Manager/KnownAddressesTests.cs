@@ -2,6 +2,7 @@
 using System.Net;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
 
@@ -18,14 +19,14 @@ public sealed class KnownAddressesTests
             var time = new FakeTimeProvider();
             var known = new KnownAddresses(first.Manager!, time);
             IPAddress[] addresses = [.. machines.Select(static machine => machine.Address), IPAddress.Parse("192.0.2.9")];
-            Assert.Equal([true, false, false], addresses.Select(known.Contains));
+            Assert.Equal([CallerRole.Manager, CallerRole.None, CallerRole.None], addresses.Select(known.GetRole));
 
             await world.JoinAsync(machines[1], first, machines[0], NodeRole.Manager);
             await world.WaitUntilAsync("two members", () => first.Manager!.Consensus.Members.All.Count == 2);
 
-            Assert.Equal([true, false, false], addresses.Select(known.Contains));
+            Assert.Equal([CallerRole.Manager, CallerRole.None, CallerRole.None], addresses.Select(known.GetRole));
             time.Advance(TimeSpan.FromSeconds(1));
-            Assert.Equal([true, true, false], addresses.Select(known.Contains));
+            Assert.Equal([CallerRole.Manager, CallerRole.Manager, CallerRole.None], addresses.Select(known.GetRole));
         });
     }
 }

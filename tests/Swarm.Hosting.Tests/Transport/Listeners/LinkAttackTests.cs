@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
+using System.Security.Authentication;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -103,7 +104,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
         using var ended = new ManualResetEventSlim();
         await using RpcServer server = await _cluster.ServeAsync(options =>
         {
-            options.IsNodeAddress = _ => busy.Task.IsCompleted;
+            options.GetAddressRole = _ => busy.Task.IsCompleted ? CallerRole.Worker : CallerRole.None;
             options.CertificateRejected = _ =>
             {
                 busy.SetResult();
@@ -243,6 +244,26 @@ public sealed class LinkAttackTests : IAsyncLifetime
         Assert.Equal(0u, links[LinkListener.MaxLinksPerWorker].MaxCalls);
         Assert.Equal(LinkListener.MaxTotalWorkerLinks, links.Count(static link => link.MaxCalls > 0));
         Assert.Equal(1_000u, manager.MaxCalls);
+        links.ForEach(static link => link.Dispose());
+    }
+
+    [Fact]
+    public async Task Worker_NoLinkIsLeft_IsDeclinedWithoutAHandshake_AndUsesHttp2()
+    {
+        await using RpcServer server = await _cluster.ServeAsync(static options => options.GetAddressRole = static _ => CallerRole.Worker);
+        List<RawLink> links = [];
+        NodeCredentials worker = null!;
+        for (int i = 0; i < LinkListener.MaxTotalWorkerLinks; i++)
+        {
+            worker = i % LinkListener.MaxLinksPerWorker == 0 ? _cluster.Issue($"w{i}", NodeRole.Worker) : worker;
+            links.Add(await RawLink.ConnectAsync(server, worker));
+        }
+
+        NodeCredentials last = _cluster.Issue("last", NodeRole.Worker);
+        await Assert.ThrowsAsync<AuthenticationException>(() => RawLink.ConnectAsync(server, last));
+        await using IRpcConnection connection = TlsCluster.ConnectWithLinks(server, RpcTrust.Mutual(new NodeCredentialsSource(last)));
+
+        Assert.StartsWith("Worker|", await TlsCluster.CallAsync(connection, Heartbeat), StringComparison.Ordinal);
         links.ForEach(static link => link.Dispose());
     }
 
