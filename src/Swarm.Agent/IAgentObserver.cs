@@ -12,12 +12,12 @@ namespace Swarm.Agent;
 /// </summary>
 public interface IAgentObserver
 {
-    /// <summary>Called when the agent opens a session with a manager.</summary>
+    /// <summary>Called when the agent opens a session with a manager, or an unresponsive manager answers again.</summary>
     /// <param name="sessionId">The session ID.</param>
     /// <param name="manager">The manager's address.</param>
     void OnSessionOpened(string sessionId, string manager) { }
 
-    /// <summary>Called when a session fails or cannot be opened. The agent retries automatically.</summary>
+    /// <summary>Called when a session fails, cannot be opened or stops responding. The agent retries automatically.</summary>
     /// <param name="error">The error, with a single-line message.</param>
     void OnSessionLost(SwarmException error) { }
 

@@ -501,6 +501,12 @@ public sealed class SwarmAgent : IAsyncDisposable
         {
             switch (output)
             {
+                case SessionOutput.Late late:
+                    agent._observer.OnSessionLost(new SwarmException(SwarmErrorCode.DeadlineExceeded, late.Reason));
+                    break;
+                case SessionOutput.Resumed resumed:
+                    agent._observer.OnSessionOpened(resumed.SessionId, resumed.Manager);
+                    break;
                 case SessionOutput.NodeChanged changed:
                     agent._executors.NodeChanged(changed.Node);
                     agent._networks.NodeChanged(changed.Node);

@@ -27,6 +27,11 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
     private const int DescriptionIntervalsAsleep = 3;
 
+    /// <summary>
+    /// How long a heartbeat may stay unanswered if there is no other manager to try. The transport closes a dead connection much sooner.
+    /// </summary>
+    internal static readonly TimeSpan MaxHeartbeatWait = TimeSpan.FromMinutes(2);
+
     // Tasks are not scheduled until the managers learn that the executor works, so notice its recovery quickly.
     private static readonly TimeSpan ExecutorRetryInterval = TimeSpan.FromSeconds(1);
 
@@ -47,6 +52,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private bool _isExecutorDown;
     private bool _reopen;
     private bool _isAsleep;
+    private bool _isLate;
 
     // When each action is due, or null if it is not scheduled.
     private DateTimeOffset? _retryAt;
@@ -74,7 +80,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     internal DateTimeOffset? NextDue =>
         Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
 
-    internal bool IsOpen => _phase == Phase.Open;
+    internal bool IsOpen => _phase == Phase.Open && !_isLate;
 
     /// <summary>Gets whether the description depends on nothing outside this process, so a sleeping node can poll it less often.</summary>
     internal bool HasStableDescription { get; init; }
@@ -133,6 +139,12 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 _heartbeatDeadline = null;
                 _period = acknowledged.Period > TimeSpan.Zero ? acknowledged.Period : SwarmDefaults.HeartbeatPeriod;
                 _heartbeatAt = now + _period;
+                if (_isLate)
+                {
+                    _isLate = false;
+                    _outputs.Add(new SessionOutput.Resumed(_sessionId, _manager!.Value.Address));
+                }
+
                 break;
             case SessionInput.PartEnded ended when ended.Epoch == _epoch && _phase is Phase.Opening or Phase.Open:
                 OnPartEnded(ended, now);
@@ -161,8 +173,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
         if (_heartbeatDeadline <= now)
         {
-            string reason = $"the manager did not respond to a heartbeat within {HeartbeatTimeout.TotalSeconds:0.###} s";
-            FailAttempt(SessionPart.Heartbeat, StatusCode.DeadlineExceeded, reason, now);
+            OnHeartbeatLate(now);
         }
 
         if (_heartbeatAt <= now && maySleep)
@@ -180,6 +191,22 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             _describeAt = now + (options.DescriptionInterval * (_isAsleep && HasStableDescription ? DescriptionIntervalsAsleep : 1));
             _outputs.Add(new SessionOutput.ReadDescription());
         }
+    }
+
+    // Reconnecting to the same manager would only add a handshake to its backlog. The call itself fails after MaxHeartbeatWait.
+    private void OnHeartbeatLate(DateTimeOffset now)
+    {
+        string reason = $"the manager did not respond to a heartbeat within {HeartbeatTimeout.TotalSeconds:0.###} s";
+        string address = _manager!.Value.Address;
+        if (managers.Peers.Any(other => other.Peer.Address != address))
+        {
+            FailAttempt(SessionPart.Heartbeat, StatusCode.DeadlineExceeded, reason, now);
+            return;
+        }
+
+        _heartbeatDeadline = now + HeartbeatTimeout;
+        _isLate = true;
+        _outputs.Add(new SessionOutput.Late($"manager {address}: {reason}"));
     }
 
     private void OnManagersAdded(IReadOnlyList<string> addresses, DateTimeOffset now)
@@ -273,6 +300,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (first)
         {
             _phase = Phase.Open;
+            _isLate = false;
             _readyManager = null;
             _failed.Clear();
             _openSince ??= now;

@@ -36,6 +36,12 @@ internal abstract record SessionOutput
     internal sealed record Lost(SessionPart Part, StatusCode Status, string Reason, TimeSpan Wait, string? ErrorReason = null)
         : SessionOutput;
 
+    /// <summary>A heartbeat is unanswered, but the session stays open because there is no other manager.</summary>
+    internal sealed record Late(string Reason) : SessionOutput;
+
+    /// <summary>The manager has answered a late heartbeat.</summary>
+    internal sealed record Resumed(string SessionId, string Manager) : SessionOutput;
+
     /// <summary>The node object has changed.</summary>
     internal sealed record NodeChanged(Node Node) : SessionOutput;
 

@@ -328,7 +328,8 @@ internal sealed partial class SessionRunner
 
     private async Task<bool> HeartbeatAsync(SessionConnection connection, string sessionId)
     {
-        DateTime deadline = (_mailbox.Time.GetUtcNow() + _machine.HeartbeatTimeout).UtcDateTime;
+        // The state machine gives up sooner if it has another manager to try.
+        DateTime deadline = (_mailbox.Time.GetUtcNow() + SessionMachine.MaxHeartbeatWait).UtcDateTime;
         HeartbeatResponse response = await connection.Dispatcher.HeartbeatAsync(
             new HeartbeatRequest { SessionId = sessionId },
             deadline: deadline,
@@ -386,7 +387,7 @@ internal interface ISessionEvents
     /// <summary>Called when the session fails or cannot be opened.</summary>
     void OnLost(SessionOutput.Lost lost);
 
-    /// <summary>Called when the manager sends an updated node, manager list, root certificate or key.</summary>
+    /// <summary>Called when the manager sends an updated node, manager list, root certificate or key, or stops or resumes answering.</summary>
     void OnChanged(SessionOutput output);
 
     /// <summary>Reads the assignment stream until it closes.</summary>

@@ -56,15 +56,15 @@ public sealed class AgentSessionTests
     }
 
     [Fact]
-    public void SessionSilent_FirstMessageOrHeartbeatMissing_TriesAgain()
+    public void SilentManager_IsDialedAgainForTheFirstMessage_ButNotForAHeartbeat()
     {
         _manager.RespondsToSessions = false;
         _world.Start();
         _world.Until(() => _world.Observer.Events.Contains("lost DeadlineExceeded"), "the attempt to fail");
         _manager.RespondsToSessions = true;
         _manager.AcknowledgesHeartbeats = false;
-        _world.Until(() => _manager.Sessions.Count >= 3 && _manager.Session.Heartbeats > 0, "a session whose heartbeats get no response");
-        Assert.Equal(1, _world.Connector.Open);
+        _world.Until(() => _world.Observer.Events.Count(static e => e == "lost DeadlineExceeded") >= 4, "a heartbeat to stay unanswered");
+        Assert.Equal((2, 1, 1), (_manager.Sessions.Count, _manager.Session.Heartbeats, _world.Connector.Open));
     }
 
     [Fact]

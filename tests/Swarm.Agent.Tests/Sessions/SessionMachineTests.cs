@@ -126,8 +126,21 @@ public sealed class SessionMachineTests
     }
 
     [Fact]
-    public void Step_HeartbeatNotAnswered_LosesTheSession()
+    public void Step_OnlyManagerAnswersLate_KeepsTheSession()
     {
+        int epoch = Opened();
+
+        Assert.IsType<SessionOutput.Late>(Assert.Single(TickAt(TimeSpan.FromSeconds(5))));
+        Assert.False(_machine.IsOpen);
+
+        Assert.IsType<SessionOutput.Resumed>(Assert.Single(Step(new SessionInput.HeartbeatAcknowledged(epoch, TimeSpan.FromSeconds(5)))));
+        Assert.True(_machine.IsOpen);
+    }
+
+    [Fact]
+    public void Step_HeartbeatNotAnswered_MovesToAnotherManager()
+    {
+        UseManagers(2);
         Opened();
         IReadOnlyList<SessionOutput> outputs = TickAt(TimeSpan.FromSeconds(5));
         Assert.IsType<SessionOutput.Close>(outputs[0]);
@@ -447,8 +460,8 @@ public sealed class SessionMachineTests
         Step(new SessionInput.HeartbeatAcknowledged(Opened(), TimeSpan.FromSeconds(period)));
         Assert.Contains(TickAt(TimeSpan.FromSeconds(period)), static o => o is SessionOutput.SendHeartbeat);
 
-        Assert.DoesNotContain(TickAt(TimeSpan.FromSeconds(limit - 1)), static o => o is SessionOutput.Lost);
-        Assert.Contains(TickAt(TimeSpan.FromSeconds(1)), static o => o is SessionOutput.Lost);
+        Assert.DoesNotContain(TickAt(TimeSpan.FromSeconds(limit - 1)), static o => o is SessionOutput.Late);
+        Assert.Contains(TickAt(TimeSpan.FromSeconds(1)), static o => o is SessionOutput.Late);
     }
 
     [Fact]
