@@ -63,6 +63,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
                             Math.Max(1, options.Joins / groups),
                             options.AllStates,
                             options.Kind == ProgramKind.SwarmKit,
+                            options.IsImpatient,
                             token,
                             [.. Managers.Select(manager => manager.Address)],
                             tls.ToByteArray()
@@ -97,6 +98,7 @@ internal sealed class LoadedCluster(ScaleOptions options) : IDisposable
                     a.Sessions + b.Sessions,
                     a.Running + b.Running,
                     a.Draining + b.Draining,
+                    a.Assigned + b.Assigned,
                     a.Samples + b.Samples,
                     a.Late + b.Late,
                     a.Reopened + b.Reopened,

@@ -12,11 +12,14 @@ internal sealed class ManagerProcess : IDisposable
 {
     private readonly ServerProcess _server;
     private readonly string _state;
+    private readonly string _name;
+    private CpuLimit? _limit;
 
     public ManagerProcess(ScaleOptions options, string name, string[] joinArguments)
     {
         string folder = ServerProcess.CreateFolder($"{options.Name}-{name}");
         string socket = Path.Combine(folder, "control");
+        _name = name;
         _state = Path.Combine(folder, "state");
         _server = new ServerProcess(
             options.Program,
@@ -54,10 +57,27 @@ internal sealed class ManagerProcess : IDisposable
 
     public void ThrowIfEnded() => _server.ThrowIfEnded();
 
+    public void LimitCpu(double cores)
+    {
+        _limit = new CpuLimit(_name, cores);
+        _limit.Add(Process);
+    }
+
+    /// <inheritdoc cref="ServerProcess.Signal"/>
+    public void Signal(string name) => _server.Signal(name);
+
+    /// <summary>Kills the manager and starts it again with the same state and CPU limit.</summary>
+    public void Restart()
+    {
+        _server.Restart();
+        _limit?.Add(Process);
+    }
+
     /// <summary>Kills the manager and deletes its state.</summary>
     public void Dispose()
     {
         _server.Dispose();
+        _limit?.Dispose();
         Channel.Dispose();
     }
 }

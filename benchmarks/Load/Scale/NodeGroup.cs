@@ -14,6 +14,7 @@ internal sealed record GroupSettings(
     int Joins,
     bool AllStates,
     bool IsSwarmKit,
+    bool IsImpatient,
     string Token,
     string[] Managers,
     byte[] Tls
@@ -22,11 +23,15 @@ internal sealed record GroupSettings(
 /// <summary>A request for the nodes numbered <c>From</c> through <c>To</c> - 1.</summary>
 internal sealed record GroupRequest(GroupAction Action, int From = 0, int To = 0, Measured Measured = Measured.Nothing);
 
-/// <summary>Node counters. Tasks on drained nodes count as <c>Draining</c> instead of <c>Running</c>.</summary>
+/// <summary>
+/// Node counters. Tasks on drained nodes count as <c>Draining</c> instead of <c>Running</c>. <c>Assigned</c> counts every task that was
+/// ever assigned and is meant to keep running.
+/// </summary>
 internal sealed record GroupStatus(
     int Sessions,
     int Running,
     int Draining,
+    int Assigned,
     int Samples,
     int Late,
     int Reopened,
@@ -63,6 +68,7 @@ internal sealed class NodeGroup(GroupSettings settings)
     private volatile Measured _measured;
     private int _late;
     private int _reopened;
+    private int _assigned;
 
     public GroupSettings Settings => settings;
 
@@ -100,6 +106,8 @@ internal sealed class NodeGroup(GroupSettings settings)
         }
     }
 
+    public void CountAssigned() => Interlocked.Increment(ref _assigned);
+
     public void CountLateHeartbeat() => Interlocked.Increment(ref _late);
 
     public void CountReopenedSession() => Interlocked.Increment(ref _reopened);
@@ -134,12 +142,12 @@ internal sealed class NodeGroup(GroupSettings settings)
 
             if (!node.IsKilled)
             {
-                sessions += node.HasSession ? 1 : 0;
+                sessions += node.HasSession && !node.IsLate ? 1 : 0;
                 (node.IsDrained ? ref draining : ref running) += node.Tasks.Running;
             }
         }
 
         double[] delays = request.Action == GroupAction.End ? [.. _delays] : [];
-        return new(sessions, running, draining, _delays.Count, _late, _reopened, LoadChannels.Bytes, delays, LastError);
+        return new(sessions, running, draining, _assigned, _delays.Count, _late, _reopened, LoadChannels.Bytes, delays, LastError);
     }
 }

@@ -13,6 +13,7 @@ internal sealed class ScaleOptions
           --nodes N         the number of simulated nodes (default: 1000)
           --joins N         nodes that join or connect at the same time (default: 32)
           --all-states      report each state of a task in its own call. Default: only the last state
+          --impatient       nodes reconnect after one late heartbeat, as Docker Engines do. Default: they wait for their only manager
           --network         attach all services to one overlay network
           --limit SECONDS   the time limit of the start of the cluster, and of each step (default: 300)
           --csv FILE        also append the rows to this file
@@ -31,7 +32,10 @@ internal sealed class ScaleOptions
                               hang   STARTING. The tasks never run
           drain:N           drains N nodes, until their tasks run on other nodes. From the start until a new task runs
           kill:N            disconnects N nodes. The same as drain, but the time starts when the first node is DOWN
-          kill-leader       kills the leader, until all nodes have sessions and a new task runs. Needs 3 managers
+          cpu:N             limits each manager to N times the CPU that the busiest one uses at rest. Needs root
+          stall:SECONDS     pauses all managers, until all nodes have sessions and a new task runs. Fails if a task was replaced
+          restart           the same, but kills all managers and starts them again
+          kill-leader       the same, but kills the leader. Needs 3 managers
         """;
 
     public string Program { get; private set; } = "";
@@ -45,6 +49,8 @@ internal sealed class ScaleOptions
     public int Joins { get; private set; } = 32;
 
     public bool AllStates { get; private set; }
+
+    public bool IsImpatient { get; private set; }
 
     public bool HasNetwork { get; private set; }
 
@@ -93,6 +99,9 @@ internal sealed class ScaleOptions
                 case "--all-states":
                     options.AllStates = true;
                     break;
+                case "--impatient":
+                    options.IsImpatient = true;
+                    break;
                 case "--network":
                     options.HasNetwork = true;
                     break;
@@ -135,11 +144,15 @@ internal sealed class ScaleOptions
     private static ScaleStep ParseStep(string text) =>
         text.Split(':') switch
         {
-            ["join" or "kill-leader"] => new(text, text, 0),
-            [("join" or "idle" or "latency" or "create" or "drain" or "kill") and var name, var count] => new(text, name, Number(count)),
+            ["join" or "kill-leader" or "restart"] => new(text, text, 0),
+            [("join" or "idle" or "latency" or "create" or "drain" or "kill" or "cpu" or "stall") and var name, var count] => new(
+                text,
+                name,
+                Number(count)
+            ),
             ["create", var count, ("wait" or "end" or "fail" or "hang") and var kind] => new(text, "create", Number(count), kind),
-            ["idle"] => throw new ScaleException("idle needs a time. Write idle:SECONDS."),
-            ["latency" or "create" or "drain" or "kill"] => throw new ScaleException($"{text} needs a number. Write {text}:N."),
+            ["idle" or "stall"] => throw new ScaleException($"{text} needs a time. Write {text}:SECONDS."),
+            ["latency" or "create" or "drain" or "kill" or "cpu"] => throw new ScaleException($"{text} needs a number. Write {text}:N."),
             ["create", _, var kind] => throw new ScaleException($"'{kind}' is not a kind of task. Write wait, end, fail or hang."),
             _ => throw new ScaleException($"'{text}' is not an option or a step. See --help."),
         };

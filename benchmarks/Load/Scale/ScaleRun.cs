@@ -47,7 +47,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
                 Console.ReadLine();
             }
 
-            await run.LimitAsync(step.Text, options.Limit + TimeSpan.FromSeconds(step.Name == "idle" ? step.Count : 0), () =>
+            await run.LimitAsync(step.Text, options.Limit + TimeSpan.FromSeconds(step.Name is "idle" or "stall" ? step.Count : 0), () =>
                 run.MeasureAsync(step)
             );
         }
@@ -105,6 +105,9 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
                 "create" => CreateAsync(step.Count, step.Kind),
                 "drain" => DrainAsync(step.Count),
                 "kill" => KillAsync(step.Count),
+                "cpu" => LimitCpuAsync(step.Count),
+                "stall" => StallAsync(step.Count),
+                "restart" => RestartAsync(),
                 _ => KillLeaderAsync(),
             }
         );
@@ -290,6 +293,46 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         await WaitAsync();
     }
 
+    // Takes the median of several windows, so that one garbage collection does not count.
+    private async Task LimitCpuAsync(int headroom)
+    {
+        await BeginAsync(Measured.Heartbeat);
+        TimeSpan window = TimeSpan.FromSeconds(6);
+        List<double> cores = [];
+        for (int i = 0; i < 5; i++)
+        {
+            TimeSpan[] before = ReadCpuTimes();
+            await Task.Delay(window, _limit);
+            cores.Add(ReadCpuTimes().Zip(before, (end, start) => (end - start) / window).Max());
+        }
+
+        double limit = cores.Order().ElementAt(cores.Count / 2) * headroom;
+        cluster.Managers.ForEach(manager => manager.LimitCpu(limit));
+        _note = $"Limited to {limit:0.000} cores.";
+
+        TimeSpan[] ReadCpuTimes()
+        {
+            cluster.Managers.ForEach(manager => manager.Process.Refresh());
+            return [.. cluster.Managers.Select(manager => manager.Process.TotalProcessorTime)];
+        }
+    }
+
+    private async Task StallAsync(int seconds)
+    {
+        cluster.Managers.ForEach(manager => manager.Signal("STOP"));
+        await Task.Delay(TimeSpan.FromSeconds(seconds), _limit);
+        await BeginAsync(Measured.Nothing);
+        cluster.Managers.ForEach(manager => manager.Signal("CONT"));
+        await RecoverAsync();
+    }
+
+    private async Task RestartAsync()
+    {
+        cluster.Managers.ForEach(manager => manager.Restart());
+        await BeginAsync(Measured.Nothing);
+        await RecoverAsync();
+    }
+
     private async Task KillLeaderAsync()
     {
         string address = (await cluster.ListManagersAsync(_limit)).First(node => node.ManagerStatus.Leader).ManagerStatus.Addr;
@@ -299,13 +342,45 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         {
             await BeginAsync(Measured.Nothing);
             leader.Process.Kill();
+            await RecoverAsync();
+        }
+    }
+
+    // Notes the recovery curve: when the number of nodes with a session last rose to each share of the cluster.
+    private async Task RecoverAsync()
+    {
+        int[] percents = [10, 25, 50, 75, 90, 100];
+        double?[] reached = new double?[percents.Length];
+        int surplus = _begin.Status.Assigned - _tasks;
+        Task<double> write = WriteAsync();
+        GroupStatus status;
+        do
+        {
+            await Task.Delay(100, _limit);
+            status = await cluster.SendAsync(new(GroupAction.Status), _limit);
+            for (int i = 0; i < percents.Length; i++)
+            {
+                reached[i] = status.Sessions * 100 < (_joined - _killed) * percents[i] ? null : reached[i] ?? Elapsed();
+            }
+        } while (!write.IsCompleted || reached[^1] is null || status.Running < _tasks);
+
+        string curve = string.Join(", ", percents.Zip(reached, (percent, seconds) => $"{percent}% {seconds:0.0} s"));
+        _note = $"First write after {await write:0.0} s. Nodes back: {curve}.";
+        if (status.Assigned - _tasks - surplus is > 0 and int replaced)
+        {
+            throw new ScaleException($"{replaced} healthy tasks were replaced. {_note}");
+        }
+
+        double Elapsed() => Stopwatch.GetElapsedTime(_begin.Time).TotalSeconds;
+
+        async Task<double> WriteAsync()
+        {
             for (int before = _services; _services == before; await Task.Delay(20, _limit))
             {
                 await CreateServiceAsync(1, "wait").ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
-            _note = $"First write after {Stopwatch.GetElapsedTime(_begin.Time).TotalSeconds:0.0} s.";
-            await WaitAsync();
+            return Elapsed();
         }
     }
 }

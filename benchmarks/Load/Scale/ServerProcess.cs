@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 
 namespace Load.Scale;
 
@@ -8,21 +9,18 @@ internal sealed class ServerProcess : IDisposable
 {
     private readonly string _program;
     private readonly string _folder;
-    private readonly Process _guard;
+    private readonly string[] _arguments;
+    private Process _guard;
 
     public ServerProcess(string program, string folder, string[] arguments)
     {
         _program = program;
         _folder = folder;
-        Process = Process.Start("sh", ["-c", """exec "$@" </dev/null >"$0/log" 2>&1""", folder, Path.GetFullPath(program), .. arguments]);
-
-        // The guard's standard input closes when this process exits, even after kill -9.
-        string script =
-            $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
-        _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, folder]) { RedirectStandardInput = true })!;
+        _arguments = arguments;
+        Start();
     }
 
-    public Process Process { get; }
+    public Process Process { get; private set; }
 
     public static string CreateFolder(string name) =>
         Directory.CreateDirectory(Path.Combine(BenchmarkDisk.Root, $"scale-{Environment.ProcessId}-{name}")).FullName;
@@ -53,12 +51,47 @@ internal sealed class ServerProcess : IDisposable
         }
     }
 
+    /// <summary>Kills the server and starts it again with the same state.</summary>
+    public void Restart()
+    {
+        foreach (Process process in (Process[])[_guard, Process])
+        {
+            process.Kill();
+            process.WaitForExit();
+            process.Dispose();
+        }
+
+        Start();
+    }
+
+    /// <summary>Sends a signal, such as STOP or CONT.</summary>
+    public void Signal(string name)
+    {
+        using var kill = Process.Start("sh", ["-c", $"kill -{name} {Process.Id}"]);
+        kill.WaitForExit();
+    }
+
     /// <summary>Kills the server and deletes its state.</summary>
     public void Dispose()
     {
         _guard.StandardInput.Close();
         _guard.WaitForExit();
         _guard.Dispose();
+        Process.WaitForExit();
         Process.Dispose();
+    }
+
+    [MemberNotNull(nameof(Process), nameof(_guard))]
+    private void Start()
+    {
+        Process = Process.Start(
+            "sh",
+            ["-c", """exec "$@" </dev/null >"$0/log" 2>&1""", _folder, Path.GetFullPath(_program), .. _arguments]
+        );
+
+        // The guard's standard input closes when this process exits, even after kill -9.
+        string script =
+            $"""trap '' INT TERM HUP; read -r line; kill -9 {Process.Id} 2>/dev/null; rm -rf "$0" 2>/dev/null || (sleep 1; rm -rf "$0")""";
+        _guard = Process.Start(new ProcessStartInfo("sh", ["-c", script, _folder]) { RedirectStandardInput = true })!;
     }
 }

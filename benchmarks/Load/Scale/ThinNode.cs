@@ -10,16 +10,19 @@ using Grpc.Net.Client;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Load.Scale;
 
 /// <summary>A simulated node that makes the same calls as a real agent, with the same timeouts and retry delays.</summary>
+/// <remarks>It always uses HTTP/2, like the agents of a large cluster beyond the first 256, which get a link.</remarks>
 internal sealed class ThinNode : IDisposable
 {
     private const int MaxBackoffSeconds = 8;
 
     private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan JoinLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxHeartbeatWait = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan LateHeartbeat = TimeSpan.FromSeconds(1);
 
     private readonly NodeGroup _group;
@@ -55,9 +58,14 @@ internal sealed class ThinNode : IDisposable
 
     public bool HasSession { get; private set; }
 
+    /// <summary>Gets whether a heartbeat is overdue on a session that the node keeps open.</summary>
+    public bool IsLate { get; private set; }
+
     public bool IsDrained { get; set; }
 
     public bool IsKilled => _killed.IsCancellationRequested;
+
+    private bool IsImpatient => _group.Settings.IsImpatient || _group.Settings.IsSwarmKit;
 
     public static string NameOf(int number) => $"node-{number}";
 
@@ -75,7 +83,7 @@ internal sealed class ThinNode : IDisposable
             try
             {
                 certificate ??= await JoinAsync();
-                await HoldSessionAsync(certificate);
+                await HoldSessionAsync(certificate, isRetry: backoff > 0);
             }
             catch (Exception e)
             {
@@ -175,14 +183,20 @@ internal sealed class ThinNode : IDisposable
         );
     }
 
-    private async Task HoldSessionAsync(SslStreamCertificateContext certificate)
+    private async Task HoldSessionAsync(SslStreamCertificateContext certificate, bool isRetry)
     {
         // Disposing the channel cancels all its calls.
         using GrpcChannel channel = LoadChannels.Open(PickManager(_manager), _address, certificate, ReleaseSlot);
         using var closed = CancellationTokenSource.CreateLinkedTokenSource(_killed.Token);
         var dispatcher = new Dispatcher.DispatcherClient(channel);
+        using var opening = new CancellationTokenSource(CallLimit);
+        if (isRetry && !IsImpatient)
+        {
+            await MtuProbe.SendAsync(channel.CreateCallInvoker(), DateTimeOffset.UtcNow + CallLimit, opening.Token);
+        }
+
         var session = dispatcher.Session(new SessionRequest { Description = Describe(), SessionId = _sessionId }).ResponseStream;
-        if (!await session.MoveNext().WaitAsync(CallLimit))
+        if (!await session.MoveNext().WaitAsync(opening.Token))
         {
             throw new IOException("the manager closed the session");
         }
@@ -247,12 +261,22 @@ internal sealed class ThinNode : IDisposable
             long sent = Stopwatch.GetTimestamp();
             try
             {
-                period = (
-                    await dispatcher.HeartbeatAsync(request, deadline: DateTime.UtcNow + limit, cancellationToken: default)
-                ).Period.ToTimeSpan();
+                bool waits = _managers.Length == 1 && !IsImpatient;
+                DateTime deadline = DateTime.UtcNow + (waits ? MaxHeartbeatWait : limit);
+                Task<HeartbeatResponse> response = dispatcher
+                    .HeartbeatAsync(request, deadline: deadline, cancellationToken: default)
+                    .ResponseAsync;
+                if (waits)
+                {
+                    await ((Task)response.WaitAsync(limit, CancellationToken.None)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                    IsLate = !response.IsCompleted;
+                }
+
+                period = (await response).Period.ToTimeSpan();
             }
             finally
             {
+                IsLate = false;
                 if (Stopwatch.GetElapsedTime(due) > LateHeartbeat)
                 {
                     _group.CountLateHeartbeat();

@@ -138,6 +138,11 @@ internal sealed class ThinTasks(NodeGroup group)
                 _ => TaskState.Running,
             };
             _tasks[assigned.Id] = task = new Entry(assigned.Id, last, long.Parse(args[1], CultureInfo.InvariantCulture));
+            if (last == TaskState.Running)
+            {
+                group.CountAssigned();
+            }
+
             if (task.Created >= group.StepStart)
             {
                 group.Record(Measured.Assigned, task.Created);
