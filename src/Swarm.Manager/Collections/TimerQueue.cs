@@ -43,6 +43,9 @@ internal sealed class TimerQueue<T>
 
     public bool IsSet(T key) => _due.ContainsKey(key);
 
+    /// <summary>Gets the number of timers that are set.</summary>
+    public int Count => _due.Count;
+
     /// <summary>Removes a timer if it is set.</summary>
     public void Cancel(T key) => Set(key, null);
 

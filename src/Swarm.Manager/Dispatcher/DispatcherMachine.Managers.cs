@@ -27,6 +27,9 @@ internal sealed partial class DispatcherMachine
     /// </summary>
     public long LostNodes => _lostInEarlierTerms + (_liveness?.LostNodes ?? 0);
 
+    /// <inheritdoc cref="ReplacementBrake.HeldNodes"/>
+    public int HeldNodes => _liveness?.HeldNodes ?? 0;
+
     /// <summary>Called when this manager becomes the leader. Nodes keep their status and sessions, so no writes are needed.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
@@ -35,7 +38,7 @@ internal sealed partial class DispatcherMachine
         OnReset(view, now);
         DisconnectSilentNodes(now);
         _isServing = true;
-        _liveness = new NodeLiveness(_options, _managerNodeId, _heartbeats, _outputs, view, now);
+        _liveness = new NodeLiveness(_options, _managerNodeId, _heartbeats, _sessions, _outputs, view, now);
         foreach (NodeSession session in _sessions.Connected.ToArray())
         {
             session.IsReported = false;
@@ -100,6 +103,7 @@ internal sealed partial class DispatcherMachine
     {
         if (_liveness is { } liveness)
         {
+            liveness.SetLateNodes(stream, report);
             _outputs.Send(
                 stream,
                 new ServedNodeChangesResponse
@@ -181,7 +185,7 @@ internal sealed partial class DispatcherMachine
     {
         if (_liveness is null)
         {
-            _reports.Add(session);
+            _reports.Add(session, now);
         }
         else
         {

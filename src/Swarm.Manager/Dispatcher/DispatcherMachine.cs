@@ -48,7 +48,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         _assignments = new AssignmentStreams(options, _outputs, _secrets);
         _taskStatuses = new TaskStatusReports(options, managerNodeId, _outputs);
         _portWaits = new GossipPortWaits(DispatcherOptions.GossipPortDelay);
-        _reports = new LeaderReports(_heartbeats, _outputs);
+        _reports = new LeaderReports(_heartbeats, _sessions, _outputs);
     }
 
     public IReadOnlyCollection<ObjectKind> Kinds =>

@@ -33,6 +33,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     private LeaderLink? _link;
     private int _connectedNodes;
     private long _lostNodes;
+    private int _heldNodes;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The store writer.</param>
@@ -67,8 +68,9 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute) { AfterStep = UpdateStatistics };
     }
 
-    /// <summary>Gets the number of connected and lost nodes.</summary>
-    public DispatcherStatistics Statistics => new(Volatile.Read(ref _connectedNodes), Volatile.Read(ref _lostNodes));
+    /// <summary>Gets the number of connected, lost and held nodes.</summary>
+    public DispatcherStatistics Statistics =>
+        new(Volatile.Read(ref _connectedNodes), Volatile.Read(ref _lostNodes), Volatile.Read(ref _heldNodes));
 
     /// <summary>Enables this manager to serve nodes as a follower. Call this before starting the service.</summary>
     /// <returns>The service that receives reports from other managers.</returns>
@@ -258,6 +260,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     {
         Volatile.Write(ref _connectedNodes, _machine.ConnectedNodes);
         Volatile.Write(ref _lostNodes, _machine.LostNodes);
+        Volatile.Write(ref _heldNodes, _machine.HeldNodes);
     }
 
     // Nothing awaits this task, so every outcome must be reported to the state machine.

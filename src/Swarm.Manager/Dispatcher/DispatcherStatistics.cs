@@ -19,5 +19,6 @@ namespace Swarm.Manager.Internal;
 /// <param name="LostNodes">
 /// How many times a node has been marked DOWN for missed heartbeats since this manager started. Announced shutdowns are not counted.
 /// </param>
+/// <param name="HeldNodes">How many overdue nodes the leader has not yet marked DOWN, because many went missing together.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes);
+public readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes, int HeldNodes);

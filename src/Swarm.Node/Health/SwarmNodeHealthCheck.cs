@@ -18,6 +18,7 @@ namespace Swarm.Hosting;
 /// <item>A service declared by the application cannot be saved.</item>
 /// <item>A shared config or Data Protection key is unusable.</item>
 /// <item>The thread pool, CPU, garbage collector or disk is overloaded.</item>
+/// <item>Many nodes went missing together, so this leader is delaying the replacement of their tasks.</item>
 /// <item>This manager can only reach the leader indirectly, or is installing a snapshot.</item>
 /// <item>The peers have formed a second cluster, which must stop.</item>
 /// <item>A single host is running in a container without a volume.</item>

@@ -75,6 +75,14 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
             warnings.Add($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}");
         }
 
+        if (manager.DispatcherStatistics.HeldNodes is > 0 and int held)
+        {
+            warnings.Add(
+                $"many nodes went missing together, so replacing the tasks of {held} of them is delayed. "
+                    + "Check the network and the managers' CPU usage"
+            );
+        }
+
         if (life.RisksSecondCluster)
         {
             warnings.Add(ManagerRunner.SecondClusterRisk);

@@ -8,8 +8,9 @@ namespace Swarm.Manager;
 /// further changes are coalesced per node. This is a deterministic state machine with no clock or I/O. It is not thread-safe.
 /// </summary>
 /// <param name="heartbeats">Provides the heartbeat period.</param>
+/// <param name="sessions">Provides the number of late nodes.</param>
 /// <param name="outputs">Receives the reports.</param>
-internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs outputs)
+internal sealed class LeaderReports(Heartbeats heartbeats, NodeSessions sessions, DispatcherOutputs outputs)
 {
     private readonly Queue<NodeSession> _changed = new();
     private readonly HashSet<NodeSession> _isQueued = [];
@@ -36,21 +37,21 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
         foreach (NodeSession session in connected)
         {
             session.IsReported = false;
-            Add(session);
+            Add(session, now);
         }
 
-        Send();
+        Send(now);
     }
 
     /// <summary>Reports the state of a session. Does nothing without a link, because the next link reports all connected sessions.</summary>
-    public void Add(NodeSession session)
+    public void Add(NodeSession session, DateTimeOffset now)
     {
         if (_isOpen && _isQueued.Add(session))
         {
             _changed.Enqueue(session);
             if (_nextReport is not null)
             {
-                Send();
+                Send(now);
             }
         }
     }
@@ -69,7 +70,7 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
         _nextReport = now + heartbeats.ReportPeriod;
         if (_changed.Count > 0)
         {
-            Send();
+            Send(now);
         }
 
         if (ownIndex < _awaitedIndex)
@@ -115,15 +116,15 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
 
         if (_nextReport <= now)
         {
-            Send();
+            Send(now);
         }
 
         return true;
     }
 
-    private void Send()
+    private void Send(DateTimeOffset now)
     {
-        var report = new ServedNodeChanges();
+        var report = new ServedNodeChanges { LateNodes = (uint)sessions.CountLate(now) };
         for (int bytes = 0; bytes < DispatcherOptions.MaxWriteBytes && _changed.TryDequeue(out NodeSession? session); )
         {
             _isQueued.Remove(session);

@@ -35,6 +35,9 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
     /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(heartbeats.Postpone(_absent.Next), _orphans.Next);
 
+    /// <summary>Gets the number of nodes that have no manager but are still within their grace period.</summary>
+    public int Count => _absent.Count;
+
     /// <summary>
     /// Starts watching a node after a leader change. The node gets a longer grace period because all of the former leader's nodes may
     /// reconnect simultaneously. The period is shortened once nearly all nodes are back.

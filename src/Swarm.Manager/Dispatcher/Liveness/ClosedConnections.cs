@@ -11,6 +11,7 @@ namespace Swarm.Manager;
 /// <item>The wait restarts when another node disconnects or reconnects, because some nodes are slow to return after a mass reset.</item>
 /// <item>It also restarts if the timer fires late, because a paused or overloaded manager may have connections queued.</item>
 /// <item>Most other nodes must be connected. Otherwise, the network is the likely cause.</item>
+/// <item>Only a few nodes may have been missing at once. Otherwise, the last ones may still be queued or backing off.</item>
 /// </list>
 /// </remarks>
 internal sealed class ClosedConnections
@@ -22,6 +23,7 @@ internal sealed class ClosedConnections
     // Keyed by node ID. The value is true if the disconnect could indicate a process exit.
     private readonly SortedDictionary<string, bool> _missing = new(StringComparer.Ordinal);
     private int _stepsLeft;
+    private int _mostMissing;
 
     /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
@@ -30,7 +32,9 @@ internal sealed class ClosedConnections
     /// <param name="mayHaveEnded">False to count the node as missing without ever returning it from <see cref="OnTimer"/>.</param>
     public void Add(string nodeId, bool mayHaveEnded, DateTimeOffset now)
     {
+        _mostMissing = _missing.Count == 0 ? 0 : _mostMissing;
         _missing[nodeId] = mayHaveEnded;
+        _mostMissing = Math.Max(_mostMissing, _missing.Count);
         Wait(Steps, now);
     }
 
@@ -60,7 +64,8 @@ internal sealed class ClosedConnections
         }
 
         int otherMissingNodes = _missing.Count - 1;
-        string[] ended = connectedNodes > otherMissingNodes ? [.. _missing.Where(static n => n.Value).Select(static n => n.Key)] : [];
+        bool isIsolated = connectedNodes > otherMissingNodes && _mostMissing <= ReplacementBrake.FewNodes;
+        string[] ended = isIsolated ? [.. _missing.Where(static n => n.Value).Select(static n => n.Key)] : [];
         _missing.Clear();
         NextTimer = null;
         return ended;

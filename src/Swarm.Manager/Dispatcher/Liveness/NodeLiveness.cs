@@ -15,9 +15,9 @@ namespace Swarm.Manager;
 /// with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Every node that is not DOWN has a deadline: either its manager is waiting for a heartbeat, or <see cref="AbsentNodeTimers"/> is waiting
-/// for it to connect. Each follower reports over a single stream, called its <i>link</i>. The leader's local sessions use a link with no
-/// stream.
+/// Every node that is not DOWN has a deadline: its manager is waiting for a heartbeat, <see cref="AbsentNodeTimers"/> is waiting for it to
+/// connect, or <see cref="ReplacementBrake"/> is holding it. Each follower reports over a single stream, called its <i>link</i>. The
+/// leader's local sessions use a link with no stream.
 /// </remarks>
 internal sealed class NodeLiveness
 {
@@ -28,8 +28,10 @@ internal sealed class NodeLiveness
     private readonly Dictionary<string, ServedNodeEntry> _nodes = new(StringComparer.Ordinal);
     private readonly TimerQueue<long> _silentLinks = new();
     private readonly ClosedConnections _closed = new();
+    private readonly ReplacementBrake _brake = new();
     private readonly DispatcherOutputs _outputs;
     private readonly Heartbeats _heartbeats;
+    private readonly NodeSessions _sessions;
     private readonly AbsentNodeTimers _absentNodes;
     private readonly NodeStatusWrites _statuses;
     private int _connected;
@@ -41,6 +43,7 @@ internal sealed class NodeLiveness
         DispatcherOptions options,
         string managerNodeId,
         Heartbeats heartbeats,
+        NodeSessions sessions,
         DispatcherOutputs outputs,
         IStoreReader view,
         DateTimeOffset now
@@ -48,6 +51,7 @@ internal sealed class NodeLiveness
     {
         _outputs = outputs;
         _heartbeats = heartbeats;
+        _sessions = sessions;
         _absentNodes = new AbsentNodeTimers(options, managerNodeId, heartbeats, outputs);
         _statuses = new NodeStatusWrites(options, outputs);
         _links.Add(LocalLink, new Link(managerNodeId));
@@ -59,16 +63,30 @@ internal sealed class NodeLiveness
 
     /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
-        TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _statuses.NextTimer, _silentLinks.Next);
+        TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _brake.NextTimer, _statuses.NextTimer, _silentLinks.Next);
 
     /// <summary>Gets the number of times a node has timed out without announcing a shutdown.</summary>
     public long LostNodes { get; private set; }
+
+    /// <inheritdoc cref="ReplacementBrake.HeldNodes"/>
+    public int HeldNodes => _brake.HeldNodes;
+
+    private int Disconnected => _absentNodes.Count + _nodes.Count - _connected;
 
     /// <summary>Registers a link opened by a follower.</summary>
     public void OpenLink(long stream, string managerId, DateTimeOffset now)
     {
         _links.Add(stream, new Link(managerId) { LastReport = now });
         _silentLinks.Set(stream, now + _heartbeats.Period);
+    }
+
+    /// <summary>Records how many of a follower's nodes are late. Call this before <see cref="OnReport"/>.</summary>
+    public void SetLateNodes(long stream, ServedNodeChanges report)
+    {
+        if (_links.TryGetValue(stream, out Link? link))
+        {
+            link.LateNodes = Math.Max((int)report.LateNodes, report.Changes.Count(static change => change.Phase == Phase.Silent));
+        }
     }
 
     /// <summary>Processes a manager's report. Reports on closed links are ignored.</summary>
@@ -84,7 +102,7 @@ internal sealed class NodeLiveness
         _silentLinks.Set(number, number == LocalLink ? null : now + _heartbeats.Period);
         foreach (ServedNodeChange change in changes.Where(c => c.Status is not null && view.Get<Node>(c.NodeId) is not null))
         {
-            OnChange(link, change, now);
+            OnChange(link, change, view, now);
         }
 
         _statuses.PostNext(view);
@@ -144,6 +162,7 @@ internal sealed class NodeLiveness
         Forget(nodeId);
         _closed.Remove(nodeId, now);
         _absentNodes.Remove(nodeId);
+        _brake.Remove(nodeId);
         _statuses.Remove(nodeId);
     }
 
@@ -163,9 +182,20 @@ internal sealed class NodeLiveness
             );
         }
 
-        foreach (string nodeId in _absentNodes.OnTimer(view, now))
+        IReadOnlyList<string> overdue = _absentNodes.OnTimer(view, now);
+        foreach (string nodeId in overdue)
         {
-            SetDown(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true, now);
+            OnOverdue(nodeId, view.Get<Node>(nodeId)?.IsLeaving() == true, overdue.Count, view, now);
+        }
+
+        if (HeldNodes > 0 && _heartbeats.Postpone(now) > now)
+        {
+            _brake.OnStalled(now);
+        }
+
+        foreach (string nodeId in _brake.OnTimer(Disconnected, view.Count<Node>(), now))
+        {
+            SetDown(nodeId, hasLeft: false, now);
         }
 
         foreach (string nodeId in _closed.OnTimer(_connected, now).Where(id => HasInProcessRuntime(view.Get<Node>(id))))
@@ -189,7 +219,7 @@ internal sealed class NodeLiveness
     private static bool HasInProcessRuntime(Node? node) =>
         node?.Description?.Engine?.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.InProcess }) == true;
 
-    private void OnChange(Link link, ServedNodeChange change, DateTimeOffset now)
+    private void OnChange(Link link, ServedNodeChange change, IStoreReader view, DateTimeOffset now)
     {
         // Reports from two managers can arrive in either order. If the node is attributed to the wrong one, the other closes its stream,
         // and the resulting reconnect corrects the mistake. The node is not considered lost in the meantime.
@@ -211,6 +241,11 @@ internal sealed class NodeLiveness
             doubtUntil = now + (2 * _heartbeats.ReportPeriod);
         }
 
+        if (change.IsNew && (before is { IsConnected: false } || _absentNodes.IsAwaited(nodeId) || _brake.IsHeld(nodeId)))
+        {
+            _brake.OnReturned(nodeId, Disconnected, view.Count<Node>(), now);
+        }
+
         if (change.IsNew)
         {
             link.Moved.Remove(nodeId);
@@ -224,19 +259,34 @@ internal sealed class NodeLiveness
             return;
         }
 
-        _statuses.Add(nodeId, status.State, status.Message, change.IsNew ? status.Addr : null, change.Description);
         if (change.Phase == Phase.Silent)
         {
-            SetDown(nodeId, reason == StatusReason.NodeStopping, now);
+            OnOverdue(nodeId, reason == StatusReason.NodeStopping, unwatched: 0, view, now);
             return;
         }
 
+        _statuses.Add(nodeId, status.State, status.Message, change.IsNew ? status.Addr : null, change.Description);
         _nodes.Add(nodeId, new ServedNodeEntry(link, isConnected, reason, doubtUntil));
         link.Nodes.Add(nodeId);
         _connected += isConnected ? 1 : 0;
         if (!isConnected && reason == StatusReason.NodeReconnecting)
         {
             _closed.Add(nodeId, mayHaveEnded: change.Phase == Phase.Broken && !(now < doubtUntil), now);
+        }
+    }
+
+    private void OnOverdue(string nodeId, bool hasLeft, int unwatched, IStoreReader view, DateTimeOffset now)
+    {
+        // Deadlines are spread over a heartbeat period, so the first node of a mass failure expires alone. The late ones give it away.
+        int late = _sessions.CountLate(now) + _links.Values.Sum(static link => link.LateNodes);
+        if (hasLeft || !_brake.TryHold(nodeId, Disconnected + unwatched + late, view.Count<Node>(), now))
+        {
+            SetDown(nodeId, hasLeft, now);
+        }
+        else if (view.Get<Node>(nodeId)?.Status?.State is not (State.Disconnected or State.Down))
+        {
+            // The node keeps its tasks, but must not be assigned more.
+            _statuses.Add(nodeId, State.Disconnected, StatusText.Create(StatusReason.NodeReconnecting));
         }
     }
 
@@ -291,6 +341,8 @@ internal sealed class NodeLiveness
         public string ManagerId => managerId;
 
         public DateTimeOffset LastReport { get; set; }
+
+        public int LateNodes { get; set; }
 
         public SortedSet<string> Nodes { get; } = new(StringComparer.Ordinal);
 

@@ -18,11 +18,13 @@ namespace Swarm.Manager;
 internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, DispatcherOutputs outputs)
 {
     private static readonly TimeSpan AnnouncementTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LateCountLifetime = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, NodeSession> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<long, NodeSession> _byStream = [];
     private IReadOnlyList<WeightedPeer> _managers = [];
     private Cluster? _cluster;
+    private (int Count, DateTimeOffset Until) _late;
 
     /// <summary>The managers that nodes can connect to.</summary>
     public IReadOnlyList<WeightedPeer> Managers => _managers;
@@ -32,6 +34,17 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
     /// <summary>The sessions with an open stream, ordered by node ID.</summary>
     public IEnumerable<NodeSession> Connected => _byNode.Values.Where(static s => s.IsConnected);
+
+    /// <summary>Counts the connected nodes whose heartbeat is overdue. The result can be a second old.</summary>
+    public int CountLate(DateTimeOffset now)
+    {
+        if (now >= _late.Until)
+        {
+            _late = (_byStream.Values.Count(session => session.IsHeartbeatOverdue(now)), now + LateCountLifetime);
+        }
+
+        return _late.Count;
+    }
 
     /// <summary>Sets the managers that nodes can connect to. Call <see cref="RefreshAll"/> to send them.</summary>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers) => _managers = managers;

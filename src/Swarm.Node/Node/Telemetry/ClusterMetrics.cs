@@ -42,6 +42,12 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "Nodes marked DOWN after missing heartbeats"
         );
         meter.CreateObservableGauge(
+            "swarm.manager.nodes.held",
+            () => OfManager(static m => m.DispatcherStatistics.HeldNodes),
+            "{node}",
+            "Overdue nodes that are not yet marked DOWN, because many went missing together"
+        );
+        meter.CreateObservableGauge(
             "swarm.manager.networks.nodes",
             () => OfManager(static m => m.NetworkStreamStatistics.FollowingNodes),
             "{node}",
