@@ -24,6 +24,9 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     public Action<ISwarmBuilder> Application { get; set; } =
         static node => node.AddJob<Mail, MailHandler>().AddKeyedWork<Tenant>("tenant").AddLocks();
 
+    /// <summary>Gets how many of the first hosts are managers.</summary>
+    public int Managers { get; init; } = 3;
+
     /// <summary>Gets or sets the memory limit in bytes for hosts that start later, or null for no limit.</summary>
     public long? MemoryLimit { get; set; }
 
@@ -60,7 +63,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     {
         int number = Machines.Count + 1;
         var host = new SimulatedMachine($"host-{number}", number);
-        Start(host, number == 1 ? null : Join(Leader.Node, Leader.Endpoint, number <= 3 ? NodeRole.Manager : NodeRole.Worker));
+        Start(host, number == 1 ? null : Join(Leader.Node, Leader.Endpoint, number <= Managers ? NodeRole.Manager : NodeRole.Worker));
         Machines.Add(host);
         Await(waits ? host.Started : Task.CompletedTask);
         return host;

@@ -12,14 +12,27 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
+    // Longer than any renewal interval, so the timer that detects stalls fires only if no host is renewing.
+    private static readonly TimeSpan StallCheckInterval = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan MinStall = TimeSpan.FromSeconds(2);
+
     // The leases that can still be renewed.
     private readonly Dictionary<string, HostLease> _valid = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Id, bool IsLong), Expiry> _expiries = [];
     private readonly SortedSet<Expiry> _byTime = new(Comparer<Expiry>.Create(Compare));
     private bool _isAlone;
     private bool _isLeading;
+    private DateTimeOffset _lastActive;
 
-    public DateTimeOffset? NextTimer => _byTime.Min?.Due;
+    public DateTimeOffset? NextTimer
+    {
+        get
+        {
+            DateTimeOffset? due = _byTime.Min?.Due;
+            DateTimeOffset check = _lastActive + StallCheckInterval;
+            return !_isAlone && check < due ? check : due;
+        }
+    }
 
     /// <summary>Gets the expirations that the adapter must store.</summary>
     public Queue<Expiry> Expired { get; } = new();
@@ -32,6 +45,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
     {
         StopLeading();
         _isLeading = true;
+        _lastActive = now;
         _isAlone = view.Count<Node>() == 1;
         foreach (HostLease lease in ClaimRecords.GetAllLeases(view))
         {
@@ -77,10 +91,10 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
                 }
 
                 _valid.Remove(lease.Id);
-                SetExpiry(lease.Id, isLong: false, null);
+                ClearExpiry(lease.Id, isLong: false);
                 if (change.Action == ChangeAction.Remove || lease.IsLongExpired)
                 {
-                    SetExpiry(lease.Id, isLong: true, null);
+                    ClearExpiry(lease.Id, isLong: true);
                 }
             }
             else if (change.Action == ChangeAction.Create)
@@ -96,6 +110,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
 
     public void OnTimer(DateTimeOffset now)
     {
+        PostponeAfterStall(now);
         ExpireDue(isLong: false, now);
         ExpireDue(isLong: true, now);
     }
@@ -104,6 +119,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
     /// <returns>The lease, or null if it is no longer valid or belongs to another node.</returns>
     public HostLease? Renew(string leaseId, string nodeId, bool isOwn, DateTimeOffset now)
     {
+        PostponeAfterStall(now);
         if (!_valid.TryGetValue(leaseId, out HostLease? lease) || lease.NodeId != nodeId)
         {
             return null;
@@ -129,18 +145,41 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
     // In a single-node cluster the local lease cannot expire, so it needs no timers while the host sleeps.
     private bool IsSuspended(string id) => _valid.ContainsKey(id) && !_expiries.ContainsKey((id, false));
 
-    private void SetExpiry(string id, bool isLong, DateTimeOffset? due)
+    // A stalled leader has not read the renewals in its queue. Hosts that stalled with it, such as the one in its own process, are only now
+    // canceling their work, and need the last third of their lease to stop. The time that a lease had left before the stall never grows, so
+    // repeated stalls cannot keep a dead host's lease alive.
+    private void PostponeAfterStall(DateTimeOffset now)
+    {
+        TimeSpan stall = now - _lastActive;
+        _lastActive = now;
+        if (_isAlone || stall < MinStall)
+        {
+            return;
+        }
+
+        foreach (Expiry expiry in _byTime.Where(e => e.Due < now + (e.Duration / 3)).ToArray())
+        {
+            TimeSpan left = expiry.Due + stall - now;
+            TimeSpan stopTime = expiry.Duration / 3;
+            SetExpiry(expiry with { Due = now + (left < stopTime ? left : stopTime) });
+        }
+    }
+
+    private void SetExpiry(string id, bool isLong, DateTimeOffset now, TimeSpan duration) =>
+        SetExpiry(new Expiry(id, isLong, now + duration, duration));
+
+    private void SetExpiry(Expiry expiry)
+    {
+        ClearExpiry(expiry.Id, expiry.IsLong);
+        _expiries.Add((expiry.Id, expiry.IsLong), expiry);
+        _byTime.Add(expiry);
+    }
+
+    private void ClearExpiry(string id, bool isLong)
     {
         if (_expiries.Remove((id, isLong), out Expiry? previous))
         {
             _byTime.Remove(previous);
-        }
-
-        if (due is { } time)
-        {
-            var expiry = new Expiry(id, isLong, time);
-            _expiries.Add((id, isLong), expiry);
-            _byTime.Add(expiry);
         }
     }
 
@@ -149,10 +188,10 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         foreach (Expiry expiry in _byTime.TakeWhile(e => e.Due <= now).Where(e => e.IsLong == isLong).ToArray())
         {
             string id = expiry.Id;
-            SetExpiry(id, isLong, null);
+            ClearExpiry(id, isLong);
             if (_isAlone && id == OwnLeaseId && _valid.ContainsKey(id))
             {
-                SetExpiry(id, !isLong, null);
+                ClearExpiry(id, !isLong);
                 continue;
             }
 
@@ -160,7 +199,7 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
             Expired.Enqueue(expiry);
 
             // Retry in case the write fails. A successful commit cancels this timer.
-            SetExpiry(id, isLong, now + RetryDelay);
+            SetExpiry(id, isLong, now, RetryDelay);
         }
     }
 
@@ -169,16 +208,16 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
         if (!lease.IsExpired)
         {
             _valid[lease.Id] = lease;
-            SetExpiry(lease.Id, isLong: false, now + TimeSpan.FromMilliseconds(lease.DurationMs));
+            SetExpiry(lease.Id, isLong: false, now, TimeSpan.FromMilliseconds(lease.DurationMs));
         }
 
         if (!lease.IsLongExpired)
         {
             uint longest = Math.Max(lease.DurationMs, lease.LongDurationMs);
-            SetExpiry(lease.Id, isLong: true, now + TimeSpan.FromMilliseconds(longest));
+            SetExpiry(lease.Id, isLong: true, now, TimeSpan.FromMilliseconds(longest));
         }
     }
 
     /// <summary>When a lease expires for its ordinary claims, or for its long ones.</summary>
-    public sealed record Expiry(string Id, bool IsLong, DateTimeOffset Due);
+    public sealed record Expiry(string Id, bool IsLong, DateTimeOffset Due, TimeSpan Duration);
 }
