@@ -105,7 +105,7 @@ public sealed class JobsFeature : ManagerFeature
             return;
         }
 
-        if (!budget.CanHold(bytes))
+        if (!ClaimSpace.CanHold(budget, bytes))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

@@ -10,12 +10,17 @@ namespace Swarm.Jobs;
 /// <remarks>Use <c>services.Configure</c>, or the node's <c>Leases</c> configuration section. Validated when the host starts.</remarks>
 public sealed class LeaseOptions
 {
+    internal const long DefaultStorageBytes = 128 * ClaimSpace.Mebibyte;
+    internal const long LowestStorageBytes = ClaimSpace.Mebibyte;
+    internal const long HighestStorageBytes = 1280 * ClaimSpace.Mebibyte;
+
     private static readonly TimeSpan MinDuration = TimeSpan.FromSeconds(6);
 
     private static readonly Dictionary<string, Action<LeaseOptions, IConfigurationSection>> Setters = new()
     {
         [nameof(Duration)] = static (options, key) => options.Duration = ReadDuration(key),
         [nameof(LongJobDuration)] = static (options, key) => options.LongJobDuration = ReadDuration(key),
+        [nameof(MaxStorageBytes)] = static (options, key) => options.MaxStorageBytes = ReadInt64(key),
         [nameof(MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadInt64(key),
     };
 
@@ -32,6 +37,14 @@ public sealed class LeaseOptions
     /// </summary>
     /// <value>Default: 45 s. From <see cref="Duration"/> to 1 hour.</value>
     public TimeSpan LongJobDuration { get; set; } = TimeSpan.FromSeconds(45);
+
+    /// <summary>
+    /// Gets or sets how many bytes the whole cluster can store for jobs, results, schedules, keys, locks and history. Managers keep this
+    /// data in memory, so more of it means longer garbage collection pauses. Raise <see cref="Duration"/> in proportion, because a pause of
+    /// more than half that time can cost a host its lease.
+    /// </summary>
+    /// <value>Default: 128 MiB. From 1 MiB to 1,280 MiB. The highest value among running hosts applies, if manager memory allows.</value>
+    public long MaxStorageBytes { get; set; } = DefaultStorageBytes;
 
     /// <summary>
     /// Gets or sets the lowest fencing token for the whole cluster. If all state is lost, tokens restart from the clock, so set this if
@@ -54,6 +67,11 @@ public sealed class LeaseOptions
             if (options.LongJobDuration < options.Duration || options.LongJobDuration > ClaimLimits.MaxLongLeaseDuration)
             {
                 return ValidateOptionsResult.Fail("LeaseOptions.LongJobDuration must be between Duration and 1 hour");
+            }
+
+            if (options.MaxStorageBytes is < LowestStorageBytes or > HighestStorageBytes)
+            {
+                return ValidateOptionsResult.Fail("LeaseOptions.MaxStorageBytes must be between 1 MiB and 1,280 MiB");
             }
 
             return options.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken

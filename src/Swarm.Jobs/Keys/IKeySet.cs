@@ -22,7 +22,7 @@ public interface IKeySet<TWork>
     Task RemoveAsync(string key, CancellationToken cancellationToken = default);
 
     /// <summary>Adds and removes keys to match the specified set, without restarting unchanged keys. The operation is not atomic.</summary>
-    /// <param name="keys">The complete set of keys, at most 1,000,000.</param>
+    /// <param name="keys">The complete set of keys: by default at most 30,000. See <see cref="LeaseOptions.MaxStorageBytes"/>.</param>
     /// <param name="cancellationToken">Cancels the call. Changes may still be committed.</param>
     /// <returns>A task that completes when all changes are committed.</returns>
     Task SetAsync(IEnumerable<string> keys, CancellationToken cancellationToken = default);

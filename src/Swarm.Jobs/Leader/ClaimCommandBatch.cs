@@ -25,10 +25,14 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
     // Overload can cause thousands of rejections per second. Formatting or throwing each one would tie up the writer.
     private readonly Dictionary<(string Work, bool IsByCount), SwarmException> _fullErrors = [];
-    private MemoryBudget? _space;
+    private ClaimSpace? _space;
     private List<HostLease>? _leases;
+    private long? _keys;
 
-    private MemoryBudget Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
+    private ClaimSpace Space => _space ??= ClaimRecords.GetSpace(claims.Store, managers.Members);
+
+    // The number of keys in all keyed work, including those added by this batch.
+    private long Keys => _keys ??= WorkProblems.CountKeys(claims.Store);
 
     /// <summary>Executes commands until the transaction is full.</summary>
     public ClaimResults ExecuteAll(IEnumerable<ClaimCommand> commands)
@@ -301,6 +305,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             };
         AddBytes(work, claims.Enqueue(claim));
         work.Waiting++;
+        _keys += rules.IsKeySet ? 1 : 0;
         return Success;
     }
 
@@ -332,19 +337,27 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         long count = WorkProblems.CountOpen(work);
         if (!rules.IsHeldByCaller)
         {
-            return count >= WorkProblems.GetMaxCount(work) ? GetFullError(work, isByCount: true) : GetByteLimitError(work, rules);
+            return count >= GetMaxCount(work, rules) ? GetFullError(work, isByCount: true) : GetByteLimitError(work, rules);
         }
 
         // Locks must remain available even when jobs and keys have used up their space.
-        long maxLocks = Math.Min(ClaimLimits.MaxLocks, Space.GetPool(rules.Kind) / 2 / LockBytes);
-        return count < maxLocks
-            ? null
-            : new SwarmException(
-                SwarmErrorCode.ResourceExhausted,
-                $"{ClaimIds.Describe(work.Work)} is full: it has {count} holders and waiters. "
-                    + "Dispose every lock, and wait for fewer at once"
-            );
+        long maxBySize = Space.GetPool(rules.Kind) / 2 / LockBytes;
+        if (count < Math.Min(ClaimLimits.MaxLocks, Math.Min(maxBySize, Space.MaxKeys)))
+        {
+            return null;
+        }
+
+        string message =
+            $"{ClaimIds.Describe(work.Work)} is full: it has {count} holders and waiters. Dispose every lock, and wait for fewer at once";
+        if (count < ClaimLimits.MaxLocks)
+        {
+            message = maxBySize < Space.MaxKeys ? Space.AddAdvice(message, rules.Kind) : Space.AddOption(message);
+        }
+
+        return new SwarmException(SwarmErrorCode.ResourceExhausted, message);
     }
+
+    private long GetMaxCount(WorkStatus work, ClaimRules rules) => WorkProblems.GetMaxCount(Space, work, rules.IsKeySet ? Keys : 0);
 
     private SwarmException? GetByteLimitError(WorkStatus work, ClaimRules rules) =>
         work.Bytes < Space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(claims.Counters, rules))
@@ -355,7 +368,9 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     {
         if (!_fullErrors.TryGetValue((work.Work, isByCount), out SwarmException? error))
         {
-            string use = WorkProblems.DescribeUse(claims.Store, Space, work, claims.Counters, isByCount);
+            string use = isByCount
+                ? WorkProblems.DescribeCount(Space, work, GetMaxCount(work, ClaimRules.Of(work.Work)))
+                : WorkProblems.DescribeBytes(claims.Store, Space, work, claims.Counters);
             error = new SwarmException(SwarmErrorCode.ResourceExhausted, $"{ClaimIds.Describe(work.Work)} is full: {use}");
             _fullErrors.Add((work.Work, isByCount), error);
         }

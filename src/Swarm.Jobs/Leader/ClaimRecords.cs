@@ -90,8 +90,16 @@ internal static class ClaimRecords
         state.ResourcesByKind(SessionKind).Select(ReadSession).OfType<HostSession>();
 
     // Count only actual members: a node with the manager role but too little memory to join must not lower the limits.
-    public static MemoryBudget GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
-        MemoryBudget.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>());
+    public static ClaimSpace GetSpace(IStoreReader state, IEnumerable<ManagerMember> managers) =>
+        new(
+            MemoryBudget.Of(managers.Select(member => state.Get<Node>(member.NodeId)).OfType<Node>()),
+            FromStoredLimit(GetCounters(state).MaxStorageBytes)
+        );
+
+    // The default storage limit is stored as 0, because the counters are part of nearly every log entry.
+    public static long ToStoredLimit(long bytes) => bytes == LeaseOptions.DefaultStorageBytes ? 0 : bytes;
+
+    public static long FromStoredLimit(long stored) => stored == 0 ? LeaseOptions.DefaultStorageBytes : stored;
 
     /// <summary>Gets the total size of the claims in the storage pool that this kind of work uses.</summary>
     public static long GetUsed(ClaimCounters counters, ClaimRules rules) => rules.IsJob ? counters.JobBytes : counters.OtherBytes;

@@ -15,21 +15,24 @@ internal static class WorkProblems
     /// <summary>Gets all problems, ordered by work id.</summary>
     public static IEnumerable<WorkProblem> Find(IStoreReader state, IEnumerable<ManagerMember> managers)
     {
-        MemoryBudget space = ClaimRecords.GetSpace(state, managers);
+        ClaimSpace space = ClaimRecords.GetSpace(state, managers);
         ClaimCounters counters = ClaimRecords.GetCounters(state);
+        long keys = CountKeys(state);
         foreach (WorkStatus work in ClaimRecords.GetAllWork(state).Where(static work => !work.IsRemoved))
         {
             ClaimRules rules = ClaimRules.Of(work.Work);
             long maxBytes = space.GetLimit(rules.Kind, work.Bytes, ClaimRecords.GetUsed(counters, rules));
+            long maxCount = GetMaxCount(space, work, keys);
             bool hasLimits = rules.IsJob || (rules.IsKeySet && work.Bytes > 0);
 
             // With a small limit, running jobs alone are expected to reach it, so warn only if some are waiting or failed.
-            bool isCrowded = work.Waiting + work.Failed > 0 && CountOpen(work) >= WarningThreshold * GetMaxCount(work);
+            bool isCrowded = (rules.IsKeySet || work.Waiting + work.Failed > 0) && CountOpen(work) >= WarningThreshold * maxCount;
             if (hasLimits && (isCrowded || work.Bytes >= WarningThreshold * maxBytes))
             {
-                bool isFull = CountOpen(work) >= GetMaxCount(work) || work.Bytes >= maxBytes;
-                bool isByCount = isCrowded && (double)CountOpen(work) / GetMaxCount(work) >= (double)work.Bytes / maxBytes;
-                string message = $"is {(isFull ? "full" : "almost full")}: {DescribeUse(state, space, work, counters, isByCount)}";
+                bool isFull = CountOpen(work) >= maxCount || work.Bytes >= maxBytes;
+                bool isByCount = isCrowded && (double)CountOpen(work) / maxCount >= (double)work.Bytes / maxBytes;
+                string use = isByCount ? DescribeCount(space, work, maxCount) : DescribeBytes(state, space, work, counters);
+                string message = $"is {(isFull ? "full" : "almost full")}: {use}";
                 yield return Create(work, WorkProblem.Types.Kind.Full, message);
             }
 
@@ -56,23 +59,39 @@ internal static class WorkProblems
 
     internal static long CountOpen(WorkStatus work) => (long)work.Waiting + work.Running + work.Failed;
 
-    internal static long GetMaxCount(WorkStatus work) =>
-        work.Limit > 0 ? Math.Min(work.Limit, ClaimLimits.MaxClaims) : ClaimLimits.DefaultMaxClaims;
+    internal static long CountKeys(IStoreReader state) =>
+        ClaimRecords.GetAllWork(state).Where(static work => ClaimRules.Of(work.Work).IsKeySet).Sum(CountOpen);
 
-    /// <summary>Describes what is using the work's capacity and how to free it.</summary>
-    internal static string DescribeUse(IStoreReader state, MemoryBudget space, WorkStatus work, ClaimCounters counters, bool isByCount)
+    /// <summary>Gets the limit on the work's open claims, given the number of keys in all keyed work.</summary>
+    internal static long GetMaxCount(ClaimSpace space, WorkStatus work, long keys)
     {
-        ClaimRules rules = ClaimRules.Of(work.Work);
-        string counts = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{work.Waiting} waiting, {work.Running} running and {work.Failed} failed"
-        );
-        string advice = GetAdvice(work, rules, isByCount);
-        if (isByCount)
+        if (ClaimRules.Of(work.Work).IsKeySet)
         {
-            return $"{counts}. The limit is {GetMaxCount(work)}. {advice}";
+            return space.GetKeyLimit(CountOpen(work), keys);
         }
 
+        return work.Limit > 0 ? Math.Min(work.Limit, ClaimLimits.MaxClaims) : ClaimLimits.DefaultMaxClaims;
+    }
+
+    /// <summary>Describes the claims that count toward the work's limit, and how to make room.</summary>
+    internal static string DescribeCount(ClaimSpace space, WorkStatus work, long maxCount)
+    {
+        ClaimRules rules = ClaimRules.Of(work.Work);
+        string text = $"{DescribeClaims(work)}. The limit is {maxCount}";
+        if (!rules.IsJob)
+        {
+            return space.AddOption($"{text}, of {space.MaxKeys} keys for all keyed work. Remove keys, or use shards");
+        }
+
+        text += $". {GetAdvice(work, rules, isByCount: true)}";
+        return maxCount < ClaimLimits.MaxClaims ? $"{text}. To store more, raise JobOptions.MaxJobs" : text;
+    }
+
+    /// <summary>Describes what is using the work's space, and how to free it.</summary>
+    internal static string DescribeBytes(IStoreReader state, ClaimSpace space, WorkStatus work, ClaimCounters counters)
+    {
+        ClaimRules rules = ClaimRules.Of(work.Work);
+        string counts = DescribeClaims(work);
         long used = ClaimRecords.GetUsed(counters, rules);
         string text =
             $"{(work.Schedules > 1 ? $"{work.Schedules} schedules, " : "")}{(work.Retained > 0 ? $"{work.Retained} retained, " : "")}{counts} use {ClaimSpace.Format(work.Bytes)} "
@@ -86,10 +105,11 @@ internal static class WorkProblems
             text += $", and {ClaimIds.Describe(other.Work)} uses {ClaimSpace.Format(other.Bytes)}";
         }
 
-        return space is { IsLimitedByMemory: true, Memory: { } memory }
-            ? $"{text}. {advice}. Adding memory raises the limit: the smallest manager can use {ClaimSpace.Format(memory)}"
-            : $"{text}. {advice}";
+        return space.AddAdvice($"{text}. {GetAdvice(work, rules, isByCount: false)}", rules.Kind);
     }
+
+    private static string DescribeClaims(WorkStatus work) =>
+        string.Create(CultureInfo.InvariantCulture, $"{work.Waiting} waiting, {work.Running} running and {work.Failed} failed");
 
     private static string DescribeUnhandled(WorkStatus work) =>
         $"has {(work.Waiting > 0 ? "waiting jobs" : "stored schedules")}, but no host has a handler for it. "

@@ -63,7 +63,7 @@ public sealed class JobOptions
     public bool KeepArgumentsInHistory { get; set; } = true;
 
     /// <summary>Gets or sets the maximum number of waiting, running and failed jobs of this kind. Further jobs are rejected.</summary>
-    /// <value>Default: 1,000,000. From 1 to 5,000,000. Manager memory may impose a lower limit.</value>
+    /// <value>Default: 1,000,000. From 1 to 5,000,000. <see cref="LeaseOptions.MaxStorageBytes"/> may be reached first.</value>
     public int MaxJobs { get; set; } = ClaimLimits.DefaultMaxClaims;
 
     /// <summary>Binds these options from configuration.</summary>

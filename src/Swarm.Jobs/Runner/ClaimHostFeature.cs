@@ -37,6 +37,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
             new WorkDeadlines(context.ShutdownTimeout, context.DrainTimeout)
         )
         {
+            MaxStorageBytes = leases.MaxStorageBytes,
             MinFencingToken = leases.MinFencingToken,
             WaitForRestore = options.Recovery.WaitForRestore,
             Host = context,

@@ -213,6 +213,7 @@ internal sealed partial class ClaimRunner
             {
                 DurationMs = (uint)Math.Ceiling(_times.Duration.TotalMilliseconds),
                 LongDurationMs = (uint)Math.Ceiling(_times.LongDuration.TotalMilliseconds),
+                MaxStorageBytes = ClaimRecords.ToStoredLimit(MaxStorageBytes),
                 ProcessId = ProcessId,
                 Number = (uint)_lease.LostLeases,
                 Offers = { _work.Select(static work => work.Offer) },

@@ -106,6 +106,8 @@ internal sealed partial class ClaimRunner
 
     public Func<WebEndpoint?> FindWebEndpoint { get; init; } = static () => null;
 
+    public long MaxStorageBytes { get; init; } = LeaseOptions.DefaultStorageBytes;
+
     public long MinFencingToken { get; init; }
 
     /// <summary>Gets the source of load samples. Without one, the host never counts as overloaded.</summary>

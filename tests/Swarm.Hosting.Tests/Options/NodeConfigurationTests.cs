@@ -71,15 +71,17 @@ public sealed class NodeConfigurationTests
         Assert.Equal(FailoverBudget.LeaseDuration, new LeaseOptions().Duration);
         Assert.Equal(TimeSpan.FromSeconds(9), ReadLeases("Leases:Duration=9s").Duration);
         Assert.Equal(TimeSpan.FromMinutes(2), ReadLeases("leases:LongJobDuration=2m").LongJobDuration);
+        Assert.Equal(500_000_000, ReadLeases("Leases:MaxStorageBytes=500000000").MaxStorageBytes);
         Assert.Equal(5_000_000_000, ReadLeases("Leases:MinFencingToken=5000000000").MinFencingToken);
     }
 
     [Theory]
     [InlineData("Lease:Duration=6s", "'Swarm:Lease' is unknown")]
     [InlineData("Leases=6s", "'Swarm:Leases' must be a section")]
-    [InlineData("Leases:Time=6s", "'Swarm:Leases:Time' is unknown. Use Duration, LongJobDuration, MinFencingToken.")]
+    [InlineData("Leases:Time=6s", "'Swarm:Leases:Time' is unknown. Use Duration, LongJobDuration, MaxStorageBytes, MinFencingToken.")]
     [InlineData("Leases:Duration=5s", "LeaseOptions.Duration must be")]
     [InlineData("Leases:LongJobDuration=5s", "LeaseOptions.LongJobDuration must be")]
+    [InlineData("Leases:MaxStorageBytes=512", "LeaseOptions.MaxStorageBytes must be")]
     [InlineData("Leases:MinFencingToken=-1", "LeaseOptions.MinFencingToken must be")]
     public void AddSwarmNode_WrongLeaseOption_NamesIt(string key, string words) =>
         Assert.Contains(words, Assert.ThrowsAny<Exception>(() => ReadLeases(key)).Message, StringComparison.Ordinal);

@@ -12,7 +12,7 @@ public sealed class FullQueueTests : IDisposable
 {
     private const long Memory = 56L * 1024 * 1024;
 
-    private static readonly MemoryBudget Space = new(Memory);
+    private static readonly ClaimSpace Space = new(new MemoryBudget(Memory));
 
     private readonly ClaimWorld _world = new() { MemoryLimit = Memory };
     private int _number;
@@ -45,6 +45,72 @@ public sealed class FullQueueTests : IDisposable
             Fill(bytes: 20_000).Message
         );
         RequireOtherWork();
+    }
+
+    [Fact]
+    public void PlentyOfMemory_TheStorageLimitAppliesToAllKindsTogether_AndErrorsNameTheOption()
+    {
+        _world.MemoryLimit = null;
+        Start(storageBytes: Space.Bytes).Call(0, static c => c.Manager.PauseKindAsync("other"));
+        _world.Call(0, static c => c.Mails.PauseAsync());
+        IEnumerable<Other> others = Enumerable.Repeat(new Other(new string('x', 20_000)), 100);
+        IEnumerable<string> keys = Enumerable.Range(0, 1_000).Select(static i => $"{i}".PadRight(200, 'x'));
+
+        SwarmException[] errors =
+        [
+            Fill(bytes: 20_000),
+            _world.Fails(0, c => c.Jobs.EnqueueManyAsync(others)),
+            _world.Fails(0, c => c.Keys.SetAsync(keys)),
+        ];
+
+        Assert.All(errors, static error => Assert.Contains("LeaseOptions.MaxStorageBytes", error.Message, StringComparison.Ordinal));
+        Assert.InRange(Used + ClaimRecords.GetCounters(_world.State).OtherBytes, Space.Bytes * 0.8, Space.Bytes * 1.1);
+    }
+
+    [Fact]
+    public void SmallKeysAndLocks_AreLimitedByCount_BecauseRunningThemCostsMoreThanStoringThem()
+    {
+        _world.MemoryLimit = null;
+        Start(storageBytes: Space.Bytes).Call(0, static c => c.Locks.AcquireAsync("import"));
+
+        SwarmException error = _world.Fails(0, static c => c.Keys.SetAsync(Enumerable.Range(0, 500).Select(static i => $"{i}")));
+        Task[] calls = [.. Enumerable.Range(0, 500).Select(_ => _world.Begin(0, static c => c.Locks.AcquireAsync("import")))];
+        _world.RunFor(5);
+
+        Assert.Equal((234, 281), (_world.Tenants.Count, _world.Claims(ClaimIds.Locks).Length));
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, error.Code);
+        Assert.Contains("LeaseOptions.MaxStorageBytes", error.Message, StringComparison.Ordinal);
+        Task rejected = calls.First(static call => call.IsFaulted);
+        Assert.Contains("LeaseOptions.MaxStorageBytes", rejected.Exception!.Message, StringComparison.Ordinal);
+        Assert.Contains("'tenant' is full", _world.Machines[0].Health.Description, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void PlentyOfMemory_TheDefaultLimitsAreAsDocumented_AndLeaveRoomForMoreKeyedWork()
+    {
+        var space = new ClaimSpace(new MemoryBudget(memory: null));
+
+        Assert.Equal(80 * ClaimSpace.Mebibyte, space.GetLimit(WorkKind.Job, own: 0, used: 0));
+        Assert.Equal(32 * ClaimSpace.Mebibyte, space.GetPool(WorkKind.Keyed));
+        Assert.Equal(30_000, space.GetKeyLimit(own: 10, used: 10));
+        Assert.Equal(5_000, space.GetKeyLimit(own: 10, used: 30_010));
+    }
+
+    [Fact]
+    public void StorageLimit_IsTheHighestOfTheRunningHosts_AndOutlastsAnElection()
+    {
+        _world.MemoryLimit = null;
+        Start(hosts: 3, storageBytes: Space.Bytes).Call(0, static c => c.Mails.PauseAsync());
+        Fill(bytes: 20_000);
+
+        Start(hosts: 4);
+        Assert.Null(TryEnqueue(count: 1, bytes: 20_000));
+        _world.Leader.Node.Lifecycle.Consensus!.StepDown();
+        _world.RunFor(3);
+        Assert.Equal(LeaseOptions.DefaultStorageBytes, ClaimRecords.GetSpace(_world.State, []).Bytes);
+
+        _world.Stop(_world.Machines[3]);
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, TryEnqueue(count: 1, bytes: 20_000)?.Code);
     }
 
     [Fact]
@@ -206,11 +272,12 @@ public sealed class FullQueueTests : IDisposable
     public void Space_FollowsTheMemory_AndItsLargestBackupNeedsNoMore(long container, long queue, long keys)
     {
         const long Mebibyte = 1024 * 1024;
-        var space = new MemoryBudget(container * Mebibyte / 4 * 3);
+        var budget = new MemoryBudget(container * Mebibyte / 4 * 3);
+        var space = new ClaimSpace(budget, LeaseOptions.HighestStorageBytes);
 
         Assert.Equal(queue, space.GetLimit(WorkKind.Job, own: 0, used: 0) / Mebibyte);
         Assert.Equal(keys, space.GetPool(WorkKind.Keyed) / Mebibyte);
-        Assert.InRange(MemoryBudget.GetMemoryForRestore(space.MaxRestoreBytes) - space.Memory!.Value, 0, 16);
+        Assert.InRange(MemoryBudget.GetMemoryForRestore(budget.MaxRestoreBytes) - budget.Memory!.Value, 0, 16);
     }
 
     [Fact]
@@ -300,7 +367,12 @@ public sealed class FullQueueTests : IDisposable
         RequireOtherWork();
     }
 
-    private ClaimWorld Start(Action<JobOptions>? job = null, Action<JobQueueOptions>? queue = null, int hosts = 1)
+    private ClaimWorld Start(
+        Action<JobOptions>? job = null,
+        Action<JobQueueOptions>? queue = null,
+        int hosts = 1,
+        long storageBytes = LeaseOptions.DefaultStorageBytes
+    )
     {
         _world.Application = node =>
             node.AddJob<Mail, MailHandler>(job)
@@ -308,7 +380,8 @@ public sealed class FullQueueTests : IDisposable
                 .AddJob<Other, OtherHandler>(static other => other.Queue = "other")
                 .AddJobQueue("other")
                 .AddKeyedWork<Tenant>("tenant")
-                .AddLocks();
+                .AddLocks()
+                .Services.Configure<LeaseOptions>(leases => leases.MaxStorageBytes = storageBytes);
         return _world.Start(hosts);
     }
 

@@ -101,7 +101,8 @@ internal sealed partial class ClaimController : IController
         }
 
         bool isDone =
-            TryCatchUp(context)
+            TryWriteStorageLimit(context)
+            && TryCatchUp(context)
             && TryRebalance(context)
             && _index.CanceledBatches.TryProcessAll(context, TryCancelBatch)
             && _index.FinishedPredecessors.TryProcessAll(context, TryReleaseContinuations)
@@ -209,6 +210,28 @@ internal sealed partial class ClaimController : IController
                 }
             }
         }
+    }
+
+    private bool TryWriteStorageLimit(IControllerContext context)
+    {
+        if (!_index.HaveLeasesChanged)
+        {
+            return true;
+        }
+
+        // Without a live lease the limit stays as it is, so clients can keep enqueueing while the application is down.
+        long? highest = _index
+            .Hosts.Values.Where(static host => !host.Lease.IsExpired)
+            .Max(static host => (long?)ClaimRecords.FromStoredLimit(host.Lease.MaxStorageBytes));
+        long stored = ClaimRecords.GetCounters(context.Head).MaxStorageBytes;
+        long wanted = highest is null ? stored : ClaimRecords.ToStoredLimit(highest.Value);
+        if (wanted != stored && !context.TryUpdateClaims(claims => claims.Counters.MaxStorageBytes = wanted))
+        {
+            return false;
+        }
+
+        _index.HaveLeasesChanged = false;
+        return true;
     }
 
     private bool TryPruneHistory(IControllerContext context)

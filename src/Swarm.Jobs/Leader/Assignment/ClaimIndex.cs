@@ -58,6 +58,9 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
     /// </summary>
     public bool HasWrites { get; set; }
 
+    /// <summary>Gets or sets whether a lease has changed since the controller last checked the storage limit.</summary>
+    public bool HaveLeasesChanged { get; set; }
+
     public long JobBytes { get; private set; }
 
     public long OtherBytes { get; private set; }
@@ -434,6 +437,7 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
         }
 
         host.Lease = lease;
+        HaveLeasesChanged = true;
         OnHostChanged(host);
         UpdateQueues(host);
     }

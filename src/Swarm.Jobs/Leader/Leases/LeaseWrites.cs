@@ -43,6 +43,10 @@ internal static class LeaseWrites
             request.MinFencingToken is >= 0 and <= ClaimLimits.MaxMinFencingToken,
             "the minimum fencing token is out of range"
         );
+        ClaimErrors.Require(
+            lease.MaxStorageBytes is 0 or (>= LeaseOptions.LowestStorageBytes and <= LeaseOptions.HighestStorageBytes),
+            "the storage limit is out of range"
+        );
         ClaimErrors.Require(lease.Offers.Count <= ClaimLimits.MaxOffers, $"a host can have at most {ClaimLimits.MaxOffers} kinds of work");
         int scheduleBytes = lease.Offers.SelectMany(static offer => offer.Schedules).Sum(static schedule => schedule.CalculateSize());
         ClaimErrors.Require(scheduleBytes <= ClaimLimits.MaxDeclaredScheduleBytes, "the host's schedules are too large");
@@ -100,6 +104,7 @@ internal static class LeaseWrites
             NodeId = nodeId,
             DurationMs = request.Create.DurationMs,
             LongDurationMs = request.Create.LongDurationMs,
+            MaxStorageBytes = request.Create.MaxStorageBytes,
             ProcessId = request.Create.ProcessId,
             Number = request.Create.Number,
             IsStarting = request.IsStarting,

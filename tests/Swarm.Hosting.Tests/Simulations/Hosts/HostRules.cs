@@ -99,7 +99,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             !m.IsOff
             && m.Node.Manager?.Writer.Committed is { } state
             && ClaimRecords.GetCounters(state) is var used
-            && !new MemoryBudget(m.MemoryLimit).CanHold(used.JobBytes + used.OtherBytes)
+            && !ClaimSpace.CanHold(new MemoryBudget(m.MemoryLimit), used.JobBytes + used.OtherBytes)
         )
             is { } small
             ? $"the claims exceed the memory budget of {small.Name}"
