@@ -21,7 +21,7 @@ const string Usage = """
 
     Scenarios (see eng/checks/bench.sh --help and eng/checks/soak.sh --help):
       calibrate [SECONDS]
-      claims [KEYS] [JOBS]
+      claims [KEYS] [JOBS] [STORAGE_MIB]
       limits [JOBS] [SCHEDULES]
       converge [RUNS] [NODES] [TASKS]
       inproc [TASKS] [ROUNDS]
@@ -92,8 +92,8 @@ switch (args)
         return await ReportErrorsAsync(new HostComparison(application, precompiled, orleans).RunAsync);
 
     // Child processes of the commands above.
-    case ["host", "claims", string directory, string address, string peers]:
-        await new ClaimHost(directory, address, peers).RunAsync();
+    case ["host", "claims", string directory, string address, string peers, string storage]:
+        await new ClaimHost(directory, address, peers, long.Parse(storage, null)).RunAsync();
         return 0;
     case [NodeGroup.Command]:
         NodeGroup.Serve();

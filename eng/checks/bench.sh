@@ -6,7 +6,9 @@
 #   calibrate [SECONDS]       this machine's CPU, durable 4 KiB writes and TLS round trips (default: 2 s each). Most benchmarks run this
 #                             first. Publish the result with your numbers so that others can compare them
 #   limits [JOBS] [SCHEDULES] a rate limit, partitions and schedules on three processes (default: 100000 of each)
-#   claims [KEYS] [JOBS]      jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, no job backlog test)
+#   claims [KEYS] [JOBS] [STORAGE_MIB]
+#                             jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, no job backlog test, default
+#                             limits). Fails if a running host loses its lease, or a key runs on two hosts at once
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, then the same workload on wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
 #                             keys, 3 s per round of jobs). Installs PostgreSQL and starts temporary servers

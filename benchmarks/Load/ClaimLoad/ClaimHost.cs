@@ -3,19 +3,26 @@ using System.Diagnostics;
 using Load.Hosts;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Jobs;
 
 namespace Load.ClaimLoad;
 
 /// <summary>Extends the job workload with keys, locks, rate limits and schedules for <see cref="ClaimScenario"/>.</summary>
-internal sealed class ClaimHost(string directory, string address, string peers) : SwarmJobHost(directory, address, peers)
+/// <remarks>With a storage limit of 0, the host keeps the default limits.</remarks>
+internal sealed class ClaimHost(string directory, string address, string peers, long storageMebibytes)
+    : SwarmJobHost(directory, address, peers)
 {
+    private const string KeyPrefix = "tenant-";
+
     private static readonly HttpClient Http = new();
     private static int _starts;
     private static int _stops;
-    private static int _lostLeases;
-    private static IClusterLock? _held;
+
+    private readonly string _holdersPath = Path.Combine(Path.GetDirectoryName(directory)!, "holders");
+    private readonly GcPauses _pauses = new();
 
     private IJobClient Jobs => Services.GetRequiredService<IJobClient>();
 
@@ -29,12 +36,22 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
 
     private SwarmNode Node => Services.GetRequiredService<SwarmNode>();
 
-    protected override void Configure(HostApplicationBuilder builder) =>
+    protected override void Configure(HostApplicationBuilder builder)
+    {
+        builder.Logging.AddFilter<LostLeaseCounter>(category: null, LogLevel.Warning);
+        builder.Services.AddSingleton<ILoggerProvider, LostLeaseCounter>().AddSingleton(_ => new KeyHolders(_holdersPath));
+        if (storageMebibytes > 0)
+        {
+            builder.Services.Configure<LeaseOptions>(leases => leases.MaxStorageBytes = storageMebibytes * 1024 * 1024);
+            builder.Services.Configure<JobOptions>(static job => job.MaxJobs = 5_000_000);
+        }
+
         AddNode(builder)
             .AddJobQueue("api", static queue => queue.Limits.Rate = JobRate.PerSecond(LimitedApi.CallsPerSecond))
             .AddJob<ApiCall, ApiCallHandler>(static job => job.Queue = "api")
             .AddKeyedWork<Tenant>("tenant")
             .AddLocks();
+    }
 
     protected override async Task<double> ExecuteAsync(string command, int count)
     {
@@ -48,12 +65,7 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
                 await Jobs.EnqueueAndWaitAsync(new Mail(Stopwatch.GetTimestamp()), new() { Partition = "small" });
                 return 0;
             case "fill":
-                foreach (Mail[] mails in Enumerable.Repeat(new Mail(Sent: 0), count).Chunk(100_000))
-                {
-                    await Jobs.EnqueueManyAsync(mails);
-                }
-
-                return 0;
+                return await FillAsync(count);
             case "fill-partitions":
                 int partition = 0;
                 await Jobs.EnqueueManyAsync(Enumerable.Repeat(new Mail(Sent: 0), count), _ =>
@@ -69,13 +81,11 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
                 await (count == 1 ? Manager.PauseKindAsync("mail") : Manager.ResumeKindAsync("mail"));
                 return 0;
             case "keys":
-                await Tenants.SetAsync(Enumerable.Range(0, count).Select(static i => $"tenant-{i}.example.com"));
-                return 0;
-            case "hold":
-                // The lock is lost if its host's lease expires.
-                _held = await Locks.AcquireAsync($"host-{Environment.ProcessId}");
-                _held.Lost.Register(static () => _lostLeases++);
-                return 0;
+                return await SetKeysAsync(count);
+            case "collect":
+                TimeSpan used = Environment.CpuUsage.TotalTime;
+                GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: true, compacting: true);
+                return (Environment.CpuUsage.TotalTime - used).TotalSeconds;
             case "lock":
                 long started = Stopwatch.GetTimestamp();
                 IClusterLock held = await Locks.AcquireAsync("import");
@@ -92,13 +102,48 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
             "manager" => Node.Manager is null ? 0 : 1,
             "leader" => Node.Manager is { Writer.IsLeading: true } ? 1 : 0,
             "running" => _starts - _stops,
-            "lost" => _lostLeases,
+            "lost" => Services.GetServices<ILoggerProvider>().OfType<LostLeaseCounter>().Single().Count,
+            "overlaps" => Services.GetRequiredService<KeyHolders>().Overlaps,
             "resources" => Node.Manager?.Writer.Committed.Count<Swarm.Api.Objects.Resource>() ?? 0,
-            "pauses" => GC.GetTotalPauseDuration().TotalSeconds,
+            "longest-pause" => _pauses.LongestSeconds,
             "memory" => Environment.WorkingSet / 1024.0 / 1024,
-            "heap" => GC.GetTotalMemory(forceFullCollection: true) / 1024.0 / 1024,
+            "heap" => GC.GetGCMemoryInfo(GCKind.FullBlocking).PromotedBytes / 1024.0 / 1024,
             _ => null,
         };
+
+    // Returns the number of stored jobs, which is lower than requested if a limit was reached.
+    private async Task<double> FillAsync(int count)
+    {
+        try
+        {
+            foreach (Mail[] mails in Enumerable.Repeat(new Mail(Sent: 0), count).Chunk(100_000))
+            {
+                await Jobs.EnqueueManyAsync(mails);
+            }
+
+            return count;
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.ResourceExhausted)
+        {
+            Console.Error.WriteLine(e.Message);
+            return (await Manager.GetStatisticsAsync(TimeSpan.FromMinutes(1))).Single(static kind => kind.Kind == "mail").Waiting;
+        }
+    }
+
+    // Returns the number of stored keys, which is lower than requested if a limit was reached.
+    private async Task<double> SetKeysAsync(int count)
+    {
+        try
+        {
+            await Tenants.SetAsync(Enumerable.Range(0, count).Select(static i => $"{KeyPrefix}{i}.example.com"));
+            return count;
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.ResourceExhausted)
+        {
+            Console.Error.WriteLine(e.Message);
+            return (await Tenants.ListAsync()).Count;
+        }
+    }
 
     // Returns the Unix time, in seconds, at which all the schedules are due. It allows half a millisecond for creating each one.
     private async Task<double> SetSchedulesAsync(int count)
@@ -124,12 +169,15 @@ internal sealed class ClaimHost(string directory, string address, string peers) 
         }
     }
 
-    internal sealed class Tenant : BackgroundService
+    internal sealed class Tenant(KeyContext context, KeyHolders holders) : BackgroundService
     {
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
+            int key = int.Parse(context.Key.AsSpan()[KeyPrefix.Length..context.Key.IndexOf('.', StringComparison.Ordinal)], provider: null);
+            holders.Enter(key);
             Interlocked.Increment(ref _starts);
             await Task.Delay(Timeout.Infinite, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            holders.Exit(key);
             Interlocked.Increment(ref _stops);
         }
     }

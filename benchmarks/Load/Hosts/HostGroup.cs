@@ -10,6 +10,8 @@ internal sealed class HostGroup(string kind, CancellationToken stop) : IDisposab
 
     private readonly List<Process> _hosts = [];
 
+    public int Count => _hosts.Count;
+
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
 
     /// <summary>

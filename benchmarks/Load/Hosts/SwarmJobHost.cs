@@ -25,7 +25,7 @@ internal class SwarmJobHost(string directory, string? address = null, string? pe
                 }
             })
             .AddJobQueue(JobQueueOptions.DefaultName, static queue => queue.Concurrency = 100)
-            .AddJob<Mail, Handler>(static job => job.MaxJobs = 5_000_000);
+            .AddJob<Mail, Handler>();
 
     protected override async Task EnqueueAsync(int requests, Func<Mail> create)
     {
