@@ -7,6 +7,7 @@ using Load.ClaimLoad;
 using Load.Converge;
 using Load.DockerLoad;
 using Load.Failover;
+using Load.Flood;
 using Load.InProcessLoad;
 using Load.LargeSnapshot;
 using Load.MeshLoad;
@@ -23,6 +24,7 @@ const string Usage = """
       calibrate [SECONDS]
       claims [KEYS] [JOBS] [STORAGE_MIB]
       limits [JOBS] [SCHEDULES]
+      flood [--seconds N] [KIND[:CLIENT]...]
       converge [RUNS] [NODES] [TASKS]
       inproc [TASKS] [ROUNDS]
       failover EMBEDDED_HOST KILLS
@@ -56,6 +58,8 @@ switch (args)
         return await ClaimScenario.RunAsync(rest);
     case ["limits", .. string[] rest]:
         return await ClaimScenario.RunLimitsAsync(rest);
+    case ["flood", .. string[] rest]:
+        return await FloodScenario.RunAsync(rest);
     case ["converge", .. string[] rest]:
         return await ConvergeScenario.RunAsync(rest);
     case ["inproc", .. string[] rest]:
@@ -94,6 +98,12 @@ switch (args)
     // Child processes of the commands above.
     case ["host", "claims", string directory, string address, string peers, string storage]:
         await new ClaimHost(directory, address, peers, long.Parse(storage, null)).RunAsync();
+        return 0;
+    case ["host", "flood", string directory, string address, string peers]:
+        await new FloodHost(directory, address, peers).RunAsync();
+        return 0;
+    case ["host", "flood-client", string file, string manager, string client]:
+        await new FloodClient(file, manager, isRaw: client == "raw").RunAsync();
         return 0;
     case [NodeGroup.Command]:
         NodeGroup.Serve();

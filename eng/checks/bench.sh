@@ -9,6 +9,9 @@
 #   claims [KEYS] [JOBS] [STORAGE_MIB]
 #                             jobs, keys and locks on three processes with disks and TLS (default: 10000 keys, no job backlog test, default
 #                             limits). Fails if a running host loses its lease, or a key runs on two hosts at once
+#   flood [--seconds N] [KIND[:CLIENT]...]
+#                             ten times the capacity of three hosts with half a core each. KIND is runs, enqueues, lists, watches or logs.
+#                             CLIENT is remote, forwarded, embedded or raw (default: all, 60 s each, about 35 minutes). Requires root
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, then the same workload on wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
 #                             keys, 3 s per round of jobs). Installs PostgreSQL and starts temporary servers
@@ -77,6 +80,7 @@ bench_calibrate() { calibrate "$@"; }
 bench_limits() { calibrate 1; exec "$load" limits "$@"; }
 
 bench_claims() { calibrate 1; exec "$load" claims "$@"; }
+bench_flood() { calibrate 1; exec "$load" flood "$@"; }
 bench_costs() { build_and_run benchmarks/Micro costs "$@"; }
 bench_managers() { calibrate; build_and_run benchmarks/Micro managers "$@"; }
 bench_converge() { calibrate 1; exec "$load" converge "$@"; }

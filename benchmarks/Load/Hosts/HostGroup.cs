@@ -14,6 +14,11 @@ internal sealed class HostGroup(string kind, CancellationToken stop) : IDisposab
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromMinutes(2);
 
+    /// <summary>Gets the environment variables to set for the hosts.</summary>
+    public Dictionary<string, string> Variables { get; } = [];
+
+    public IReadOnlyList<Process> Processes => _hosts;
+
     /// <summary>
     /// Starts the first host, which creates the tables or the cluster, and then the others. Optionally starts them all at once.
     /// </summary>
@@ -35,6 +40,11 @@ internal sealed class HostGroup(string kind, CancellationToken stop) : IDisposab
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
         };
+        foreach ((string name, string value) in Variables)
+        {
+            start.Environment[name] = value;
+        }
+
         _hosts.Add(Process.Start(start)!);
     }
 
