@@ -31,6 +31,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly NetworksService _networks;
     private readonly ManagerGroup _group;
     private readonly FeatureRoles _roles;
+    private readonly CallLimiter _limiter;
     private readonly SortedDictionary<string, FeatureContext> _features = new(StringComparer.Ordinal);
     private readonly StateCheck _stateCheck;
     private readonly ClockCheck _clock;
@@ -106,7 +107,9 @@ public sealed class SwarmManager : IAsyncDisposable
         AddFeatures(features);
         _stateCheck = AddStateCheck(features);
         AddLeaderComponents(features, bootstrap);
-        ServiceCatalog services = CollectServices(features);
+        IEnumerable<string> critical = Kinds.Features.SelectMany(static feature => feature.CriticalMethods);
+        _limiter = new CallLimiter(_roles.All, critical, () => _group.HasLeader, _mailbox.Time);
+        ServiceCatalog services = _limiter.AddTo(CollectServices(features));
         LocalServices = services;
         RemoteServices = _group.ToRemoteServices(services);
     }
@@ -382,6 +385,11 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <summary>Gets who may call a method, including the methods of features. Assign it to <see cref="CallerRules.Roles"/>.</summary>
     /// <param name="method">The full name: <c>/package.Service/Method</c>.</param>
     public AllowedCallers GetAllowedCallers(string method) => _roles.Of(method);
+
+    /// <summary>Returns the error if a remote caller has too many calls waiting, so that a server can reject the next one unread.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public SwarmException? RejectIfOverloaded(string callerId, string method) => _limiter.RejectIfFull(callerId, method);
 
     /// <inheritdoc cref="CallerRules.HasNewerCertificate"/>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>

@@ -84,6 +84,11 @@ public static class RpcErrors
             }
         }
 
+        if (LoadShedding.GetRetryDelay(error) is { } delay)
+        {
+            trailers.Add(LoadShedding.RetryTrailer, Encode((long)delay.TotalMilliseconds));
+        }
+
         return new RpcException(new Status(ToStatusCode(error.Code), error.Message, error), trailers);
     }
 

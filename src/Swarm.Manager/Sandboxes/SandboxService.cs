@@ -17,13 +17,24 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
 
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(10);
 
+    private readonly StartingRuns _starting = new(manager.Mailboxes.Time);
+
     public override async Task<SandboxInfo> CreateSandbox(CreateSandboxRequest request, ServerCallContext context)
     {
         SandboxSpecs.Validate(request);
+        bool isKnown = request.Id.Length > 0 && manager.Committed.Get<Resource>(SandboxRecords.GetKey(request.Id)) is not null;
+        StartingRuns.Start? start = isKnown ? null : _starting.Add(FeatureCaller.From(context).NodeId, () => manager.Committed);
         string specHash = request.Spec is { } spec ? SandboxSpecs.Hash(spec) : "";
         SandboxReference? existing = null;
         SandboxReference? created = null;
-        await manager.SubmitAsync("sandbox.create", GetOrCreate, context.CancellationToken);
+        try
+        {
+            await manager.SubmitAsync("sandbox.create", GetOrCreate, context.CancellationToken);
+        }
+        finally
+        {
+            start?.TaskId = created?.TaskId ?? "";
+        }
 
         // Without a write, nothing has confirmed that this manager's state is current.
         return Require(existing is null ? manager.Committed : await manager.ReadAsync(context.CancellationToken), (existing ?? created)!);

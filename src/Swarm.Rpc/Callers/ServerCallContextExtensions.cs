@@ -9,6 +9,7 @@ namespace Swarm.Rpc.Internal;
 public static class ServerCallContextExtensions
 {
     private static readonly object Key = new();
+    private static readonly object ResponseKey = new();
 
     /// <summary>
     /// Gets the caller's identity, which is set before the service runs for TLS, control socket and in-memory calls alike.
@@ -25,6 +26,23 @@ public static class ServerCallContextExtensions
     /// <summary>Gets the caller's identity, or null if the service was invoked directly rather than through a server.</summary>
     public static ICallerIdentity? FindCaller(this ServerCallContext context) =>
         context.UserState.TryGetValue(Key, out object? caller) ? (ICallerIdentity)caller : null;
+
+    /// <summary>Tells <see cref="DisposeAfterResponse"/> how to keep a resource until the transport has sent the response.</summary>
+    public static void SetResponseLifetime(this ServerCallContext context, Action<ServerCallContext, IDisposable> register) =>
+        context.UserState[ResponseKey] = register;
+
+    /// <summary>Disposes a resource once a unary call's response has been sent, or at once if the transport cannot report that.</summary>
+    public static void DisposeAfterResponse(this ServerCallContext context, IDisposable resource)
+    {
+        if (context.UserState.TryGetValue(ResponseKey, out object? register))
+        {
+            ((Action<ServerCallContext, IDisposable>)register)(context, resource);
+        }
+        else
+        {
+            resource.Dispose();
+        }
+    }
 
     /// <summary>Sets the caller's identity. Used by authorization interceptors and by tests that invoke a service directly.</summary>
     internal static void SetCaller(this ServerCallContext context, ICallerIdentity caller)

@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using System.Globalization;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Rpc.Internal;
 
@@ -32,6 +33,16 @@ public static class RetryProtocol
 
     /// <summary>The cluster no longer knows whether it applied an interrupted call, so the call was not executed again.</summary>
     public const string SessionExpiredReason = "session-expired";
+
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
+
+    /// <summary>Doubles an overloaded manager's retry delay for each further rejection, up to a second, and adds up to 100% jitter.</summary>
+    public static TimeSpan GetBackoff(TimeSpan retryDelay, int rejections, SeededRandom random)
+    {
+        ArgumentNullException.ThrowIfNull(random);
+        TimeSpan max = retryDelay > MaxBackoff ? retryDelay : MaxBackoff;
+        return ExponentialBackoff.GetDelay(retryDelay, max, rejections) * (1 + random.NextDouble());
+    }
 
     /// <summary>
     /// Creates the idempotency key for a write in a session. A session has one write in flight at a time, with increasing sequence numbers.

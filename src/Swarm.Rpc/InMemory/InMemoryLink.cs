@@ -134,7 +134,7 @@ internal sealed class InMemoryLink
             rejection = _broken;
             if (rejection is null && !call.IsTaskStream && _clientCalls.Count - _taskStreams >= _network.Options.MaxCallsPerConnection)
             {
-                rejection = new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its concurrent call limit");
+                rejection = LoadShedding.Reject("connection", "the connection has reached its concurrent call limit. Try again later");
             }
 
             if (rejection is null)

@@ -31,7 +31,7 @@ public sealed class InMemoryNetworkOptions
     internal int WindowMessages { get; set; } = 32;
 
     /// <summary>
-    /// Gets or sets the maximum number of concurrent calls per connection. Additional calls fail with ResourceExhausted. The default is
+    /// Gets or sets the maximum number of concurrent calls per connection. Additional calls are rejected as overloaded. The default is
     /// 1,000.
     /// </summary>
     internal int MaxCallsPerConnection { get; set; } = 1000;

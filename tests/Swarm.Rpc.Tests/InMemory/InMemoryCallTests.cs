@@ -134,7 +134,7 @@ public sealed class InMemoryCallTests
         IRpcConnection connection = net.Connect();
         Task<string> first = net.Run(() => Call(connection, "wait"));
         Task<string> second = net.Run(() => Call(connection, "wait"));
-        Assert.Equal(StatusCode.ResourceExhausted, Failed(net.Run(() => Call(connection, "x"))).StatusCode);
+        Assert.Equal(LoadShedding.Reason, RpcErrors.ToSwarmException(Failed(net.Run(() => Call(connection, "x")))).Reason);
         net.Gate.SetResult();
         net.Drain();
         Assert.Equal(["wait!", "wait!"], [Done(first), Done(second)]);

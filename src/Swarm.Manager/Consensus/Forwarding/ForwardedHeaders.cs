@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
@@ -38,7 +39,7 @@ internal static class ForwardedHeaders
     {
         foreach (Metadata.Entry entry in from)
         {
-            if (IsEndToEnd(entry.Key))
+            if (IsEndToEnd(entry.Key) || entry.Key == LoadShedding.RetryTrailer)
             {
                 to.Add(entry);
             }

@@ -223,6 +223,7 @@ internal sealed class LeaderForwardingCall
         where TResponse : class
     {
         bool allowsStaleReads = !_forwarded && IsRead(method) && StaleReads.IsAccepted(_context.RequestHeaders);
+        bool mayBeApplied = false;
         while (true)
         {
             if (allowsStaleReads && await GetLeaderLostTimeAsync() is { } since)
@@ -239,7 +240,10 @@ internal sealed class LeaderForwardingCall
             }
             catch (Exception e) when (e is RpcException or SwarmException or ObjectDisposedException)
             {
-                switch (ClassifyError(e, route, IsIdempotent(method)))
+                // An overload error promises that the call had no effect, which an earlier, interrupted attempt may have had.
+                ErrorAction action = mayBeApplied && IsOverload(e) ? ErrorAction.Unknown : ClassifyError(e, route, IsIdempotent(method));
+                mayBeApplied |= !IsRead(method) && ClassifyError(e, route, isIdempotent: false) == ErrorAction.Unknown;
+                switch (action)
                 {
                     case ErrorAction.Unknown:
                         throw new SwarmException(
@@ -286,6 +290,9 @@ internal sealed class LeaderForwardingCall
         CopyTrailers(call.GetTrailers());
         return response;
     }
+
+    private static bool IsOverload(Exception error) =>
+        (error is RpcException answer ? RpcErrors.ToSwarmException(answer) : error) is SwarmException { Reason: LoadShedding.Reason };
 
     private static bool IsRead(IMethod method) =>
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);

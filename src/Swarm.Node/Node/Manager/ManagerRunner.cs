@@ -328,6 +328,7 @@ internal sealed class ManagerRunner(
             LocalServices = manager.LocalServices,
             Roles = manager.GetAllowedCallers,
             CriticalFeatureMethods = context.CriticalFeatureMethods,
+            RejectIfOverloaded = manager.RejectIfOverloaded,
             IsBlacklisted = manager.IsBlacklisted,
             IsWorker = id => manager.Writer.Committed.Get<Node>(id)?.Role == NodeRole.Worker,
             IsReservedWorker = manager.IsReservedWorker,

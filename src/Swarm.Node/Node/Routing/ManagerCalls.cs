@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
@@ -81,11 +82,14 @@ public static class ManagerCalls
             catch (Exception e) when (IsCallError(e))
             {
                 started ??= time.GetTimestamp();
-                await Task.Delay(ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures), time, cancellationToken);
                 SwarmException error = ToError(e);
+                TimeSpan delay = LoadShedding.GetRetryDelay(error) is { } requested
+                    ? RetryProtocol.GetBackoff(requested, failures, new SeededRandom((ulong)time.GetTimestamp()))
+                    : ExponentialBackoff.GetDelay(FirstRetryDelay, MaxRetryDelay, failures);
+                await Task.Delay(delay, time, cancellationToken);
                 if (error.Code == SwarmErrorCode.InvalidArgument || time.GetElapsedTime(started.Value) >= MaxOutage)
                 {
-                    throw IsRejection(error.Code) ? error : CreateOutageError(error, "Try again later");
+                    throw IsRejection(error.Code) || error.Reason == LoadShedding.Reason ? error : CreateOutageError(error, "Try again later");
                 }
             }
         }

@@ -8,6 +8,7 @@ using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -16,9 +17,9 @@ namespace Swarm.Hosting;
 
 /// <summary>
 /// HTTP middleware that rejects unauthorized calls before reading the body, based on the path and client certificate. It also enforces
-/// <see cref="AnonymousCallerLimits"/>.
+/// <see cref="AnonymousCallerLimits"/>, and rejects a client's flood without the cost of deserializing it or throwing exceptions.
 /// </summary>
-internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimits limits)
+internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimits limits, Func<string, string, SwarmException?> rejectIfOverloaded)
 {
     private const string TimeoutHeader = "grpc-timeout";
 
@@ -35,6 +36,19 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
             if (peer.Subject is null)
             {
                 OnRejected(calls);
+            }
+
+            return Task.CompletedTask;
+        }
+
+        // A manager's call may be on behalf of another caller, whom only the interceptors can identify.
+        if (role is not (CallerRole.None or CallerRole.Manager) && rejectIfOverloaded(peer.Subject!.CommonName, context.Request.Path.Value ?? "") is { } overload)
+        {
+            RpcException error = RpcErrors.ToRpcException(overload);
+            Reject(context, error.Status);
+            foreach (Metadata.Entry trailer in error.Trailers)
+            {
+                context.Response.Headers[trailer.Key] = trailer.Value;
             }
 
             return Task.CompletedTask;

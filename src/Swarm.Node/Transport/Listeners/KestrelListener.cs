@@ -5,6 +5,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,6 +25,9 @@ internal static class KestrelListener
 {
     // The per-connection read-ahead buffer. The 1 MiB default is too generous for anonymous callers.
     public const int ReadBufferSize = 64 * 1024;
+
+    // The HTTP/2 default for a stream's flow control window.
+    private const int LargeResponseSize = 64 * 1024;
 
     // Additional calls are queued by the client.
     private const int MaxCallsPerConnection = 1000;
@@ -86,6 +90,7 @@ internal static class KestrelListener
 
         // Runs after the gate so that unauthorized callers cannot start traces.
         app.Use(CallActivity.InvokeAsync);
+        app.Use(FlushLargeResponseAsync);
 
         foreach (ServerServiceDefinition service in services)
         {
@@ -93,6 +98,17 @@ internal static class KestrelListener
         }
 
         return app;
+    }
+
+    // Kestrel ends a request once its response is buffered. Flushing keeps the call, and so its place in the manager's queue, until the
+    // client has read it. Otherwise the manager would spend its CPU and memory on responses that it can't deliver.
+    private static async Task FlushLargeResponseAsync(HttpContext context, RequestDelegate next)
+    {
+        await next(context);
+        if (context.Response.BodyWriter is { CanGetUnflushedBytes: true, UnflushedBytes: > LargeResponseSize } body)
+        {
+            await body.FlushAsync();
+        }
     }
 
     // A disposed source has no listeners.

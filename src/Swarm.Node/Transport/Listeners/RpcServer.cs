@@ -214,7 +214,7 @@ public sealed class RpcServer : IAsyncDisposable
             port.EndPoint,
             Secure,
             services => services.RemoveAll<IConnectionListenerFactory>().AddSingleton<IConnectionListenerFactory>(port),
-            new CallGate(_authorizer, _options.AnonymousCallers),
+            new CallGate(_authorizer, _options.AnonymousCallers, _options.RejectIfOverloaded),
             _loggers
         );
         _listeners.Add(listener);
@@ -271,8 +271,14 @@ public sealed class RpcServer : IAsyncDisposable
         Func<ServerCallContext, PeerIdentity> peer
     )
     {
-        Interceptor[] interceptors = [new ErrorMappingInterceptor(CreateCallLogger()), new AuthorizationInterceptor(_authorizer, peer)];
+        Interceptor[] interceptors = [new ErrorMappingInterceptor(CreateCallLogger()), new AuthorizationInterceptor(_authorizer, Accept)];
         return [.. services.Select(s => s.With(interceptors))];
+
+        PeerIdentity Accept(ServerCallContext context)
+        {
+            context.SetResponseLifetime(static (call, resource) => call.GetHttpContext().Response.RegisterForDispose(resource));
+            return peer(context);
+        }
     }
 
     private ILogger CreateCallLogger() => ServerLoggerFactory.HideCancellations(_loggers.CreateLogger<ErrorMappingInterceptor>());

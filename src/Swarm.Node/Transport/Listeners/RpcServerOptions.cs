@@ -42,6 +42,9 @@ public sealed class RpcServerOptions : CallerRules
     /// </summary>
     internal Func<IPAddress, CallerRole> GetAddressRole { get; set; } = static _ => CallerRole.None;
 
+    /// <summary>Gets or sets a function that takes a caller's ID and a method, and returns an error to reject the call unread.</summary>
+    internal Func<string, string, SwarmException?> RejectIfOverloaded { get; set; } = static (_, _) => null;
+
     /// <summary>Gets or sets the services exposed by the remote API. Each call is authorized by the caller's role.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];
 
