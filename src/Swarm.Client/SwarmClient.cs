@@ -199,6 +199,7 @@ public partial class SwarmClient : IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(invoker);
         invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart));
+        invoker = invoker.Intercept(new OverloadInterceptor(time ?? TimeProvider.System));
         if (callTimeout is { } limit)
         {
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));

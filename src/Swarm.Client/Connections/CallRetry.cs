@@ -79,7 +79,9 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
     /// <summary>Records a failed attempt and decides whether to retry.</summary>
     public bool ShouldRetry(SwarmException error, DateTime? deadline = null)
     {
-        bool isStillLost = WasNotSent(error) ? wasConnected || _failures > 0 : HasNoLeader(error) && _failures > 0;
+        // After an interruption, only a retry with the same idempotency key can tell the outcome, so outlast an overload too.
+        bool isTemporary = HasNoLeader(error) || LoadShedding.GetRetryDelay(error) is not null;
+        bool isStillLost = WasNotSent(error) ? wasConnected || _failures > 0 : isTemporary && _failures > 0;
         if (!IsUnavailable(error) || !(IsInterruption(error) || isStillLost))
         {
             return false;

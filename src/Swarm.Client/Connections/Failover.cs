@@ -25,6 +25,9 @@ internal static class Failover
 
             // The certificate was rejected during the handshake. Another manager may have the correct clock or root certificate.
             SwarmErrorCode.Unauthenticated => RpcErrors.IsTransportError(error),
+
+            // The other managers forward to the same leader, so trying them would multiply the load.
+            SwarmErrorCode.Unavailable when RpcErrors.ToSwarmException(error).Reason == LoadShedding.Reason => false,
             SwarmErrorCode.Unavailable => isRead || CallRetry.HasNoLeader(RpcErrors.ToSwarmException(error)),
             _ => false,
         };

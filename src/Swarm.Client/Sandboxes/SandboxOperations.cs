@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Swarm.Client;
 
@@ -15,6 +16,7 @@ public class SandboxOperations
 
     private readonly ApiCalls _calls;
     private readonly SwarmClient _client;
+    private int _created;
 
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected SandboxOperations()
@@ -291,8 +293,29 @@ public class SandboxOperations
         return await CreateAsync(new CreateSandboxRequest { Spec = spec }, delayed.Token);
     }
 
-    private async Task<SandboxSession> CreateAsync(CreateSandboxRequest request, CancellationToken cancellationToken) =>
-        new(_calls, await CallAsync(_calls.Sandboxes.CreateSandboxAsync(request, cancellationToken: cancellationToken)));
+    private async Task<SandboxSession> CreateAsync(CreateSandboxRequest request, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            int created = Volatile.Read(ref _created);
+            long started = _calls.Time.GetTimestamp();
+            try
+            {
+                SandboxInfo info = await CallAsync(_calls.Sandboxes.CreateSandboxAsync(request, cancellationToken: cancellationToken));
+                Interlocked.Increment(ref _created);
+                return new SandboxSession(_calls, info);
+            }
+            catch (SwarmException e) when (e.Reason == LoadShedding.Reason)
+            {
+                // A large batch of runs can take minutes to start, so keep waiting for as long as it makes progress.
+                bool hasWaited = _calls.Time.GetElapsedTime(started) >= CallRetry.MaxWait / 2;
+                if (!hasWaited || created == Volatile.Read(ref _created))
+                {
+                    throw;
+                }
+            }
+        }
+    }
 
     private async Task<SandboxSpec> BuildAsync(SandboxBuilder sandbox, bool isRun, CancellationToken cancellationToken)
     {

@@ -52,6 +52,12 @@ internal sealed class ServedManagers : IAsyncDisposable
     /// <summary>Gets the leaderless managers, and when each lost its leader. They serve stale reads to callers that opt in.</summary>
     public ConcurrentDictionary<int, DateTimeOffset> WithoutLeader { get; } = [];
 
+    /// <summary>Gets or sets how many client calls to reject as overloaded.</summary>
+    public int CallsToShed { get; set; }
+
+    /// <summary>Gets the index of the manager that received each client call.</summary>
+    public ConcurrentQueue<int> ClientCalls { get; } = [];
+
     private string Socket => Path.Combine(Home, "swarm.sock");
 
     public static async Task<ServedManagers> StartAsync(int count)
@@ -144,6 +150,11 @@ internal sealed class ServedManagers : IAsyncDisposable
                 ControlSocketPath = hasSocket ? Socket : null,
                 LocalServices = services,
                 IsBlacklisted = id => _writer.Committed.All<Cluster>().Single().BlacklistedCertificates.ContainsKey(id),
+                RejectIfOverloaded = (_, _) =>
+                {
+                    ClientCalls.Enqueue(number);
+                    return CallsToShed-- > 0 ? LoadShedding.Reject("read", "overloaded") : null;
+                },
                 StopGracePeriod = TimeSpan.Zero,
             },
             new NodeCredentialsSource(_bootstrap.Node)
