@@ -13,7 +13,8 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
     private const int FirstPollMs = 50;
     private const int MaxPollMs = 1_000;
 
-    private readonly Queue<(ClaimCommand Command, TaskCompletionSource<ClaimResult> Response)> _waiting = new();
+    private readonly LinkedList<Pending> _waiting = [];
+    private readonly BacklogLimit _limit = new(ClaimLimits.MinBacklog, client.Time);
     private bool _isSending;
 
     private Claims.ClaimsClient ClaimsApi => new(client.Invoker);
@@ -27,7 +28,12 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         bool isFirst;
         lock (_waiting)
         {
-            _waiting.Enqueue((command, response));
+            if (command.ActionCase == ClaimCommand.ActionOneofCase.Enqueue && !_limit.TryAdd(_waiting.Count))
+            {
+                throw LoadShedding.Reject("enqueue", "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later");
+            }
+
+            _waiting.AddLast(new Pending(command, response, client.Time.GetTimestamp()));
             isFirst = !_isSending;
             _isSending = true;
         }
@@ -104,9 +110,11 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
                 ClaimResults response = await JobCalls.AwaitAsync(call.ResponseAsync, CancellationToken.None);
                 lock (_waiting)
                 {
-                    foreach (ClaimResult result in response.Results)
+                    _limit.OnWaited(client.Time.GetElapsedTime(_waiting.First!.Value.Added), _waiting.Count);
+                    foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
                     {
-                        _waiting.Dequeue().Response.TrySetResult(result);
+                        _waiting.First!.Value.Response.TrySetResult(result);
+                        _waiting.RemoveFirst();
                     }
                 }
             }
@@ -115,10 +123,12 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
                 // Fail the queued commands too: they would hit the same outage, and must not overtake this batch.
                 lock (_waiting)
                 {
-                    while (_waiting.TryDequeue(out (ClaimCommand, TaskCompletionSource<ClaimResult> Response) failed))
+                    foreach (Pending failed in _waiting)
                     {
                         failed.Response.TrySetException(e);
                     }
+
+                    _waiting.Clear();
                 }
             }
         }
@@ -130,14 +140,27 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         {
             var batch = new ClaimCommands();
             int bytes = 0;
-            foreach ((ClaimCommand command, _) in _waiting.Take(ClaimLimits.MaxBatch).TakeWhile(_ => bytes < ClaimLimits.MaxBatchBytes))
+            LinkedListNode<Pending>? node = _waiting.First;
+            while (node is not null && batch.Commands.Count < ClaimLimits.MaxBatch && bytes < ClaimLimits.MaxBatchBytes)
             {
-                batch.Commands.Add(command);
-                bytes += command.CalculateSize();
+                LinkedListNode<Pending>? next = node.Next;
+                if (node.Value.Response.Task.IsCanceled)
+                {
+                    _waiting.Remove(node);
+                }
+                else
+                {
+                    batch.Commands.Add(node.Value.Command);
+                    bytes += node.Value.Command.CalculateSize();
+                }
+
+                node = next;
             }
 
             _isSending = batch.Commands.Count > 0;
             return _isSending ? batch : null;
         }
     }
+
+    private readonly record struct Pending(ClaimCommand Command, TaskCompletionSource<ClaimResult> Response, long Added);
 }

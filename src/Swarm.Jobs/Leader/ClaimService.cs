@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Store;
 using Action = Swarm.Api.Ext.ClaimCommand.ActionOneofCase;
 
@@ -327,10 +328,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             int calls = _calls.GetValueOrDefault(caller);
             if (calls == MaxCallsPerCaller)
             {
-                throw new SwarmException(
-                    SwarmErrorCode.ResourceExhausted,
-                    $"this caller has {calls} calls in progress. Wait for them to complete"
-                );
+                throw LoadShedding.Reject("batch", $"this caller has {calls} calls in progress. Wait for them to complete");
             }
 
             _calls[caller] = calls + 1;

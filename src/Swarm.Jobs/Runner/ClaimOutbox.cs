@@ -30,6 +30,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LinkedList<Pending> _waiting = [];
+    private readonly BacklogLimit _limit = new(ClaimLimits.MinBacklog, mailbox.Time);
     private long _lastResponse = mailbox.Time.GetTimestamp();
     private ulong _lastCall;
     private ulong _lastCommand;
@@ -66,7 +67,15 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         if (_waiting.Count >= MaxWaiting)
         {
             string message = $"{MaxWaiting} calls from this host are waiting for the leader. Await earlier calls before starting more";
-            response.TrySetException(new SwarmException(SwarmErrorCode.ResourceExhausted, message));
+            response.TrySetException(LoadShedding.Reject("enqueue", message));
+            return;
+        }
+
+        // Only jobs are shed, so that locks and management calls get through a flood.
+        if (command.ActionCase == ClaimAction.Enqueue && !_limit.TryAdd(_waiting.Count))
+        {
+            const string Message = "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
+            response.TrySetException(LoadShedding.Reject("enqueue", Message));
             return;
         }
 
@@ -237,6 +246,11 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 
         Responses++;
         _lastResponse = mailbox.Time.GetTimestamp();
+        if (_waiting.First!.Value is { IsReport: false } oldest)
+        {
+            _limit.OnWaited(mailbox.Time.GetElapsedTime(oldest.Added), _waiting.Count);
+        }
+
         foreach (ClaimResult result in response.Results.Take(batch.Commands.Count))
         {
             Complete(_waiting.First!.Value, result);
