@@ -33,6 +33,11 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: "Node {{ $labels.swarm_node_name }} is overloaded. Cause: {{ $labels.cause }}." }
+      - alert: SwarmSheddingLoad
+        expr: max by (instance) (rate(swarm_rpc_calls_shed_total[2m]) > 0 or rate(swarm_rpc_connections_rejected_total{reason="overload"}[2m]) > 0 or swarm_manager_nodes_held > 0)
+        for: 3m
+        labels: { severity: warning }
+        annotations: { summary: "{{ $labels.instance }} is shedding load: it is rejecting requests or connections, or delaying the replacement of tasks." }
       - alert: SwarmTasksPending
         expr: max by (service) (swarm_cluster_problems{problem="tasks-pending"}) > 0
         for: 5m

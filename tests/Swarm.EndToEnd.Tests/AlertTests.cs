@@ -111,6 +111,10 @@ public sealed partial class AlertTests
         "swarm_raft_write_duration_seconds_count{instance='a'}: 0+60x2000"
     )]
     [InlineData("SwarmNodeOverloaded", "swarm_node_overloaded{swarm_node_name='node-1', cause='disk'}: 1x2000")]
+    [InlineData("SwarmSheddingLoad", "swarm_rpc_calls_shed_total{instance='a', kind='read'}: 0+100x2000")]
+    [InlineData("SwarmSheddingLoad", "swarm_rpc_connections_rejected_total{instance='a', reason='overload'}: 0+100x2000")]
+    [InlineData("SwarmSheddingLoad", "swarm_manager_nodes_held{instance='a'}: 5x2000")]
+    [InlineData("", "swarm_rpc_connections_rejected_total{instance='a', reason='certificate'}: 0+100x2000")]
     [InlineData("SwarmInternalError", "swarm_store_alarms_total{instance='a'}: 0+1x2000")]
     [InlineData(
         "",
