@@ -96,11 +96,11 @@ internal sealed class OverloadBackoff(TimeProvider time)
                     WakeNext();
                     return response;
                 }
-                catch (RpcException e) when (RpcErrors.ToSwarmException(e) is var error && LoadShedding.GetRetryDelay(error) is { } delay)
+                catch (RpcException e) when (LoadShedding.GetRetryDelay(RpcErrors.ToSwarmException(e)) is { } delay)
                 {
                     if (GetTimeLeft(started, options) < delay)
                     {
-                        throw ToFinalError(error);
+                        throw ToFinalError(RpcErrors.ToSwarmException(e));
                     }
 
                     lock (_waiting)

@@ -36,7 +36,7 @@ public static class RetryProtocol
 
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(1);
 
-    /// <summary>Doubles an overloaded manager's retry delay for each further rejection, up to a second, and adds up to 100% jitter.</summary>
+    /// <summary>Doubles a manager's retry delay for each further rejection, up to a second, and adds up to 100% jitter.</summary>
     public static TimeSpan GetBackoff(TimeSpan retryDelay, int rejections, SeededRandom random)
     {
         ArgumentNullException.ThrowIfNull(random);
