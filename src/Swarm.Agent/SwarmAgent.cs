@@ -117,7 +117,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _writer = new StateWriter(store, _mailbox, options.RetryDelay, _logger);
         _tasks = CreateTasks(options, monitored, executorMailboxes);
         _reporter = new StatusReporter(options, _mailbox, _logger);
-        _logs = new LogPublisher(new LogsMachine(options), _tasks, _mailbox, _logger);
+        _logs = new LogPublisher(options, new LogsMachine(options), _tasks, _mailbox, _logger);
         _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
         _streams = new TaskStreamListener(options, _tasks, connector, managers, mailboxes, _mailbox, _logger, _stopping.Token);
         var machine = new SessionMachine(options, managers, random)

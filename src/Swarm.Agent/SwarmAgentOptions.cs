@@ -139,7 +139,10 @@ public sealed class SwarmAgentOptions
     /// <value>The default is 256. The minimum is 1.</value>
     public int MaxLogSubscriptions { get; set; } = 256;
 
-    /// <summary>Gets or sets the maximum number of buffered log lines per subscription. Reading pauses while the buffer is full.</summary>
+    /// <summary>
+    /// Gets or sets the number of buffered log lines per subscription at which reading pauses. Lines that are sent as a block count as one.
+    /// Reading also pauses at twice <see cref="MaxLogBytesPerMessage"/>.
+    /// </summary>
     /// <value>The default is 1024. The minimum is 1.</value>
     public int MaxBufferedLogLines { get; set; } = 1024;
 

@@ -8,16 +8,22 @@ using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Agent.Logs;
 
 /// <summary>
-/// Performs I/O for <see cref="LogsMachine"/> by reading task output and sending it to the manager. Runs only in the agent's mailbox.
+/// Performs I/O for <see cref="LogsMachine"/> by reading task output and sending it to the manager. Lines are read and batched in the
+/// executor's mailbox. Everything else runs in the agent's mailbox.
 /// </summary>
-internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, Mailbox mailbox, ILogger logger)
+internal sealed partial class LogPublisher(SwarmAgentOptions options, LogsMachine machine, TaskSet tasks, Mailbox mailbox, ILogger logger)
 {
     private readonly SortedDictionary<string, Publication> _publications = new(StringComparer.Ordinal);
+
+    // All of a task's followers share one budget.
+    private readonly Dictionary<string, OutputBudget> _budgets = new(StringComparer.Ordinal);
     private SessionConnection? _connection;
 
     /// <summary>Reads the log subscription stream until it closes.</summary>
@@ -38,7 +44,11 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
 
     internal void TaskAdded(ClusterTask task) => Execute(machine.TaskAdded(task));
 
-    internal void TaskRemoved(string taskId) => machine.TaskRemoved(taskId);
+    internal void TaskRemoved(string taskId)
+    {
+        machine.TaskRemoved(taskId);
+        _budgets.Remove(taskId);
+    }
 
     internal void StatusSaved(string taskId, ClusterTaskStatus status)
     {
@@ -92,16 +102,18 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
             if (task is not null && tasks.LogSource(read.TaskId, out Mailbox? executorMailbox) is { } source)
             {
                 // A finished task produces no more output, and following one that never ran could block forever.
-                LogSubscriptionOptions options = tasks.HasFinished(read.TaskId) ? read.Options.WithFollow(false) : read.Options;
+                LogSubscriptionOptions selection = tasks.HasFinished(read.TaskId) ? read.Options.WithFollow(false) : read.Options;
+                DateTimeOffset? followedSince = selection.Follow ? mailbox.Time.GetUtcNow() : null;
+                bool allowsBlocks = read.SubscriptionId.EndsWith(LogBlocks.IdSuffix, StringComparison.Ordinal);
                 using var guard = new CancellationGuard(e => LogReadFailed(logger, read.TaskId, e.Message), publication.End);
-                await executorMailbox!.RunAsync(async () =>
-                {
-                    await foreach (TaskLogLine line in source.ReadLogsAsync(options, guard.Token).WithCancellation(guard.Token))
-                    {
-                        await mailbox.RunAsync(() => AddLineAsync(read.SubscriptionId, task, line, publication));
-                        publication.End.ThrowIfCancellationRequested();
-                    }
-                });
+                await executorMailbox!.RunAsync(() =>
+                    ReadBatchesAsync(
+                        source.ReadLogsAsync(selection, guard.Token),
+                        () => new LogBatch(task, options, allowsBlocks),
+                        batch => mailbox.RunAsync(() => PublishAsync(read.SubscriptionId, task, batch, followedSince, publication)),
+                        guard.Token
+                    )
+                );
             }
         }
         catch (OperationCanceledException)
@@ -121,10 +133,90 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         }
     }
 
-    private Task AddLineAsync(string subscriptionId, ClusterTask task, in TaskLogLine line, Publication publication)
+    // A batch is published as soon as no more lines are ready, so batching adds no latency.
+    private static async Task ReadBatchesAsync(
+        IAsyncEnumerable<TaskLogLine> source,
+        Func<LogBatch> createBatch,
+        Func<LogBatch, Task> publish,
+        CancellationToken cancellationToken
+    )
     {
-        Execute(machine.Line(subscriptionId, task, line, out bool isFull));
-        return isFull ? publication.WaitForSpaceAsync() : Task.CompletedTask;
+        LogBatch batch = createBatch();
+        await using IAsyncEnumerator<TaskLogLine> lines = source.GetAsyncEnumerator(cancellationToken);
+        try
+        {
+            while (true)
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                ValueTask<bool> next = lines.MoveNextAsync();
+                if (!next.IsCompleted || batch.IsFull)
+                {
+                    await FlushAsync();
+                }
+
+                if (!await next)
+                {
+                    break;
+                }
+
+                batch.Add(lines.Current);
+            }
+        }
+        finally
+        {
+            await FlushAsync();
+        }
+
+        async Task FlushAsync()
+        {
+            if (!batch.IsEmpty)
+            {
+                await publish(batch);
+                batch = createBatch();
+
+                // Other tasks share this mailbox, and the await above may have completed synchronously.
+                await Task.Yield();
+            }
+        }
+    }
+
+    // Does not throw when canceled, because the caller cannot dispose its enumerator while a read is pending.
+    private async Task PublishAsync(
+        string subscriptionId,
+        ClusterTask task,
+        LogBatch batch,
+        DateTimeOffset? followedSince,
+        Publication publication
+    )
+    {
+        Execute(machine.Lines(subscriptionId, batch.Complete(), out bool isFull));
+        if (isFull)
+        {
+            await publication.WaitForSpaceAsync();
+        }
+
+        // Stored output is finite, so only new output is paced. Docker gives all of an endless line the timestamp of its start.
+        bool isStored = followedSince is null || (batch.LastTimestamp < followedSince && batch.HasLineBreak);
+        if (isStored || tasks.HasFinished(task.Id) || OutputBudget.GetCpuLimit(task) is not { } cpus)
+        {
+            return;
+        }
+
+        if (!_budgets.TryGetValue(task.Id, out OutputBudget? budget))
+        {
+            budget = new OutputBudget(cpus, mailbox.Time);
+            _budgets.Add(task.Id, budget);
+        }
+
+        budget.Charge(batch.Microseconds);
+        try
+        {
+            await Task.Delay(budget.GetDelay(), mailbox.Time, publication.End);
+        }
+        catch (OperationCanceledException)
+        {
+            // The subscription is closed.
+        }
     }
 
     private async Task SendAsync(LogsOutput.Send send, Publication publication)

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Runtime;
 
 namespace Swarm.Agent.Logs;
 
@@ -112,48 +110,22 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         return TakeOutputs();
     }
 
-    /// <summary>Buffers a log line, restoring its line break if it had one.</summary>
-    /// <param name="task">The task that wrote the line.</param>
-    /// <param name="isFull">True if the reader must wait for <see cref="LogsOutput.Resume"/> before it adds another line.</param>
+    /// <summary>Buffers the messages of a <see cref="LogBatch"/>.</summary>
+    /// <param name="isFull">True if the reader must wait for <see cref="LogsOutput.Resume"/> before it adds another batch.</param>
     /// <returns>The actions to execute, in order.</returns>
-    internal IReadOnlyList<LogsOutput> Line(string subscriptionId, ClusterTask task, in TaskLogLine line, out bool isFull)
+    internal IReadOnlyList<LogsOutput> Lines(string subscriptionId, IReadOnlyList<LogMessage> lines, out bool isFull)
     {
         isFull = false;
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription))
         {
-            var context = new LogContext
+            foreach (LogMessage line in lines)
             {
-                ServiceId = task.ServiceId,
-                NodeId = options.NodeId,
-                TaskId = task.Id,
-            };
-            var at = Timestamp.FromDateTimeOffset(line.Timestamp);
-            ReadOnlyMemory<byte> rest = line.Data;
-            do
-            {
-                int length = Math.Min(rest.Length, options.MaxLogBytesPerMessage - 1);
-                bool hasLineBreak = length == rest.Length && !line.IsPartial;
-                byte[] data = new byte[hasLineBreak ? length + 1 : length];
-                rest.Span[..length].CopyTo(data);
-                if (hasLineBreak)
-                {
-                    data[length] = (byte)'\n';
-                }
+                subscription.Enqueue(line);
+            }
 
-                subscription.Lines.Enqueue(
-                    new LogMessage
-                    {
-                        Context = context,
-                        Timestamp = at,
-                        Stream = line.Stream,
-                        Data = UnsafeByteOperations.UnsafeWrap(data),
-                        Attrs = { line.Details ?? [] },
-                    }
-                );
-                rest = rest[length..];
-            } while (!rest.IsEmpty);
             SendNext(subscription);
-            isFull = subscription.IsFull = subscription.Lines.Count >= options.MaxBufferedLogLines;
+            isFull = IsFull(subscription);
+            subscription.HasWaitingReaders |= isFull;
         }
 
         return TakeOutputs();
@@ -240,7 +212,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
     // Like the manager's notices, this one has no task, so readers can tell it from output.
     private void AddNotice(Subscription subscription, string text) =>
-        subscription.Lines.Enqueue(
+        subscription.Enqueue(
             new LogMessage
             {
                 Context = new LogContext { NodeId = options.NodeId },
@@ -260,13 +232,13 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         int bytes = 0;
         while (subscription.Lines.TryPeek(out LogMessage? line))
         {
-            bytes += line.Data.Length + LineOverhead;
+            bytes += line.Data.Length + LogBatch.MessageOverhead;
             if (message.Messages.Count > 0 && bytes > options.MaxLogBytesPerMessage)
             {
                 break;
             }
 
-            message.Messages.Add(subscription.Lines.Dequeue());
+            message.Messages.Add(subscription.Dequeue());
         }
 
         bool over = subscription.ActiveReaders.Count == 0 && subscription.Lines.Count == 0 && !subscription.Follows;
@@ -278,15 +250,17 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
         message.Close = message.Messages.Count == 0;
         subscription.InFlight = message.Close ? MessageKind.Close : MessageKind.Lines;
         _outputs.Add(new LogsOutput.Send(subscription.Id, message));
-        if (subscription.IsFull)
+
+        // Every resumed reader adds a batch, so resuming them after each message would let the buffer grow without limit.
+        if (subscription.HasWaitingReaders && !IsFull(subscription))
         {
-            subscription.IsFull = false;
+            subscription.HasWaitingReaders = false;
             _outputs.Add(new LogsOutput.Resume(subscription.Id));
         }
     }
 
-    // Estimated per-line overhead in bytes for IDs, the timestamp and encoding.
-    private const int LineOverhead = 128;
+    private bool IsFull(Subscription subscription) =>
+        subscription.Lines.Count >= options.MaxBufferedLogLines || subscription.Bytes >= 2 * options.MaxLogBytesPerMessage;
 
     private sealed class Subscription(SubscriptionMessage message)
     {
@@ -304,7 +278,21 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
         internal MessageKind InFlight { get; set; }
 
-        internal bool IsFull { get; set; }
+        internal bool HasWaitingReaders { get; set; }
+
+        internal long Bytes { get; private set; }
+
+        internal void Enqueue(LogMessage line)
+        {
+            Lines.Enqueue(line);
+            Bytes += line.Data.Length;
+        }
+
+        internal LogMessage Dequeue()
+        {
+            Bytes -= Lines.Peek().Data.Length;
+            return Lines.Dequeue();
+        }
 
         internal bool Matches(ClusterTask task) =>
             message.Selector is { } selector

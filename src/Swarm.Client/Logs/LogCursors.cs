@@ -26,6 +26,9 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
     // Lines older than this fall outside the requested tail, unless their task has already sent earlier lines.
     private DateTimeOffset _newSince = DateTimeOffset.MinValue;
 
+    // Saves a lookup for each further line of a block.
+    private (LogMessage Line, DateTimeOffset Time, Cursor Cursor)? _last;
+
     /// <summary>Checks whether some tasks may not have sent their initial tail yet.</summary>
     public bool MayMissTail(DateTimeOffset now) => _tail > 0 && now - start < TailTime;
 
@@ -66,6 +69,11 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
             return true;
         }
 
+        if (_last is { } last && IsSameBlock(last.Line, line))
+        {
+            return last.Cursor.Accept(last.Time, line.Data.GetHashCode());
+        }
+
         DateTimeOffset time = TimeOf(line);
         if (!_cursors.TryGetValue((line.Context.TaskId, line.Stream), out Cursor? cursor))
         {
@@ -81,8 +89,12 @@ internal sealed class LogCursors(LogSubscriptionOptions options, DateTimeOffset 
             _cursors.Add((line.Context.TaskId, line.Stream), cursor);
         }
 
+        _last = (line, time, cursor);
         return cursor.Accept(time, line.Data.GetHashCode());
     }
+
+    private static bool IsSameBlock(LogMessage a, LogMessage b) =>
+        ReferenceEquals(a.Context, b.Context) && ReferenceEquals(a.Timestamp, b.Timestamp) && a.Stream == b.Stream;
 
     // Notices come from the manager rather than from a task.
     private static bool IsNotice(LogMessage line) => line.Context is not { TaskId.Length: > 0, NodeId.Length: > 0 };

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Runtime.CompilerServices;
+using Google.Protobuf;
+using Grpc.Core;
 using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Client;
 
@@ -12,6 +15,9 @@ public class LogOperations
 {
     // Enough for about 200,000 lines.
     private const long MaxSortedBytes = 64 * 1024 * 1024;
+
+    // Blocks of short lines expand to many objects, so they are split a little at a time.
+    private const int MaxBatchLines = 1024;
 
     private readonly ApiCalls _calls;
 
@@ -33,7 +39,8 @@ public class LogOperations
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>
     /// One message per line, or several for a very long line. Concatenating the messages of a task's stream gives exactly what it wrote,
-    /// except that a notice replaces any dropped output. Lines from different tasks are interleaved in order of arrival.
+    /// except that a notice replaces any dropped output. Lines from different tasks are interleaved in order of arrival. Messages can
+    /// share their <c>Context</c> and <c>Timestamp</c> objects, so clone a message before modifying it.
     /// </returns>
     /// <exception cref="SwarmException">The subscription was rejected, or the leader was unreachable for too long.</exception>
     public virtual async IAsyncEnumerable<LogMessage> ReadAsync(
@@ -98,10 +105,10 @@ public class LogOperations
         IAsyncEnumerable<IReadOnlyList<LogMessage>> Subscribe(LogSubscriptionOptions lines, Func<LogMessage, bool> accept)
         {
             var request = new SubscribeLogsRequest { Selector = selector, Options = lines };
+            var headers = new Metadata { { LogBlocks.Header, "true" } };
             return ApiCalls
-                .ReadAllAsync(() => _calls.Logs.SubscribeLogs(request, cancellationToken: cancellationToken), cancellationToken)
-                .Select(message => message.Messages.Where(accept).ToList())
-                .Where(static batch => batch.Count > 0);
+                .ReadAllAsync(() => _calls.Logs.SubscribeLogs(request, headers, cancellationToken: cancellationToken), cancellationToken)
+                .SelectMany(message => SplitBlocks(message, accept));
         }
     }
 
@@ -122,5 +129,59 @@ public class LogOperations
     {
         IAsyncEnumerable<LogMessage> messages = ReadAsync(selector, options, cancellationToken);
         return options is { Follow: true } ? messages : LogSorter.SortAsync(messages, MaxSortedBytes);
+    }
+
+    private static IEnumerable<IReadOnlyList<LogMessage>> SplitBlocks(SubscribeLogsMessage message, Func<LogMessage, bool> accept)
+    {
+        List<LogMessage> batch = [];
+        foreach (LogMessage block in message.Messages)
+        {
+            int offset = 0;
+            do
+            {
+                LogMessage line = GetLine(block, offset);
+                offset += line.Data.Length;
+                if (accept(line))
+                {
+                    batch.Add(line);
+                }
+
+                if (batch.Count == MaxBatchLines)
+                {
+                    yield return batch;
+                    batch = new List<LogMessage>(MaxBatchLines);
+                }
+            } while (offset < block.Data.Length);
+        }
+
+        if (batch.Count > 0)
+        {
+            yield return batch;
+        }
+    }
+
+    private static LogMessage GetLine(LogMessage block, int offset)
+    {
+        ReadOnlyMemory<byte> rest = block.Data.Memory[offset..];
+        int end = rest.Span.IndexOf((byte)'\n');
+        ReadOnlyMemory<byte> data = end < 0 ? rest : rest[..(end + 1)];
+        if (data.Length == block.Data.Length)
+        {
+            return block;
+        }
+
+        var line = new LogMessage
+        {
+            Context = block.Context,
+            Timestamp = block.Timestamp,
+            Stream = block.Stream,
+            Data = UnsafeByteOperations.UnsafeWrap(data),
+        };
+        if (block.Attrs.Count > 0)
+        {
+            line.Attrs.AddRange(block.Attrs);
+        }
+
+        return line;
     }
 }

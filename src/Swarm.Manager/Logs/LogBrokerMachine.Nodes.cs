@@ -4,6 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
@@ -19,7 +20,14 @@ internal sealed partial class LogBrokerMachine
     /// <param name="stream">The reader's stream ID.</param>
     /// <param name="selector">Selects the tasks.</param>
     /// <param name="subscriptionOptions">The reader's options, or null.</param>
-    public void Subscribe(long stream, LogSelector? selector, LogSubscriptionOptions? subscriptionOptions, DateTimeOffset now)
+    /// <param name="acceptsBlocks">Whether the reader accepts several lines in one log message.</param>
+    public void Subscribe(
+        long stream,
+        LogSelector? selector,
+        LogSubscriptionOptions? subscriptionOptions,
+        DateTimeOffset now,
+        bool acceptsBlocks = false
+    )
     {
         try
         {
@@ -32,7 +40,7 @@ internal sealed partial class LogBrokerMachine
         }
 
         var subscription = new LogSubscription(
-            ids.NewId(),
+            ids.NewId() + (acceptsBlocks ? LogBlocks.IdSuffix : ""),
             stream,
             selector!,
             subscriptionOptions ?? new LogSubscriptionOptions(),

@@ -72,8 +72,16 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     internal Task SubscribeAsync(
         SubscribeLogsRequest request,
         IServerStreamWriter<SubscribeLogsMessage> writer,
-        CancellationToken cancellationToken
-    ) => _runner.ServeAsync(writer, (stream, now) => _machine.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
+        ServerCallContext context
+    )
+    {
+        bool acceptsBlocks = context.RequestHeaders?.Get(LogBlocks.Header) is not null;
+        return _runner.ServeAsync(
+            writer,
+            (stream, now) => _machine.Subscribe(stream, request.Selector, request.Options, now, acceptsBlocks),
+            context.CancellationToken
+        );
+    }
 
     private async Task PublishAsync(long number, string nodeId, PublishLogsMessage message, CancellationToken cancellationToken)
     {
@@ -102,6 +110,6 @@ internal sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
             await responseStream.WriteAsync(new SubscribeLogsMessage(), CancellationToken.None);
         }
 
-        await broker.SubscribeAsync(request, responseStream, context.CancellationToken);
+        await broker.SubscribeAsync(request, responseStream, context);
     }
 }

@@ -52,6 +52,9 @@ internal sealed class LogNode(LogSubscription subscription)
 /// <summary>Tracks a log reader's nodes and buffered lines. Not thread-safe.</summary>
 internal sealed class LogSubscription(string id, long stream, LogSelector selector, LogSubscriptionOptions options, int bufferBytes)
 {
+    // A block counts as if its lines were separate messages. Otherwise, one message could keep a reader busy until it is considered slow.
+    private const int BlockLineBytes = 100;
+
     private readonly Queue<(LogMessage Line, int Size)> _lines = new();
     private int _bytes;
     private long _dropped;
@@ -98,14 +101,13 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     /// <summary>Adds lines to the buffer, or counts them as dropped. Returns false if the buffer is full.</summary>
     public bool TryAdd(IReadOnlyCollection<LogMessage> lines)
     {
-        int size = lines.Sum(line => line.CalculateSize());
         if (_dropping)
         {
-            _dropped += lines.Count;
+            _dropped += lines.Sum(CountLines);
             return true;
         }
 
-        if (_bytes > 0 && _bytes + size > bufferBytes)
+        if (_bytes > 0 && _bytes + lines.Sum(SizeOf) > bufferBytes)
         {
             return false;
         }
@@ -169,9 +171,13 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
         return message;
     }
 
+    private static int CountLines(LogMessage line) => line.Data.IsEmpty ? 1 : line.Data.Span[..^1].Count((byte)'\n') + 1;
+
+    private static int SizeOf(LogMessage line) => line.CalculateSize() + ((CountLines(line) - 1) * BlockLineBytes);
+
     private void Add(LogMessage line)
     {
-        int size = line.CalculateSize() + 6;
+        int size = SizeOf(line) + 6;
         _lines.Enqueue((line, size));
         _bytes += size;
     }

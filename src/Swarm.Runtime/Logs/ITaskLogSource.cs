@@ -15,7 +15,10 @@ public interface ITaskLogSource
     /// <item>Follow: keeps streaming until the task exits and its output is drained, or the reader cancels.</item>
     /// </list>
     /// </summary>
-    /// <remarks>Stored output is bounded. Where requested lines were dropped, return a notice in square brackets instead.</remarks>
+    /// <remarks>
+    /// Stored output is bounded. Where requested lines were dropped, return a notice in square brackets instead. Wait for new lines
+    /// asynchronously, because the agent batches lines until the enumerator has none ready.
+    /// </remarks>
     /// <param name="options">Selects the lines to read. Do not modify it.</param>
     /// <param name="cancellationToken">Cancels reading.</param>
     /// <returns>The lines, without line breaks. See <see cref="TaskLogLine.IsPartial"/>.</returns>

@@ -2,6 +2,7 @@
 using System.Text;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Tests.Agents;
 
@@ -86,6 +87,69 @@ public sealed class AgentLogTests
         Assert.All(_manager.Published["s"], static message => Assert.InRange(message.CalculateSize(), 0, 128 * 1024));
     }
 
+    [Theory]
+    [InlineData("", 20_000)]
+    [InlineData(LogBlocks.IdSuffix, 5)]
+    public void Subscription_ManyLines_TakesFewStepsAndMessages(string suffix, int logMessages)
+    {
+        string id = "s" + suffix;
+        string[] lines = [.. Enumerable.Range(0, 20_000).Select(static i => $"{i}")];
+        Write("t1", lines);
+        _world.For(TimeSpan.FromSeconds(1));
+        long steps = _world.Loop.Steps;
+
+        Subscribe(id, follow: false);
+        _world.Until(() => _manager.Completed.Contains(id), "the stream to be completed");
+
+        Assert.Equal(string.Join('\n', lines), string.Join('\n', Lines(id)));
+        Assert.Equal(logMessages, Lines(id).Count());
+        Assert.InRange(_manager.Published[id].Count, 1, 100);
+        Assert.InRange(_world.Loop.Steps - steps, 1, 2000);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void Follow_LimitedTaskFloods_FollowersShareItsBudgetAndLoseNothing(int followers)
+    {
+        string[] ids = FollowLimitedTask(followers);
+
+        WriteNow("limited", 30_000);
+        _world.For(TimeSpan.FromSeconds(2));
+
+        // At 22 µs per line, the burst and two seconds of 0.05 CPUs are worth 18,000 lines.
+        Assert.InRange(ids.Sum(id => Lines(id).Count()), 16_000, 20_000);
+        _world.For(TimeSpan.FromMinutes(1));
+        Assert.All(ids, id => Assert.Equal(30_000, Lines(id).Count()));
+    }
+
+    [Fact]
+    public void Follow_LimitedTask_StoredAndOccasionalLinesAreNotDelayed()
+    {
+        string id = FollowLimitedTask(1)[0];
+
+        Write("limited", [.. Enumerable.Repeat("stored", 30_000)], DateTimeOffset.UnixEpoch);
+        for (int i = 1; i <= 10; i++)
+        {
+            WriteNow("limited", 1);
+            _world.For(TimeSpan.FromMilliseconds(i == 1 ? 500 : 5));
+            Assert.Equal(30_000 + i, Lines(id).Count());
+        }
+    }
+
+    [Fact]
+    public void Follow_EndlessLineThatBeganEarlier_IsPaced()
+    {
+        string id = FollowLimitedTask(1)[0];
+        var fragment = new TaskLogLine(DateTimeOffset.UnixEpoch, LogStream.Stdout, new byte[16 * 1024]) { IsPartial = true };
+
+        _world.Executor.World["limited"].Lines.AddRange(Enumerable.Repeat(fragment, 2000));
+        WriteNow("limited", 1);
+        _world.For(TimeSpan.FromSeconds(1));
+
+        Assert.InRange(_manager.Published[id].Sum(static message => message.Messages.Count), 300, 600);
+    }
+
     [Fact]
     public void SessionLost_WhileFollowing_NextSessionSubscribesAgain()
     {
@@ -136,11 +200,27 @@ public sealed class AgentLogTests
             }
         );
 
-    private void Write(string taskId, params string[] lines)
+    private string[] FollowLimitedTask(int followers)
+    {
+        ClusterTask task = Samples.Task("limited");
+        task.Spec.Resources = new ResourceRequirements { Limits = new Resources { NanoCpus = 50_000_000 } };
+        _manager.Session.Assignments[0].Send(Samples.Incremental("1", "2", Samples.Put(task)));
+        _world.Until(() => Running(task.Id), "the limited task");
+        string[] ids = [.. Enumerable.Range(0, followers).Select(static i => $"s{i}")];
+        Array.ForEach(ids, id => Subscribe(id, follow: true));
+        _world.For(TimeSpan.FromSeconds(1));
+        return ids;
+    }
+
+    private void WriteNow(string taskId, int count) => Write(taskId, [.. Enumerable.Repeat("y", count)], _world.Loop.Now);
+
+    private void Write(string taskId, params string[] lines) => Write(taskId, lines, Samples.Start);
+
+    private void Write(string taskId, string[] lines, DateTimeOffset time)
     {
         foreach (string line in lines)
         {
-            _world.Executor.World[taskId].Write(new TaskLogLine(Samples.Start, LogStream.Stdout, Encoding.UTF8.GetBytes(line)));
+            _world.Executor.World[taskId].Write(new TaskLogLine(time, LogStream.Stdout, Encoding.UTF8.GetBytes(line)));
         }
     }
 }

@@ -13,14 +13,14 @@ public sealed class LogsMachineTests
     private static readonly ClusterTask A = Samples.Task("a");
     private static readonly ClusterTask B = Samples.Task("b", serviceId: "service-2");
 
-    private readonly LogsMachine _machine = new(
-        Samples.Options(static options =>
-        {
-            options.MaxLogBytesPerMessage = 1024;
-            options.MaxBufferedLogLines = 4;
-            options.MaxLogSubscriptions = 2;
-        })
-    );
+    private static readonly SwarmAgentOptions Options = Samples.Options(static options =>
+    {
+        options.MaxLogBytesPerMessage = 1024;
+        options.MaxBufferedLogLines = 4;
+        options.MaxLogSubscriptions = 2;
+    });
+
+    private readonly LogsMachine _machine = new(Options);
 
     [Theory]
     [InlineData("service-1", "", "", "a")]
@@ -83,11 +83,48 @@ public sealed class LogsMachineTests
         Line("s", "in flight");
         for (int i = 1; i <= 4; i++)
         {
-            _machine.Line("s", A, new TaskLogLine(Samples.Start, LogStream.Stdout, "x"u8.ToArray()), out bool isFull);
+            _machine.Lines("s", Batch(new TaskLogLine(Samples.Start, LogStream.Stdout, "x"u8.ToArray())), out bool isFull);
             Assert.Equal(i == 4, isFull);
         }
 
         Assert.Contains(_machine.Sent("s"), static output => output is LogsOutput.Resume);
+    }
+
+    [Fact]
+    public void Sent_BufferIsStillFull_ResumesNoReader()
+    {
+        Subscribe("s");
+        for (int i = 0; i < 10; i++)
+        {
+            Line("s", new string('x', 1023));
+        }
+
+        int sent = 1;
+        while (!_machine.Sent("s").OfType<LogsOutput.Resume>().Any() && sent < 10)
+        {
+            sent++;
+        }
+
+        Assert.Equal(8, sent);
+    }
+
+    [Fact]
+    public void Batch_Blocks_JoinOnlyLinesThatDifferInNothingElse()
+    {
+        TaskLogLine later = LineOf("d") with { Timestamp = Samples.Start.AddTicks(1) };
+        TaskLogLine error = later with { Stream = LogStream.Stderr };
+
+        IReadOnlyList<LogMessage> blocks = Batch(
+            LineOf("a"),
+            LineOf(""),
+            LineOf("b") with { IsPartial = true },
+            LineOf("c"),
+            later,
+            error,
+            error with { Details = [new LogAttr { Key = "tier" }] }
+        );
+
+        Assert.Equal(["a\n\nb", "c\n", "d\n", "d\n", "d\n"], blocks.Select(static block => block.Data.ToStringUtf8()));
     }
 
     [Fact]
@@ -97,7 +134,7 @@ public sealed class LogsMachineTests
         var detail = new LogAttr { Key = "tier", Value = "front" };
         var line = new TaskLogLine(Samples.Start, LogStream.Stdout, "x"u8.ToArray()) { Details = [detail] };
 
-        PublishLogsMessage sent = Sends(_machine.Line("s", A, line, out _));
+        PublishLogsMessage sent = Sends(_machine.Lines("s", Batch(line), out _));
 
         Assert.Equal([detail], Assert.Single(sent.Messages).Attrs);
     }
@@ -177,7 +214,7 @@ public sealed class LogsMachineTests
     {
         Subscribe("s");
         var line = new TaskLogLine(DateTimeOffset.UnixEpoch, LogStream.Stdout, "42"u8.ToArray()) { IsPartial = true };
-        Assert.Equal("42", Assert.Single(Sends(_machine.Line("s", A, line, out _)).Messages).Data.ToStringUtf8());
+        Assert.Equal("42", Assert.Single(Sends(_machine.Lines("s", Batch(line), out _)).Messages).Data.ToStringUtf8());
     }
 
     [Fact]
@@ -214,7 +251,16 @@ public sealed class LogsMachineTests
         );
 
     private IReadOnlyList<LogsOutput> Line(string id, string text) =>
-        _machine.Line(id, A, new TaskLogLine(Samples.Start, LogStream.Stdout, Encoding.UTF8.GetBytes(text)), out _);
+        _machine.Lines(id, Batch(LineOf(text)), out _);
+
+    private static TaskLogLine LineOf(string text) => new(Samples.Start, LogStream.Stdout, Encoding.UTF8.GetBytes(text));
+
+    private static IReadOnlyList<LogMessage> Batch(params TaskLogLine[] lines)
+    {
+        var batch = new LogBatch(A, Options, allowsBlocks: true);
+        Array.ForEach(lines, line => batch.Add(line));
+        return batch.Complete();
+    }
 
     private static PublishLogsMessage Sends(IReadOnlyList<LogsOutput> outputs) => outputs.OfType<LogsOutput.Send>().Single().Message;
 }

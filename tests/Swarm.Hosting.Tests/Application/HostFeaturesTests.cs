@@ -137,6 +137,40 @@ public sealed class HostFeaturesTests : IDisposable
     }
 
     [Fact]
+    public async Task Logs_LinesWrittenTogether_TravelAsABlockExceptToSwarmKitReaders()
+    {
+        string[] written = [.. Enumerable.Range(0, 900).Select(static i => $"{i}\n")];
+        HostApplicationBuilder builder = Builder();
+        Node(builder, work => work.Register("work", (context, stop) =>
+                {
+                    context.WriteLine(string.Concat(written).TrimEnd());
+                    return Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
+                }))
+            .DeclareService(Service("work", new InProcessSpec { Name = "work" }));
+        using IHost host = builder.Build();
+        await host.StartAsync(TestContext.Current.CancellationToken);
+        SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
+        var selector = new LogSelector { ServiceIds = { (await client.Services.ResolveAsync("work")).Id } };
+        using var limit = new CancellationTokenSource(TestLimits.Hang);
+
+        List<LogMessage> lines = await client
+            .Logs.ReadAsync(selector, new LogSubscriptionOptions { Follow = true }, limit.Token)
+            .Take(written.Length)
+            .ToListAsync();
+        using var call = new Logs.LogsClient(client.Invoker).SubscribeLogs(new SubscribeLogsRequest { Selector = selector });
+        List<LogMessage> plain = [];
+        while (await call.ResponseStream.MoveNext(limit.Token))
+        {
+            plain.AddRange(call.ResponseStream.Current.Messages);
+        }
+
+        Assert.Equal(written, lines.Select(static line => line.Data.ToStringUtf8()));
+        Assert.Same(lines[0].Context, lines[^1].Context);
+        Assert.Equal(lines, plain);
+        await host.StopAsync(TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
     public async Task Metrics_SayWhatTheClusterHolds()
     {
         HostApplicationBuilder builder = Builder();

@@ -234,6 +234,25 @@ public sealed partial class LogBrokerMachineTests
     }
 
     [Fact]
+    public void SlowReader_Blocks_CountAsTheirLines()
+    {
+        Listen(Listener, "n1");
+        _readerReads = false;
+        Subscribe(follow: true);
+        LogMessage block = Line(string.Join('\n', Enumerable.Repeat("y", 400)));
+        Publish("n1", block);
+        Publish("n1", block);
+
+        Assert.False(TryPublish("n1", [block], close: false, Publisher, SubscriptionId));
+        _machine.OnTimer(_state.Now + TimeSpan.FromSeconds(10));
+        Publish("n1", block);
+        _readerReads = true;
+        Drain(Reader);
+
+        Assert.Contains(" 400 ", Texts()[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void SlowReader_NodeDisconnectsAgainAndAgain_BufferStaysLimited()
     {
         Listen(Listener, "n1");
