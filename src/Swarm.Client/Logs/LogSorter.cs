@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.ExceptionServices;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
+using SortKey = (long Ticks, long Number);
 
 namespace Swarm.Client;
 
@@ -15,8 +15,9 @@ internal sealed class LogSorter
     // The estimated memory overhead per line, on top of its content.
     private const int BytesPerLine = 300;
 
-    private readonly PriorityQueue<LogMessage, (long Seconds, int Nanos, long Number)> _waiting = new();
-    private readonly Dictionary<string, (long Seconds, int Nanos)> _last = new(StringComparer.Ordinal);
+    // Each task's lines are already in order, so only its first line competes with those of other tasks.
+    private readonly PriorityQueue<TaskLines, SortKey> _waiting = new();
+    private readonly Dictionary<string, TaskLines> _tasks = new(StringComparer.Ordinal);
     private long _number;
     private long _bytes;
 
@@ -71,22 +72,45 @@ internal sealed class LogSorter
     // Clamp the sort key so that a task's lines stay in order even if its node's clock goes backward.
     private void Add(LogMessage message)
     {
-        Timestamp time = message.Timestamp ?? new Timestamp();
-        (long Seconds, int Nanos) key = (time.Seconds, time.Nanos);
-        if (_last.TryGetValue(message.Context.TaskId, out (long Seconds, int Nanos) last) && last.CompareTo(key) > 0)
+        if (!_tasks.TryGetValue(message.Context.TaskId, out TaskLines? task))
         {
-            key = last;
+            task = new TaskLines();
+            _tasks.Add(message.Context.TaskId, task);
         }
 
-        _last[message.Context.TaskId] = key;
-        _waiting.Enqueue(message, (key.Seconds, key.Nanos, _number++));
+        long ticks = (message.Timestamp.ToTime() ?? DateTimeOffset.UnixEpoch).UtcTicks;
+        task.LatestTicks = Math.Max(task.LatestTicks, ticks);
+        SortKey key = (task.LatestTicks, _number++);
+        if (task.Lines.Count == 0)
+        {
+            _waiting.Enqueue(task, key);
+        }
+
+        task.Lines.Enqueue((message, key));
         _bytes += SizeOf(message);
     }
 
     private LogMessage Take()
     {
-        LogMessage message = _waiting.Dequeue();
+        TaskLines task = _waiting.Dequeue();
+        LogMessage message = task.Lines.Dequeue().Message;
+        if (task.Lines.TryPeek(out (LogMessage Message, SortKey Key) next))
+        {
+            _waiting.Enqueue(task, next.Key);
+        }
+        else
+        {
+            task.Lines.TrimExcess();
+        }
+
         _bytes -= SizeOf(message);
         return message;
+    }
+
+    private sealed class TaskLines
+    {
+        public Queue<(LogMessage Message, SortKey Key)> Lines { get; } = new();
+
+        public long LatestTicks { get; set; }
     }
 }
