@@ -8,7 +8,11 @@ if (images is null)
     SystemRoots.Ignore();
 }
 
-var cli = new Cli(Console.Out, Console.Error, TimeProvider.System, static path => new SwarmClient(path), live: !Console.IsOutputRedirected)
+// Console.Out makes a system call for every 256 characters.
+TextWriter output = Console.IsOutputRedirected
+    ? TextWriter.Synchronized(new StreamWriter(Console.OpenStandardOutput(), Console.OutputEncoding, 16 * 1024) { AutoFlush = true })
+    : Console.Out;
+var cli = new Cli(output, Console.Error, TimeProvider.System, static path => new SwarmClient(path), live: !Console.IsOutputRedirected)
 {
     Images = images,
     IsOutputClosed = OutputPipe.IsClosed,

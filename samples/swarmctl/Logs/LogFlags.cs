@@ -60,21 +60,23 @@ internal sealed class LogFlags
     /// <summary>Gets whether lines are printed without any prefix.</summary>
     public bool IsBare(Invocation run) => run.Get(_raw) && !run.Get(_timestamps) && !run.Get(_details);
 
-    /// <summary>Formats a log line.</summary>
+    /// <summary>Creates a function that formats one task's log lines with the requested prefixes.</summary>
     /// <param name="run">The command invocation.</param>
-    /// <param name="message">The log message.</param>
+    /// <param name="taskId">The task ID.</param>
     /// <param name="slot">The slot name, for example web.1.</param>
     /// <param name="node">The name of the node.</param>
-    /// <returns>The line with the requested prefixes.</returns>
-    public string Format(Invocation run, LogMessage message, string slot, string node)
+    public Func<LogMessage, string> CreateFormatter(Invocation run, string taskId, string slot, string node)
     {
-        string time = run.Get(_timestamps) ? Human.FormatTime(message.Timestamp) + " " : "";
-        string task = run.Get(_noTaskIds) ? "" : "." + message.Context.TaskId;
+        bool hasTimestamps = run.Get(_timestamps);
+        bool hasDetails = run.Get(_details);
+        string task = run.Get(_noTaskIds) ? "" : "." + taskId;
         string source = run.Get(_raw) ? "" : $"{slot}{task}@{node}    | ";
-        string details =
-            run.Get(_details) && message.Attrs.Count > 0
-                ? string.Join(',', message.Attrs.Select(static a => $"{a.Key}={a.Value}")) + " "
-                : "";
-        return time + source + details + message.Data.ToStringUtf8().TrimEnd('\n', '\r');
+        return message =>
+        {
+            string time = hasTimestamps ? Human.FormatTime(message.Timestamp) + " " : "";
+            string details =
+                hasDetails && message.Attrs.Count > 0 ? string.Join(',', message.Attrs.Select(static a => $"{a.Key}={a.Value}")) + " " : "";
+            return string.Concat(time, source, details, message.Data.ToStringUtf8().AsSpan().TrimEnd("\r\n"));
+        };
     }
 }

@@ -10,7 +10,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl service logs</c>, <c>task logs</c> and <c>node logs</c> commands.</summary>
 internal static class LogsCommand
 {
-    // Bounds memory use with --follow. After this many lookups, lines from new tasks are printed without a slot number.
+    // Bounds memory use with --follow. After this many tasks, lines from new tasks are printed without a slot number.
     private const int MaxLookups = 10_000;
 
     /// <summary>Creates the <c>service logs</c> command. Like Docker's, it also accepts task IDs.</summary>
@@ -76,50 +76,64 @@ internal static class LogsCommand
     {
         Names names = await run.ReadNamesAsync();
         Dictionary<string, ClusterTask> tasks = await ReadTasksAsync(run, selector);
-        var lookedUp = new HashSet<string>(StringComparer.Ordinal);
+        var output = new LogOutput(run);
+        bool isBare = flags.IsBare(run);
         (TextWriter Writer, string TaskId)? openLine = null;
-        await foreach (LogMessage message in run.Client.Logs.ReadSortedAsync(selector, flags.GetOptions(run), run.Cancellation))
+        var formatters = new Dictionary<string, Func<LogMessage, string>>(StringComparer.Ordinal);
+        LogSubscriptionOptions options = flags.GetOptions(run);
+        await foreach (LogMessage message in output.FlushWhenIdleAsync(stop => run.Client.Logs.ReadSortedAsync(selector, options, stop)))
         {
             string id = message.Context.TaskId;
             TextWriter writer = message.Stream == LogStream.Stderr ? run.Cli.Error : run.Output;
             if (openLine is { } open && open != (writer, id))
             {
-                await open.Writer.WriteLineAsync();
+                output.WriteLine(open.Writer, "");
                 openLine = null;
             }
 
             if (id.Length == 0 || message.Context.NodeId.Length == 0)
             {
                 // This is a notice from the manager about missing lines.
-                await run.Cli.Error.WriteLineAsync("Warning: " + message.Data.ToStringUtf8().TrimEnd('\n', '\r'));
+                output.WriteLine(run.Cli.Error, "Warning: " + message.Data.ToStringUtf8().TrimEnd('\n', '\r'));
                 continue;
             }
 
-            if (!tasks.ContainsKey(id) && lookedUp.Count < MaxLookups && lookedUp.Add(id))
+            if (!formatters.TryGetValue(id, out Func<LogMessage, string>? format))
             {
-                // The task was created after the list was fetched. Its node may be new too.
-                names = await run.ReadNamesAsync();
-                tasks = await ReadTasksAsync(run, selector);
+                format = await CreateFormatterAsync(message.Context);
+                if (formatters.Count < MaxLookups)
+                {
+                    formatters.Add(id, format);
+                }
             }
 
-            string slot =
-                tasks.TryGetValue(id, out ClusterTask? task) && names.HasSlotNumber(task)
-                    ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
-                    : "";
-
             // When there are no prefixes, reassemble long lines from their fragments.
-            bool isOpen = flags.IsBare(run) && !message.Data.Span.EndsWith("\n"u8);
-            await writer.WriteAsync(
-                flags.Format(run, message, names.Service(message.Context.ServiceId) + slot, names.Node(message.Context.NodeId))
-                    + (isOpen ? "" : writer.NewLine)
-            );
+            bool isOpen = isBare && !message.Data.Span.EndsWith("\n"u8);
+            output.Write(writer, format(message));
+            output.Write(writer, isOpen ? "" : writer.NewLine);
             openLine = isOpen ? (writer, id) : null;
-            run.ThrowIfOutputClosed();
         }
 
         if (openLine is { } last)
         {
             await last.Writer.WriteLineAsync();
+        }
+
+        async Task<Func<LogMessage, string>> CreateFormatterAsync(LogContext context)
+        {
+            if (!tasks.ContainsKey(context.TaskId) && formatters.Count < MaxLookups)
+            {
+                // The task was created after the list was fetched. Its node may be new too.
+                output.Flush();
+                names = await run.ReadNamesAsync();
+                tasks = await ReadTasksAsync(run, selector);
+            }
+
+            string slot =
+                tasks.TryGetValue(context.TaskId, out ClusterTask? task) && names.HasSlotNumber(task)
+                    ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
+                    : "";
+            return flags.CreateFormatter(run, context.TaskId, names.Service(context.ServiceId) + slot, names.Node(context.NodeId));
         }
     }
 

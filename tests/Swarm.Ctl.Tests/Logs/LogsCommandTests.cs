@@ -2,6 +2,8 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Client;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Ctl.Tests;
 
@@ -83,6 +85,29 @@ public sealed class LogsCommandTests
     }
 
     [Fact]
+    public async Task Logs_ManyLines_TakeFewWritesInOrder()
+    {
+        string text = string.Concat(Enumerable.Range(0, 20_000).Select(static i => $"{i}\n"));
+        var block = new LogMessage
+        {
+            Context = new LogContext { TaskId = "t1", NodeId = "n1" },
+            Data = ByteString.CopyFromUtf8(text),
+        };
+        var error = new LogMessage(block) { Stream = LogStream.Stderr, Data = ByteString.CopyFromUtf8("oh\n") };
+        await using TestManager manager = await TestManager.StartAsync(logs: new LogLines(block, error, block));
+        await manager.PutAsync(TestObjects.Service());
+        List<string> writes = [];
+        await using var output = new RecordingWriter(writes) { NewLine = "\n" };
+        await using var errors = new RecordingWriter(writes) { NewLine = "\n" };
+        var cli = new Cli(output, errors, TimeProvider.System, _ => new SwarmClient(manager.Client.Invoker), live: false);
+
+        Assert.Equal(0, await App.RunAsync(cli, ["service", "logs", "--raw", "web"]));
+
+        Assert.Equal(text + "oh\n" + text, string.Concat(writes));
+        Assert.InRange(writes.Count, 3, 20);
+    }
+
+    [Fact]
     public async Task Logs_MessageOfTheManager_IsAWarning()
     {
         await using TestManager manager = await TestManager.StartAsync(
@@ -128,5 +153,10 @@ public sealed class LogsCommandTests
         CtlResult result = await manager.CtlAsync("service", "logs", "--follow", "web");
 
         Assert.Equal((0, "web.1.t2@node-2    | hello\n"), (result.Exit, result.Output));
+    }
+
+    private sealed class RecordingWriter(List<string> writes) : StringWriter
+    {
+        public override void Write(string? value) => writes.Add(value ?? "");
     }
 }
