@@ -3,6 +3,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
+using System.Text.Unicode;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.AspNetCore.Http;
@@ -55,7 +56,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
         }
 
         LogMessage copy = line.Clone();
-        copy.Data = ByteString.CopyFrom(line.Data.Append((byte)'\n').ToArray());
+        copy.Data = ByteString.CopyFrom([.. line.Data.Span, (byte)'\n']);
         return copy;
     }
 
@@ -216,27 +217,41 @@ internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool
     private const int HeaderBytes = 8;
     private const byte SystemErrors = 3;
 
+    // Consecutive lines usually share their details and the seconds of their timestamp.
+    private (LogMessage Line, LogContext Context, byte[] Text)? _details;
+    private (long? Seconds, byte[] Text)? _seconds;
+
     /// <summary>Writes a line.</summary>
     /// <param name="line">The line, including its terminator.</param>
     /// <param name="context">The task, service and node that produced the line.</param>
     public void Write(LogMessage line, LogContext context)
     {
-        var prefix = new StringBuilder();
+        ReadOnlySpan<byte> seconds = hasTimestamps ? FormatSeconds(line.Timestamp) : [];
+        ReadOnlySpan<byte> details = hasDetails ? FormatDetails(line, context) : [];
+
+        // Timestamps are fixed-width, with all nine fractional digits.
+        Span<byte> fraction = stackalloc byte[16];
+        int fractionBytes = 0;
         if (hasTimestamps)
         {
-            prefix.Append(FormatTime(line.Timestamp)).Append(' ');
+            Utf8.TryWrite(fraction, CultureInfo.InvariantCulture, $".{line.Timestamp?.Nanos ?? 0:D9}Z ", out fractionBytes);
         }
 
-        if (hasDetails)
-        {
-            prefix.AppendJoin(',', GetDetails(line, context)).Append(' ');
-        }
-
-        Write(line.Stream == LogStream.Stderr ? (byte)2 : (byte)1, prefix.ToString(), line.Data.Span);
+        byte stream = line.Stream == LogStream.Stderr ? (byte)2 : (byte)1;
+        WriteHeader(stream, seconds.Length + fractionBytes + details.Length + line.Data.Length);
+        output.Write(seconds);
+        output.Write(fraction[..fractionBytes]);
+        output.Write(details);
+        output.Write(line.Data.Span);
     }
 
     /// <summary>Writes a fatal error, which the client displays before exiting.</summary>
-    public void WriteError(string message) => Write(SystemErrors, $"Error grabbing logs: {message}\n", []);
+    public void WriteError(string message)
+    {
+        byte[] text = Encoding.UTF8.GetBytes($"Error grabbing logs: {message}\n");
+        WriteHeader(SystemErrors, text.Length);
+        output.Write(text);
+    }
 
     // The client identifies a line's task from these IDs, so user labels must not override them.
     private static IEnumerable<string> GetDetails(LogMessage line, LogContext context)
@@ -255,28 +270,36 @@ internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool
 
     private static string Escape(string text) => Uri.EscapeDataString(text).Replace("%20", "+", StringComparison.Ordinal);
 
-    // Timestamps are fixed-width, with all nine fractional digits.
-    private static string FormatTime(Timestamp? time)
+    private byte[] FormatDetails(LogMessage line, LogContext context)
     {
-        DateTimeOffset seconds = time is null ? DateTimeOffset.MinValue : DateTimeOffset.FromUnixTimeSeconds(time.Seconds);
-        int nanoseconds = time?.Nanos ?? 0;
-        return string.Create(CultureInfo.InvariantCulture, $"{seconds:yyyy-MM-dd'T'HH:mm:ss}.{nanoseconds:D9}Z");
-    }
-
-    private void Write(byte stream, string prefix, ReadOnlySpan<byte> text)
-    {
-        int prefixBytes = Encoding.UTF8.GetByteCount(prefix);
-        int header = hasFrames ? HeaderBytes : 0;
-        Span<byte> target = output.GetSpan(header + prefixBytes + text.Length);
-        if (hasFrames)
+        if (_details is not { } last || !last.Context.Equals(context) || !last.Line.Attrs.Equals(line.Attrs))
         {
-            target[..HeaderBytes].Clear();
-            target[0] = stream;
-            BinaryPrimitives.WriteInt32BigEndian(target[4..], prefixBytes + text.Length);
+            _details = (line, context, Encoding.UTF8.GetBytes(string.Join(',', GetDetails(line, context)) + " "));
         }
 
-        Encoding.UTF8.GetBytes(prefix, target[header..]);
-        text.CopyTo(target[(header + prefixBytes)..]);
-        output.Advance(header + prefixBytes + text.Length);
+        return _details.Value.Text;
+    }
+
+    private byte[] FormatSeconds(Timestamp? time)
+    {
+        if (_seconds is not { } last || last.Seconds != time?.Seconds)
+        {
+            DateTimeOffset whole = time is null ? DateTimeOffset.MinValue : DateTimeOffset.FromUnixTimeSeconds(time.Seconds);
+            _seconds = (time?.Seconds, Encoding.UTF8.GetBytes(whole.ToString("s", CultureInfo.InvariantCulture)));
+        }
+
+        return _seconds.Value.Text;
+    }
+
+    private void WriteHeader(byte stream, int length)
+    {
+        if (hasFrames)
+        {
+            Span<byte> header = output.GetSpan(HeaderBytes)[..HeaderBytes];
+            header.Clear();
+            header[0] = stream;
+            BinaryPrimitives.WriteInt32BigEndian(header[4..], length);
+            output.Advance(HeaderBytes);
+        }
     }
 }

@@ -63,6 +63,28 @@ public sealed class LogWriterTests
     }
 
     [Fact]
+    public void Write_ManyLines_FormatsThePrefixOnlyWhenItChanges()
+    {
+        LogMessage line = CreateLine("x\n");
+        line.Timestamp = new() { Seconds = 1, Nanos = 5 };
+        var next = new LogMessage(line) { Timestamp = new() { Seconds = 2 }, Attrs = { new LogAttr { Key = "tag" } } };
+        var output = new ArrayBufferWriter<byte>(1 << 20);
+        var writer = new LogWriter(output, hasFrames: true, hasTimestamps: true, hasDetails: true);
+        writer.Write(line, Origin);
+
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        for (int i = 0; i < 1000; i++)
+        {
+            writer.Write(line, Origin);
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 100_000);
+        output.ResetWrittenCount();
+        writer.Write(next, Origin);
+        Assert.Equal(Write(next, hasFrames: true, hasTimestamps: true, hasDetails: true), output.WrittenSpan.ToArray());
+    }
+
+    [Fact]
     public void WriteError_HasItsOwnStream()
     {
         var output = new ArrayBufferWriter<byte>();
