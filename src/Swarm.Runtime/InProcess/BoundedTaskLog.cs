@@ -9,7 +9,9 @@ namespace Swarm.Runtime;
 internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly Queue<TaskLogLine> _lines = new();
+
+    // A ring buffer, so that a follower finds the new lines without passing over the old ones.
+    private readonly List<TaskLogLine> _lines = [];
     private readonly List<TaskCompletionSource> _waiters = [];
     private readonly SortedDictionary<LogStream, (long Index, TaskLogLine Notice)> _lastDropped = [];
     private long _first;
@@ -22,14 +24,18 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
         {
             foreach ((ReadOnlyMemory<byte> line, bool isPartial) in Split(text))
             {
-                if (_lines.Count == maxLines)
+                var added = new TaskLogLine(now, stream, line) { IsPartial = isPartial };
+                if (_lines.Count < maxLines)
                 {
-                    TaskLogLine dropped = _lines.Dequeue();
-                    _lastDropped[dropped.Stream] = (_first, new TaskLogLine(dropped.Timestamp, dropped.Stream, LogSelection.DroppedNotice));
-                    _first++;
+                    _lines.Add(added);
+                    continue;
                 }
 
-                _lines.Enqueue(new TaskLogLine(now, stream, line) { IsPartial = isPartial });
+                int oldest = (int)(_first % maxLines);
+                TaskLogLine dropped = _lines[oldest];
+                _lastDropped[dropped.Stream] = (_first, new TaskLogLine(dropped.Timestamp, dropped.Stream, LogSelection.DroppedNotice));
+                _lines[oldest] = added;
+                _first++;
             }
         }
 
@@ -61,7 +67,7 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
             bool complete;
             lock (_lock)
             {
-                batch = [.. _lines.Skip((int)Math.Max(0, next - _first)).Where(line => LogSelection.Matches(options, line))];
+                batch = [.. LinesFrom(next).Where(line => LogSelection.Matches(options, line))];
                 notices = [.. _lastDropped.Values.Where(last => last.Index >= next).Select(static last => last.Notice)];
                 next = _first + _lines.Count;
                 complete = _complete;
@@ -88,6 +94,14 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
 
             await using CancellationTokenRegistration canceled = changed.CancelWith(cancellationToken);
             await changed.Task;
+        }
+    }
+
+    private IEnumerable<TaskLogLine> LinesFrom(long start)
+    {
+        for (long index = Math.Max(start, _first); index < _first + _lines.Count; index++)
+        {
+            yield return _lines[(int)(index % maxLines)];
         }
     }
 
