@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Google.Protobuf.WellKnownTypes;
+using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api;
+using Swarm.Runtime.Internal;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -257,6 +260,48 @@ public sealed class LogTests : IDisposable
 
         using LineLog reopened = Open();
         Assert.Equal(text, Concatenate(await ReadAsync(reopened, new LogSubscriptionOptions())));
+    }
+
+    [Fact]
+    public async Task Copy_CpuLimit_CopiesOnlyItsShareAndTheRestAtTheEnd()
+    {
+        _options.MaxLogBytes = 8 << 20;
+        _options.MaxLogLineBytes = 16 * 1024;
+        Write(new string('\n', 3 << 20) + "last");
+        using LineLog log = Open();
+        using var raw = new RawOutput(RawPath, LogStream.Stdout, log, _options, _time) { CpuLimit = 0.01 };
+
+        raw.CopyNewOutput(last: false);
+        Assert.InRange(log.StdoutOffset, 128 * 1024, 192 * 1024);
+
+        raw.CopyNewOutput(last: true);
+        Assert.Equal(" last", await JoinAsync(log, new LogSubscriptionOptions { Tail = -3 }));
+    }
+
+    [Fact]
+    public async Task Watcher_BudgetIsUsedUp_LeavesThePipeUntilItRefills()
+    {
+        var budget = new OutputBudget(cpus: 1, _time);
+        budget.Charge(1_260_000);
+        using var watcher = new ProcessWatcher(TimeSpan.FromSeconds(10), NullLogger.Instance);
+        using SafeFileHandle pacedWriter = AddPipe(budget, out Task paced);
+
+        using SafeFileHandle otherWriter = AddPipe(null, out Task other);
+        await other.WaitAsync(TestLimits.Hang);
+        Assert.False(paced.IsCompleted);
+
+        _time.Advance(TimeSpan.FromSeconds(1));
+        await paced.WaitAsync(TestLimits.Hang);
+
+        SafeFileHandle AddPipe(OutputBudget? pacing, out Task read)
+        {
+            (SafeFileHandle reader, SafeFileHandle writer) = ProcessWatcher.Pipe();
+            var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            _ = LibC.Write(writer, [1]);
+            watcher.AddPipe(reader, "t1", () => !done.TrySetResult(), pacing);
+            read = done.Task;
+            return writer;
+        }
     }
 
     private static string Concatenate(List<TaskLogLine> lines) =>

@@ -25,6 +25,9 @@ internal sealed class CapturedOutput(string path, LogStream stream, long maxByte
     /// <summary>Gets whether every writer has closed the pipe.</summary>
     public bool IsClosed { get; private set; }
 
+    /// <summary>Gets the number of bytes saved.</summary>
+    public long Length => _length;
+
     public bool IsTruncated => _length > maxBytes;
 
     /// <summary>Gets the reason output was lost, or null if none was.</summary>

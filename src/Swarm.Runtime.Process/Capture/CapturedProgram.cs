@@ -2,6 +2,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api;
+using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -12,9 +13,14 @@ namespace Swarm.Runtime.Process;
 /// when the program starts, and closes it when the program exits. The agent then saves the remaining output, deletes the third pipe to mark
 /// the files as complete, and kills the supervisor. Whatever background processes write after that is discarded.
 /// </remarks>
-internal sealed class CapturedProgram(TaskDirectory directory, TaskRecord record, RunServices services)
+internal sealed class CapturedProgram(TaskDirectory directory, TaskRecord record, RunServices services, OutputBudget budget)
 {
     private const int ChunkBytes = 32 * 1024;
+
+    // Estimated CPU time. Saved output also passes through the agent's spool and on to the caller.
+    private const double DiscardMicroseconds = 300;
+    private const double SaveMicroseconds = 600;
+    private const double SavedByteMicroseconds = 0.005;
 
     private readonly Lock _lock = new();
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -214,7 +220,7 @@ internal sealed class CapturedProgram(TaskDirectory directory, TaskRecord record
     {
         foreach (CapturedOutput output in _outputs)
         {
-            Watch(output.Open(), () => OnOutput(output));
+            Watch(output.Open(), () => OnOutput(output), budget);
         }
     }
 
@@ -225,11 +231,11 @@ internal sealed class CapturedProgram(TaskDirectory directory, TaskRecord record
     }
 
     // poll(2) never reports a named pipe that had no writer when it was opened, so read it once first.
-    private void Watch(SafeFileHandle pipe, Func<bool> onReadable)
+    private void Watch(SafeFileHandle pipe, Func<bool> onReadable, OutputBudget? pacing = null)
     {
         if (onReadable())
         {
-            services.Watcher.AddPipe(pipe, record.TaskId, onReadable);
+            services.Watcher.AddPipe(pipe, record.TaskId, onReadable, pacing);
         }
         else
         {
@@ -246,7 +252,10 @@ internal sealed class CapturedProgram(TaskDirectory directory, TaskRecord record
                 Notify();
             }
 
+            long before = output.Length;
             output.Drain();
+            long saved = output.Length - before;
+            budget.Charge(saved == 0 ? DiscardMicroseconds : Math.Max(SaveMicroseconds, saved * SavedByteMicroseconds));
             return !output.IsClosed;
         }
     }

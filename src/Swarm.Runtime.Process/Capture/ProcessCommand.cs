@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Win32.SafeHandles;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;
 
 /// <summary>A command in a running task. It has a dedicated supervisor, so it can outlive the agent. Thread-safe.</summary>
-internal sealed class ProcessCommand(TaskDirectory directory, TaskRecord record, RunServices services) : ITaskCommand
+internal sealed class ProcessCommand(TaskDirectory directory, TaskRecord record, RunServices services, OutputBudget budget) : ITaskCommand
 {
     public string Id => Path.GetFileName(directory.Root);
 
-    public CapturedProgram Capture { get; } = new(directory, record, services);
+    public CapturedProgram Capture { get; } = new(directory, record, services, budget);
 
     /// <summary>Gets or sets whether the agent is done with the command, so that its files can be pruned after it exits.</summary>
     public bool IsReleased { get; set; }

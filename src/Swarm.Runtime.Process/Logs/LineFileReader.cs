@@ -12,15 +12,12 @@ internal readonly record struct LineFileEntry(DateTimeOffset Time, char Kind, lo
 {
     public LogStream Stream => Kind is 'e' or 'E' ? LogStream.Stderr : LogStream.Stdout;
 
+    public int LineCount => Data.IsEmpty ? 1 : Data.Span[..^1].Count((byte)'\n') + 1;
+
     public static bool IsBlock(char kind) => kind is 'O' or 'E';
 
     public IEnumerable<TaskLogLine> Lines()
     {
-        if (Kind == 'h')
-        {
-            yield break;
-        }
-
         ReadOnlyMemory<byte> rest = Data;
         do
         {
@@ -42,8 +39,6 @@ internal sealed class LineFileReader(string path) : IDisposable
 
     /// <summary>The file offset just past the last complete line read.</summary>
     public long Position { get; private set; }
-
-    public IEnumerable<TaskLogLine> ReadToEnd() => ReadEntries().SelectMany(static entry => entry.Lines());
 
     public IEnumerable<LineFileEntry> ReadEntries()
     {

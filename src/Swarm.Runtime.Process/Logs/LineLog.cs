@@ -32,7 +32,7 @@ internal sealed class LineLog : IDisposable
     private (long Stdout, long Stderr) _written;
     private long _olderBytes;
     private long _generation = 1;
-    private TaskLogLine? _finalNotice;
+    private LineFileEntry? _finalNotice;
     private bool _complete;
 
     public LineLog(string directory, long maxBytes)
@@ -78,7 +78,7 @@ internal sealed class LineLog : IDisposable
                 KeepError(data);
             }
 
-            char kind = stream == LogStream.Stderr ? 'e' : 'o';
+            char kind = KindOf(stream);
             _writer.Add(time, isBlock ? char.ToUpperInvariant(kind) : kind, offset, data);
             while (_olderLengths.Count > 1 && _olderBytes + _writer.Length > _maxBytes)
             {
@@ -124,7 +124,7 @@ internal sealed class LineLog : IDisposable
     {
         lock (_lock)
         {
-            _finalNotice = new TaskLogLine(time, LogStream.Stderr, Encoding.UTF8.GetBytes($"[later output was dropped: {reason}]"));
+            _finalNotice = new LineFileEntry(time, 'e', 0, Encoding.UTF8.GetBytes($"[later output was dropped: {reason}]"));
         }
     }
 
@@ -162,7 +162,7 @@ internal sealed class LineLog : IDisposable
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             bool isLast;
-            IEnumerable<TaskLogLine> lines;
+            IEnumerable<LineFileEntry> entries;
             lock (_lock)
             {
                 if (isFirst)
@@ -171,7 +171,7 @@ internal sealed class LineLog : IDisposable
                 }
 
                 isLast = _complete || !options.Follow;
-                lines = cursor.ReadThrough(_generation);
+                entries = cursor.ReadThrough(_generation);
                 if (!isLast)
                 {
                     _waiters.RemoveAll(static waiter => waiter.Task.IsCompleted);
@@ -179,15 +179,28 @@ internal sealed class LineLog : IDisposable
                 }
                 else if (_finalNotice is { } notice)
                 {
-                    lines = lines.Append(ToSelectedStream(options, notice));
+                    entries = entries.Append(ToSelectedStream(options, notice));
                 }
             }
 
-            lines = lines.Where(line => LogSelection.Matches(options, line));
-            foreach (TaskLogLine line in isFirst ? Select(options, lines) : lines)
+            // Filter whole blocks, so that lines that were not requested are never split.
+            entries = entries.Where(entry => LogSelection.Matches(options, new TaskLogLine(entry.Time, entry.Stream, default)));
+            long skip = isFirst ? LogSelection.Skip(options) : 0;
+            if (isFirst && LogSelection.Tail(options) is { } tail)
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                yield return line;
+                entries = Last(entries, tail, out skip);
+            }
+
+            foreach (LineFileEntry entry in entries)
+            {
+                foreach (TaskLogLine line in entry.Lines())
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    if (skip-- <= 0)
+                    {
+                        yield return line;
+                    }
+                }
             }
 
             if (isLast)
@@ -200,18 +213,28 @@ internal sealed class LineLog : IDisposable
         }
     }
 
-    private static TaskLogLine ToSelectedStream(LogSubscriptionOptions options, TaskLogLine notice) =>
-        options.Streams.Count == 1 ? notice with { Stream = options.Streams[0] } : notice;
+    private static char KindOf(LogStream stream) => stream == LogStream.Stderr ? 'e' : 'o';
 
-    private static IEnumerable<TaskLogLine> Select(LogSubscriptionOptions options, IEnumerable<TaskLogLine> lines)
+    private static LineFileEntry ToSelectedStream(LogSubscriptionOptions options, LineFileEntry notice) =>
+        options.Streams.Count == 1 ? notice with { Kind = KindOf(options.Streams[0]) } : notice;
+
+    // Gets the entries that hold the last lines. Consumes all entries even when the count is 0, so that following resumes after them.
+    private static Queue<LineFileEntry> Last(IEnumerable<LineFileEntry> entries, int count, out long surplusLines)
     {
-        lines = lines.Skip(LogSelection.Skip(options));
-        return LogSelection.Tail(options) is { } tail ? Last(lines, tail) : lines;
-    }
+        var kept = new Queue<LineFileEntry>();
+        surplusLines = -count;
+        foreach (LineFileEntry entry in entries)
+        {
+            kept.Enqueue(entry);
+            surplusLines += entry.LineCount;
+            while (kept.TryPeek(out LineFileEntry first) && first.LineCount <= surplusLines)
+            {
+                surplusLines -= kept.Dequeue().LineCount;
+            }
+        }
 
-    // Consume the lines even when the count is 0, so that following resumes after them.
-    private static IEnumerable<TaskLogLine> Last(IEnumerable<TaskLogLine> lines, int count) =>
-        count > 0 ? lines.TakeLast(count) : lines.Where(static _ => false);
+        return kept;
+    }
 
     private void KeepError(ReadOnlySpan<byte> line)
     {
@@ -327,20 +350,21 @@ internal sealed class LineLog : IDisposable
         private long _generation = 1;
         private bool _hasGap;
 
-        public IEnumerable<TaskLogLine> ReadThrough(long lastGeneration)
+        public IEnumerable<LineFileEntry> ReadThrough(long lastGeneration)
         {
             while (true)
             {
                 _reader ??= Open();
-                foreach (TaskLogLine line in _reader?.ReadToEnd() ?? [])
+                foreach (LineFileEntry entry in _reader?.ReadEntries().Where(static entry => entry.Kind != 'h') ?? [])
                 {
                     if (_hasGap)
                     {
                         _hasGap = false;
-                        yield return ToSelectedStream(options, new TaskLogLine(line.Timestamp, line.Stream, LogSelection.DroppedNotice));
+                        LineFileEntry notice = entry with { Kind = KindOf(entry.Stream), Data = LogSelection.DroppedNotice };
+                        yield return ToSelectedStream(options, notice);
                     }
 
-                    yield return line;
+                    yield return entry;
                 }
 
                 if (_generation >= lastGeneration)

@@ -20,6 +20,9 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
     // Limits the work per call, so that a noisy task cannot starve the others.
     private const long MaxBytesPerCall = 4 * 1024 * 1024;
+
+    // A conservative estimate of how much one CPU can copy.
+    private const double BytesPerCpuSecond = 128 * 1024 * 1024;
     private const long HoleBytes = 1024 * 1024;
     private const long BlockBytes = 4096;
 
@@ -29,6 +32,14 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
     /// <summary>Gets whether the file is left intact, because it is bounded and may be replayed.</summary>
     public bool IsRetained { get; init; }
+
+    /// <summary>Gets the task's CPU limit, which slows down copying. Output that falls too far behind is skipped with a notice.</summary>
+    public double? CpuLimit { get; init; }
+
+    private long BytesPerCall =>
+        CpuLimit is { } cpus
+            ? (long)Math.Clamp(cpus * options.PollInterval.TotalSeconds * BytesPerCpuSecond, 1, MaxBytesPerCall)
+            : MaxBytesPerCall;
 
     private long Offset => stream == LogStream.Stderr ? log.StderrOffset : log.StdoutOffset;
 
@@ -89,7 +100,7 @@ internal sealed class RawOutput(string path, LogStream stream, LineLog log, Proc
 
     private long CopyChunks(byte[] buffer, long offset, long length, bool last)
     {
-        long limit = last ? long.MaxValue : offset + MaxBytesPerCall;
+        long limit = last ? long.MaxValue : offset + BytesPerCall;
         while (offset < length && offset < limit)
         {
             int read = RandomAccess.Read(_file, buffer.AsSpan(0, (int)Math.Min(buffer.Length, length - offset)), offset);

@@ -13,11 +13,18 @@ internal sealed partial class ProcessRun
     // The agent saves its own copy of each result. Retain a few released commands in case it crashes just before doing so.
     private const int MaxReleasedCommands = 16;
 
+    // One thread serves the pipes of all tasks, so even a task without a CPU limit gets only a share of it.
+    private const double MaxCaptureCpus = 0.5;
+
     private readonly TaskCompletionSource _launched = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<ProcessCommand> _commands = [];
     private CapturedProgram? _capture;
 
     public TimeSpan? RunTime => _capture?.RunTime;
+
+    // The main program and all commands share one budget.
+    private OutputBudget CaptureBudget =>
+        field ??= new OutputBudget(Math.Min(_record?.CpuLimit ?? MaxCaptureCpus, MaxCaptureCpus), _services.Time);
 
     public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(ReadOnlyMemory<byte> input, long maxBytes, CancellationToken detach)
     {
@@ -103,7 +110,7 @@ internal sealed partial class ProcessRun
 
         void OnStarted(TaskRecord started, SafeFileHandle supervisor)
         {
-            command = new ProcessCommand(directory, started, _services);
+            command = new ProcessCommand(directory, started, _services, CaptureBudget);
             command.Watch(supervisor);
             lock (_lock)
             {
@@ -145,7 +152,10 @@ internal sealed partial class ProcessRun
             {
                 if (RecoveredTask.Find(TaskId, directory, _services.Logger) is { State: RunState.Running, Record: { } record } found)
                 {
-                    var command = new ProcessCommand(directory, record, _services) { IsReleased = !File.Exists(directory.Events) };
+                    var command = new ProcessCommand(directory, record, _services, CaptureBudget)
+                    {
+                        IsReleased = !File.Exists(directory.Events),
+                    };
                     if (found.Supervisor is not null)
                     {
                         command.Watch(found.Supervisor);

@@ -45,14 +45,14 @@ internal sealed partial class ProcessRun
         RestoreCommands();
         if (_record is { MaxOutputBytes: not null })
         {
-            _capture = new CapturedProgram(_directory, _record, _services);
+            _capture = new CapturedProgram(_directory, _record, _services, CaptureBudget);
             _capture.Resume(hasSupervisor: found.Supervisor is not null);
         }
 
         _launched.TrySetResult();
         try
         {
-            _output = new TaskOutput(TaskId, _directory, _log, _ports, _services, isRetained: _capture is not null);
+            _output = new TaskOutput(_record!, _directory, _log, _ports, _services);
         }
         catch (IOException e)
         {
@@ -76,9 +76,9 @@ internal sealed partial class ProcessRun
         lock (_lock)
         {
             _record = record;
-            _capture = record.MaxOutputBytes is null ? null : new CapturedProgram(_directory, record, _services);
+            _capture = record.MaxOutputBytes is null ? null : new CapturedProgram(_directory, record, _services, CaptureBudget);
             _capture?.Start();
-            _output = new TaskOutput(TaskId, _directory, _log!, _ports, _services, isRetained: _capture is not null);
+            _output = new TaskOutput(record, _directory, _log!, _ports, _services);
             _state = RunState.Running;
         }
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 using Microsoft.Win32.SafeHandles;
+using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;
@@ -68,8 +69,12 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         }
     }
 
-    /// <summary>Takes ownership of a pipe, and calls <paramref name="onReadable"/> for each event until it returns false.</summary>
-    public void AddPipe(SafeFileHandle pipe, string taskId, Func<bool> onReadable) => Add(new Watch(pipe, taskId, onReadable, null));
+    /// <summary>
+    /// Takes ownership of a pipe, and calls <paramref name="onReadable"/> for each event until it returns false. While
+    /// <paramref name="budget"/> is used up, the pipe is not read, so small writes accumulate and a writer that fills it blocks.
+    /// </summary>
+    public void AddPipe(SafeFileHandle pipe, string taskId, Func<bool> onReadable, OutputBudget? budget) =>
+        Add(new Watch(pipe, taskId, onReadable, null, budget));
 
     private void Add(Watch watch)
     {
@@ -133,12 +138,19 @@ internal sealed unsafe class ProcessWatcher : IDisposable
 
             var fds = new LibC.PollFd[watched.Length + 1];
             fds[^1] = new LibC.PollFd { Fd = (int)_wakeRead.DangerousGetHandle(), Events = Linux.POLLIN };
+            int remaining = (int)Math.Ceiling(Math.Max(0, _pollMilliseconds - Stopwatch.GetElapsedTime(lastInterval).TotalMilliseconds));
             for (int i = 0; i < watched.Length; i++)
             {
                 fds[i] = new LibC.PollFd { Fd = (int)watched[i].Handle.DangerousGetHandle(), Events = Linux.POLLIN };
+                TimeSpan delay = watched[i].Budget?.GetDelay() ?? TimeSpan.Zero;
+                if (delay > TimeSpan.Zero)
+                {
+                    // poll(2) still reports a pipe whose writers have all exited.
+                    fds[i].Events = 0;
+                    remaining = Math.Min(remaining, (int)Math.Ceiling(delay.TotalMilliseconds));
+                }
             }
 
-            int remaining = (int)Math.Ceiling(Math.Max(0, _pollMilliseconds - Stopwatch.GetElapsedTime(lastInterval).TotalMilliseconds));
             fixed (LibC.PollFd* list = fds)
             {
                 _ = LibC.poll(list, (nuint)fds.Length, watched.Length == 0 ? -1 : remaining);
@@ -191,5 +203,11 @@ internal sealed unsafe class ProcessWatcher : IDisposable
         }
     }
 
-    private sealed record Watch(SafeFileHandle Handle, string TaskId, Func<bool> OnReadable, Action? OnInterval);
+    private sealed record Watch(
+        SafeFileHandle Handle,
+        string TaskId,
+        Func<bool> OnReadable,
+        Action? OnInterval,
+        OutputBudget? Budget = null
+    );
 }

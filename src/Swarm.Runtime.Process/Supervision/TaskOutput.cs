@@ -19,26 +19,30 @@ internal sealed class TaskOutput : IDisposable
     private readonly RawOutput _stderr;
     private string? _lastError;
 
-    public TaskOutput(string taskId, TaskDirectory directory, LineLog log, PortFile ports, RunServices services, bool isRetained)
+    public TaskOutput(TaskRecord record, TaskDirectory directory, LineLog log, PortFile ports, RunServices services)
     {
-        _taskId = taskId;
+        _taskId = record.TaskId;
         _log = log;
         _ports = ports;
         _logger = services.Logger;
         _time = services.Time;
-        _stdout = new RawOutput(directory.RawStdout, LogStream.Stdout, log, services.Options, services.Time) { IsRetained = isRetained };
+        _stdout = Open(directory.RawStdout, LogStream.Stdout);
         try
         {
-            _stderr = new RawOutput(directory.RawStderr, LogStream.Stderr, log, services.Options, services.Time)
-            {
-                IsRetained = isRetained,
-            };
+            _stderr = Open(directory.RawStderr, LogStream.Stderr);
         }
         catch
         {
             _stdout.Dispose();
             throw;
         }
+
+        RawOutput Open(string path, LogStream stream) =>
+            new(path, stream, log, services.Options, services.Time)
+            {
+                IsRetained = record.MaxOutputBytes is not null,
+                CpuLimit = record.CpuLimit,
+            };
     }
 
     /// <summary>Reads new output and ports.</summary>

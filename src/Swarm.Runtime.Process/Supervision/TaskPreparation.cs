@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Internal;
 using Swarm.Unix;
 
 namespace Swarm.Runtime.Process;
@@ -53,6 +54,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
             DependencyDirectory = services.Dependencies.DirectoryOf(directory),
             ServiceUser = user,
             IsStandalone = TaskSettings.IsStandalone(task),
+            CpuLimit = OutputBudget.GetCpuLimit(task),
             WorkingDirectory = plan.WorkingDirectory,
             WorkingDirectoryInode = plan.WorkingDirectory is { } path ? FileStatus.Get(path, followLink: true).Inode : 0,
             Cgroup = services.CgroupBase is null ? null : Path.Combine(services.CgroupBase, taskId),

@@ -42,6 +42,9 @@ internal sealed record TaskRecord
     /// <summary>Gets the byte limit for each captured stream, or null if output is only logged.</summary>
     public long? MaxOutputBytes { get; init; }
 
+    /// <summary>Gets the task's CPU limit in CPUs, or null if it has none.</summary>
+    public double? CpuLimit { get; init; }
+
     /// <summary>Gets the boot ID at the time the supervisor started, or null if it has not started.</summary>
     public string? BootId { get; init; }
 
