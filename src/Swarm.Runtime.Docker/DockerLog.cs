@@ -139,4 +139,11 @@ internal static partial class DockerLog
         Message = "Task {TaskId}: creating its container again, after a prune or a request that got no answer"
     )]
     public static partial void ContainerRestored(ILogger logger, string taskId);
+
+    [LoggerMessage(
+        EventId = 621,
+        Level = LogLevel.Warning,
+        Message = "Cannot attach to container {Container}, so logging its output may take more CPU than its limit: {Error}"
+    )]
+    public static partial void OutputNotPaced(ILogger logger, string container, string error);
 }

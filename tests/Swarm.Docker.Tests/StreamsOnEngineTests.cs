@@ -68,6 +68,79 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         Assert.EndsWith("the log is full]", Encoding.UTF8.GetString(last.Data.Span), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Wait_LimitedTaskFloods_TheEngineLogsOnlyItsShare(bool hasTerminal)
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ClusterTask task = Limit(Sandbox("sleep 3; timeout 8 yes 0123456789abcdef; echo; echo end", c => c.Tty = hasTerminal));
+        task.ServiceId = "service1";
+        ITaskController controller = await on.RunAsync(task);
+
+        await controller.WaitAsync(Cancel).WaitAsync(TestLimits.LongRun, Cancel);
+
+        // The engine's buffers hold about 80,000 of these lines, and the budget pays for as many.
+        List<TaskLogLine> lines = await ((ITaskLogSource)controller).ReadLogsAsync(new(), Cancel).ToListAsync(Cancel);
+        Assert.InRange(lines.Count, 1000, 200_000);
+        Assert.Equal("end", Encoding.UTF8.GetString(lines[^1].Data.Span).TrimEnd());
+    }
+
+    [Fact]
+    public async Task Attach_LimitedRunExitsWhileItIsPaced_LosesNoOutput()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+
+        // The line breaks use up the budget for longer than the engine waits, and the zeros fill every buffer on the way. The exit code
+        // counts the blocks of zeros that the program has written.
+        const int maxOutput = 10_000_000;
+        const string writeZeros = "(i=0; while head -c 32768 /dev/zero; do i=$((i+1)); echo $i >/next; mv /next /count; done)";
+        ClusterTask run = Limit(Run($"yes '' | head -c 300000; {writeZeros} & sleep 6; exit $(cat /count)"));
+        run.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel] = $"{maxOutput}";
+        ITaskController controller = on.Controller(run);
+        await controller.PrepareAsync(Cancel);
+        IAsyncEnumerable<ExecChunk> output = await ((ITaskAttachSource)controller).AttachAsync(default, maxOutput, Cancel);
+        await controller.StartAsync(Cancel);
+        Task<string> text = TextAsync(output);
+
+        TaskExitException exit = await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel));
+
+        Assert.InRange(exit.ExitCode, 1, 200);
+        Assert.InRange((await text).Length - 300_000, exit.ExitCode * 32768, (exit.ExitCode + 1) * 32768);
+    }
+
+    [Fact]
+    public async Task Follow_ReaderFallsSeveralFilesBehind_IsToldOfEveryGap()
+    {
+        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
+        ClusterTask task = Sandbox("echo 0; until [ -e /tmp/go ]; do sleep 0.1; done; seq 300000; sleep 999");
+        task.Spec.LogDriver = new Api.Driver { Name = "json-file", Options = { ["max-size"] = "2m", ["max-file"] = "2" } };
+        ITaskController controller = await on.RunAsync(task);
+        var source = (ITaskLogSource)controller;
+        await using IAsyncEnumerator<string> follower = Read(new() { Follow = true }).GetAsyncEnumerator(Cancel);
+        Assert.True(await follower.MoveNextAsync());
+
+        await WriteAsync(controller, NewFile("/tmp/go", 0));
+        await Eventually.TrueAsync("the last line is logged", () => Read(new() { Tail = -2 }).ContainsAsync("300000").AsTask());
+
+        int gaps = 0;
+        for (string previous = follower.Current; previous != "300000"; previous = follower.Current)
+        {
+            Assert.True(await follower.MoveNextAsync().AsTask().WaitAsync(TestLimits.Hang, Cancel));
+            if (int.TryParse(follower.Current, out int number) && int.TryParse(previous, out int before))
+            {
+                Assert.Equal(before + 1, number);
+            }
+
+            gaps += follower.Current.StartsWith('[') ? 1 : 0;
+        }
+
+        Assert.InRange(gaps, 1, 3);
+
+        IAsyncEnumerable<string> Read(Api.LogSubscriptionOptions options) =>
+            source.ReadLogsAsync(options, Cancel).Select(static line => Encoding.UTF8.GetString(line.Data.Span));
+    }
+
     [Fact]
     public async Task Start_MissingExecutable_FailsAndLeavesNoVolume()
     {
@@ -282,6 +355,12 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         task.ServiceId = "";
         task.Spec.Container.Command.AddRange(["sh", "-c", script]);
         new ContainerBuilder(task.Spec.Container).DropCapability("ALL").NoHealthCheck().Pull(PullPolicy.Never);
+        return task;
+    }
+
+    private static ClusterTask Limit(ClusterTask task)
+    {
+        task.Spec.Resources = new Api.ResourceRequirements { Limits = new Api.Resources { NanoCpus = 50_000_000 } };
         return task;
     }
 

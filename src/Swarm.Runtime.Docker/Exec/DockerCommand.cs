@@ -77,7 +77,7 @@ internal sealed class DockerCommand(
     {
         ExecConnection streams = connection
             ?? throw new SwarmException(SwarmErrorCode.Unavailable, "Docker cannot reattach to a command's output");
-        var throttle = new OutputThrottle(maxOutputBytes, isLogged: false, process.Services.Time);
+        var throttle = new OutputThrottle(maxOutputBytes, process.CpuLimit, isLogged: false, process.Services.Time);
         while (await ReadAsync(streams, cancellationToken) is { } chunk)
         {
             if (throttle.Keep(chunk) is { } kept)
@@ -85,7 +85,7 @@ internal sealed class DockerCommand(
                 yield return kept;
             }
 
-            await throttle.PauseAsync(cancellationToken);
+            await Task.Delay(throttle.GetDelay(), process.Services.Time, cancellationToken);
         }
 
         // This throws if the connection closed because the engine went away. One lost response does not mean that.

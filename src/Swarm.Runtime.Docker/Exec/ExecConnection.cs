@@ -60,10 +60,16 @@ internal sealed class ExecConnection(
         );
     }
 
-    /// <summary>Attaches to a container's main program, which has no terminal.</summary>
-    public static Task<ExecConnection> AttachAsync(EngineAccess access, string containerId, string streams, CancellationToken stop) =>
+    /// <summary>Attaches to a container's main program.</summary>
+    public static Task<ExecConnection> AttachAsync(
+        EngineAccess access,
+        string containerId,
+        string streams,
+        CancellationToken stop,
+        bool hasTerminal = false
+    ) =>
         access.CallAsync<ExecConnection>(
-            (_, token) => UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", false, token),
+            (_, token) => UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", hasTerminal, token),
             stop
         );
 

@@ -51,6 +51,8 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
 
     public DockerServices Services => target.Services;
 
+    public double? CpuLimit => OutputThrottle.GetCpuLimit(target.Container.HostConfig);
+
     public static ExecProcess? Parse(ExecTarget target, string handle) =>
         handle.Split(':', 3) is [string id, string variable, string owner] ? new ExecProcess(target, id, variable, owner) : null;
 

@@ -14,6 +14,11 @@ internal static class ContainerLog
 {
     private const int BufferBytes = 16 * 1024;
 
+    // The engine sends each line separately. Once it keeps waking the reader, a short pause lets the lines accumulate in the socket.
+    private const double WakeCpus = 0.05;
+    private const double WakeMicroseconds = 1000;
+    private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(1);
+
     /// <summary>Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.</summary>
     public static bool MayOmitLineBreaks(EngineSession session) => !session.IsPodman && session.Version < new System.Version(1, 42);
 
@@ -44,11 +49,12 @@ internal static class ContainerLog
         var errors = new LineSplitter(LogStream.Stderr, maxLineBytes, MayOmitLineBreaks(session));
         byte[] buffer = new byte[BufferBytes];
         Dictionary<LineSplitter, PodmanLogFrames> frames = new() { [output] = new(), [errors] = new() };
+        using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var wakes = new OutputBudget(WakeCpus, access.Time);
         while (true)
         {
-            MultiplexedStream.ReadResult read = await (
-                options.Follow ? ReadChunkAsync(cancellationToken) : access.LimitAsync(ReadChunkAsync, cancellationToken)
-            );
+            Task<MultiplexedStream.ReadResult> reading = stream.ReadOutputAsync(buffer, 0, buffer.Length, abort.Token);
+            MultiplexedStream.ReadResult read = await (reading.IsCompletedSuccessfully ? reading : WaitAsync(reading));
             if (read.EOF)
             {
                 break;
@@ -67,8 +73,26 @@ internal static class ContainerLog
             yield return line;
         }
 
-        Task<MultiplexedStream.ReadResult> ReadChunkAsync(CancellationToken token) =>
-            stream.ReadOutputAsync(buffer, 0, buffer.Length, token);
+        async Task<MultiplexedStream.ReadResult> WaitAsync(Task<MultiplexedStream.ReadResult> reading)
+        {
+            MultiplexedStream.ReadResult read = await (options.Follow ? reading : access.LimitAsync(AbortWithAsync, cancellationToken));
+            if (wakes.GetDelay() > TimeSpan.Zero)
+            {
+                await Task.Delay(BatchDelay, access.Time, cancellationToken);
+            }
+            else
+            {
+                wakes.Charge(WakeMicroseconds);
+            }
+
+            return read;
+
+            async Task<MultiplexedStream.ReadResult> AbortWithAsync(CancellationToken deadline)
+            {
+                await using CancellationTokenRegistration registration = deadline.Register(abort.Cancel);
+                return await reading;
+            }
+        }
     }
 
     public static Task<MultiplexedStream> OpenAsync(

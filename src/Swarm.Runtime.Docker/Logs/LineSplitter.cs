@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Text;
 using System.Globalization;
 using System.Net;
 using System.Runtime.InteropServices;
@@ -36,6 +37,7 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayO
     private readonly List<byte> _prefix = [];
     private int _stampLength;
     private DateTimeOffset _time;
+    private byte[] _parsedDetails = [];
     private IReadOnlyList<LogAttr>? _lineDetails;
     private bool _isStamp = true;
     private bool _isDetails;
@@ -46,8 +48,20 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayO
     public List<TaskLogLine> AddBytes(ReadOnlyMemory<byte> bytes)
     {
         var lines = new List<TaskLogLine>();
-        foreach (byte b in bytes.Span)
+        ReadOnlySpan<byte> rest = bytes.Span;
+        while (!rest.IsEmpty)
         {
+            if (!_isStamp && !_isDetails)
+            {
+                rest = rest[AddPlainText(rest, lines)..];
+                if (rest.IsEmpty)
+                {
+                    break;
+                }
+            }
+
+            byte b = rest[0];
+            rest = rest[1..];
             if ((_isStamp && AddTimestampByte(b, lines)) || (_isDetails && AddDetailByte(b)))
             {
                 continue;
@@ -77,6 +91,18 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayO
         }
 
         return lines;
+    }
+
+    // Adds the bytes before the next one that could end the line or a prefix, and returns their number.
+    private int AddPlainText(ReadOnlySpan<byte> text, List<TaskLogLine> lines)
+    {
+        bool mayHavePrefix = _isWithin || _chunkBytes + text.Length >= ChunkBytes;
+        int end = mayHavePrefix ? text.IndexOfAny((byte)' ', (byte)'\n') : text.IndexOf((byte)'\n');
+        text = end < 0 ? text : text[..end];
+        _line.AddRange(text);
+        _chunkBytes += text.Length;
+        CutFragments(lines);
+        return text.Length;
     }
 
     // Returns false if the byte is part of the message.
@@ -118,7 +144,12 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayO
             return true;
         }
 
-        _lineDetails = ParseDetails(Encoding.ASCII.GetString([.. _details]));
+        if (!CollectionsMarshal.AsSpan(_details).SequenceEqual(_parsedDetails))
+        {
+            _parsedDetails = [.. _details];
+            _lineDetails = ParseDetails(Encoding.ASCII.GetString(_parsedDetails));
+        }
+
         _prefix.AddRange(_details);
         _prefix.Add(b);
         _details.Clear();
@@ -166,8 +197,13 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayO
             RemovePrefix(lines);
         }
 
-        // Hold back the bytes that may turn out to be a prefix.
-        if (_line.Count > maxLineBytes + _prefix.Count)
+        CutFragments(lines);
+    }
+
+    // Holds back the bytes that may turn out to be a prefix.
+    private void CutFragments(List<TaskLogLine> lines)
+    {
+        while (_line.Count > maxLineBytes + _prefix.Count)
         {
             lines.Add(CutFragment());
         }
@@ -252,9 +288,20 @@ internal sealed class LineSplitter(LogStream stream, int maxLineBytes, bool mayO
             return false;
         }
 
-        string text = Encoding.ASCII.GetString(stamp);
         const int secondsEnd = 19;
         const int maxDigits = 7;
+
+        // Docker's own format needs no general parser.
+        const int ticksEnd = secondsEnd + 1 + maxDigits;
+        if (stamp.Length == ticksEnd + 3 && stamp[^1] == (byte)'Z' && !stamp[ticksEnd..^1].ContainsAnyExceptInRange((byte)'0', (byte)'9'))
+        {
+            Span<byte> truncated = stackalloc byte[ticksEnd + 1];
+            stamp[..ticksEnd].CopyTo(truncated);
+            truncated[^1] = (byte)'Z';
+            return Utf8Parser.TryParse(truncated, out time, out _, 'O');
+        }
+
+        string text = Encoding.ASCII.GetString(stamp);
         int digits = 0;
         if (text[secondsEnd] == '.')
         {

@@ -18,11 +18,47 @@ internal sealed class LogRotation(LogConfig? config)
     private const int JsonLineBytes = 72;
     private const double FragmentFactor = 1.02;
 
+    // Output is bursty, so a small sample or a short gap says nothing.
+    private const int MinSampleBytes = 16 * 1024;
+    private static readonly TimeSpan MinSkipTime = TimeSpan.FromMilliseconds(100);
+
     private readonly bool _isJson = config?.Type == JsonDriver;
-    private readonly double _threshold = GetThreshold(config);
+    private readonly (double Bytes, int Count) _files = GetFiles(config);
     private double _stored;
 
-    public bool MayHaveDropped => _stored >= _threshold;
+    // For a follower: the first and last line since it fell behind, and when it read the last one.
+    private DateTimeOffset _behindSince;
+    private DateTimeOffset _lastLine;
+    private DateTimeOffset _lastRead;
+
+    // A single-file log can be any size after rotation, so loss cannot be detected.
+    public bool MayHaveDropped => _files.Count > 1 && _stored >= _files.Bytes * (_files.Count - 1);
+
+    /// <summary>
+    /// Counts a line that a follower has read, and estimates whether the engine skipped a file just before it. The engine does that when a
+    /// follower falls more than one file behind. It shows as a gap in the timestamps that, at the recent rate, could hold much of a file.
+    /// </summary>
+    public bool MayHaveSkipped(in TaskLogLine line, DateTimeOffset now)
+    {
+        bool isBehind = line.Timestamp < _lastRead;
+        TimeSpan gap = line.Timestamp - _lastLine;
+        bool hasSkipped =
+            isBehind
+            && _stored >= MinSampleBytes
+            && gap >= MinSkipTime
+            && _lastLine > _behindSince
+            && _stored * (gap / (_lastLine - _behindSince)) >= _files.Bytes / 4;
+        if (!isBehind || hasSkipped)
+        {
+            _behindSince = line.Timestamp;
+            _stored = 0;
+        }
+
+        Add(line.Data.Span, lines: 1);
+        _lastLine = line.Timestamp;
+        _lastRead = now;
+        return hasSkipped;
+    }
 
     /// <summary>Counts output that was read from the log.</summary>
     public void Add(ReadOnlySpan<byte> data, int lines)
@@ -39,8 +75,7 @@ internal sealed class LogRotation(LogConfig? config)
         }
     }
 
-    // A single-file log can be any size after rotation, so loss cannot be detected.
-    private static double GetThreshold(LogConfig? log)
+    private static (double Bytes, int Count) GetFiles(LogConfig? log)
     {
         bool isLocal = log?.Type == LocalDriver;
         string size = Get("max-size", isLocal ? "20m" : "").ToUpperInvariant().TrimEnd('B', 'I');
@@ -49,9 +84,8 @@ internal sealed class LogRotation(LogConfig? config)
             double.TryParse(size.TrimEnd('K', 'M', 'G'), CultureInfo.InvariantCulture, out double number)
             && int.TryParse(Get("max-file", isLocal ? "5" : "1"), CultureInfo.InvariantCulture, out int files)
             && number > 0
-            && files > 1
-            ? number * Math.Pow(1000, power) * (files - 1)
-            : double.PositiveInfinity;
+            ? (number * Math.Pow(1000, power), files)
+            : (double.PositiveInfinity, 1);
 
         string Get(string key, string fallback) => log?.Config is { } all && all.TryGetValue(key, out string? value) ? value : fallback;
     }

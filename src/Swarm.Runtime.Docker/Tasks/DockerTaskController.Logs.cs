@@ -15,6 +15,7 @@ internal sealed partial class DockerTaskController
 {
     private static readonly TimeSpan MaxStreamSkew = TimeSpan.FromMilliseconds(10);
     private static readonly byte[] RotationNotice = "[the start of the output may have been dropped because the log is full]"u8.ToArray();
+    private static readonly byte[] SkipNotice = "[output may have been dropped because the task prints faster than it is read]"u8.ToArray();
 
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
         LogSubscriptionOptions options,
@@ -41,6 +42,9 @@ internal sealed partial class DockerTaskController
         var last = new Dictionary<LogStream, DateTimeOffset>();
         int skip = LogSelection.Skip(options);
         LogRotation? rotation = new(_container.LastState?.HostConfig?.LogConfig);
+
+        // Podman's timestamps are too coarse to show a gap.
+        LogRotation? following = options.Follow && !services.Access.IsPodman ? new(_container.LastState?.HostConfig?.LogConfig) : null;
         DateTimeOffset begun = services.Time.GetUtcNow();
         while (true)
         {
@@ -65,6 +69,11 @@ internal sealed partial class DockerTaskController
                 }
 
                 last[line.Stream] = line.Timestamp;
+                if (line.Timestamp > begun && following?.MayHaveSkipped(line, services.Time.GetUtcNow()) == true)
+                {
+                    yield return new TaskLogLine(line.Timestamp, line.Stream, SkipNotice);
+                }
+
                 if (skip-- <= 0)
                 {
                     yield return line;
@@ -115,7 +124,7 @@ internal sealed partial class DockerTaskController
         return options.Since?.ToDateTimeOffset() is { } since && since > from ? since : from;
     }
 
-    private async Task<bool> NextAsync(IAsyncEnumerator<TaskLogLine> lines, bool goesOn, CancellationToken cancellationToken)
+    private async ValueTask<bool> NextAsync(IAsyncEnumerator<TaskLogLine> lines, bool goesOn, CancellationToken cancellationToken)
     {
         try
         {

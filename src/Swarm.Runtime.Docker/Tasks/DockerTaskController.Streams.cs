@@ -41,7 +41,7 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
             throw Fatal("does not capture its output");
         }
 
-        var attachment = new RunAttachment(services, _container, !input.IsEmpty, maxOutputBytes);
+        var attachment = new RunAttachment(services, _container, !input.IsEmpty, maxOutputBytes, OutputBudget.GetCpuLimit(_task));
         if (_justCreated is null)
         {
             bool isFound = await _container.WaitUntilFoundAsync(cancellationToken);
@@ -185,6 +185,29 @@ internal sealed partial class DockerTaskController : ITaskAttachSource, ITaskCom
             IsRootHidden = runtime.HidesRoot && (_hasStartedContainer || ContainerExitStatus.WasStarted(state)),
             IsTmpHidden = runtime.IsGVisor && (!IsStandalone || _task.Spec.Container.ReadOnly),
         };
+    }
+
+    // Waits for a running container, and meanwhile keeps the engine's logging within its CPU limit.
+    private async Task<T> PaceOutputAsync<T>(Task<T> wait)
+    {
+        double? cpuLimit = OutputBudget.GetCpuLimit(_task);
+        if (!OutputPacer.IsNeeded(cpuLimit, services))
+        {
+            return await wait;
+        }
+
+        using var stop = new CancellationTokenSource();
+        bool hasTerminal = _task.Spec.Container.Tty && TaskSettings.GetMaxOutput(_task) is null;
+        Task pacing = OutputPacer.RunAsync(services, _container, _attachment, cpuLimit, hasTerminal, stop.Token);
+        try
+        {
+            return await wait;
+        }
+        finally
+        {
+            await stop.CancelAsync();
+            await pacing;
+        }
     }
 
     private void ConfigureStreams(CreateContainerParameters create, EngineSession engine)

@@ -247,7 +247,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                         || _unhealthy.Length > 0,
                     stop
                 );
-                ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
+                ContainerInspectResponse? end = await StopIfUnreadableAsync(PaceOutputAsync(wait), stop);
                 ThrowIfEvicted();
                 if (end is not null && !ContainerExitStatus.WasStarted(end))
                 {
@@ -493,7 +493,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             static c => c is null || ContainerExitStatus.HasExited(c) || !ContainerExitStatus.IsStartingHealth(c),
             stop
         );
-        ContainerInspectResponse? now = await StopIfUnreadableAsync(wait, stop);
+        ContainerInspectResponse? now = await StopIfUnreadableAsync(PaceOutputAsync(wait), stop);
         ThrowIfEvicted();
         if (now is null || ContainerExitStatus.HasExited(now))
         {

@@ -12,12 +12,18 @@ using Swarm.Runtime.Docker.Logs;
 namespace Swarm.Runtime.Docker;
 
 /// <summary>A run's output, which comes from an attach connection, or from the engine's log if there is none.</summary>
-internal sealed class RunAttachment(DockerServices services, TaskContainer container, bool hasInput, long maxOutputBytes)
+internal sealed class RunAttachment(DockerServices services, TaskContainer container, bool hasInput, long maxOutputBytes, double? cpuLimit)
 {
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly OutputThrottle _throttle = new(maxOutputBytes, isLogged: true, services.Time);
+    private readonly OutputThrottle _throttle = new(maxOutputBytes, cpuLimit, isLogged: true, services.Time)
+    {
+        PacesKeptOutput = OutputPacer.IsNeeded(cpuLimit, services),
+    };
     private volatile ExecConnection? _connection;
     private volatile bool _isDetached;
+
+    /// <summary>Gets whether the output comes from the attach connection, whose reader paces it.</summary>
+    public bool IsAttached => _connection is not null && !_isDetached;
 
     public static void Configure(CreateContainerParameters create, long maxOutput, EngineSession engine)
     {
@@ -97,6 +103,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
     {
         using var either = CancellationTokenSource.CreateLinkedTokenSource(closed, detached);
         CancellationToken stop = either.Token;
+        var pacer = new OutputPacer(services, container, _throttle);
         bool isComplete = false;
         try
         {
@@ -125,11 +132,7 @@ internal sealed class RunAttachment(DockerServices services, TaskContainer conta
                     yield return kept;
                 }
 
-                // The engine does not report the exit until the output is drained (moby/moby#41827).
-                if (container is { IsStopped: false, IsBeingRemoved: false, HasExited: false })
-                {
-                    await _throttle.PauseAsync(stop);
-                }
+                await pacer.PauseAsync(stop);
             }
         }
         finally

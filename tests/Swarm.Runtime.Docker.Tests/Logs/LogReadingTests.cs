@@ -102,6 +102,23 @@ public class LogReadingTests
         Assert.Equal("task task1 has output that cannot be read: configured logging driver does not support reading", error.Message);
     }
 
+    [Fact]
+    public async Task Read_ManyLines_SetsNoDeadlineForLinesThatHaveArrived()
+    {
+        await using FakeEngine fake = Engine(static async call =>
+        {
+            await call.BeginAsync();
+            await call.ChunkAsync(Enumerable.Repeat(Frame(1, Line(1, "y")), 5000).SelectMany(static frame => frame).ToArray());
+            await call.EndAsync();
+        });
+        var time = new TimerCounter();
+        await using var executor = new DockerExecutor(fake.Options(), time);
+        await using ITaskController controller = OneContainer.ControllerOf(executor, OneContainer.Task());
+
+        Assert.Equal(5000, await ((ITaskLogSource)controller).ReadLogsAsync(new LogSubscriptionOptions(), Cancel).CountAsync(Cancel));
+        Assert.InRange(time.Timers, 1, 200);
+    }
+
     private static string Line(int second, string text) => $"2026-01-01T00:00:0{second}.000000000Z  {text}\n";
 
     private static string Text(TaskLogLine line) => Encoding.UTF8.GetString(line.Data.Span);
@@ -143,5 +160,18 @@ public class LogReadingTests
         }
 
         return lines;
+    }
+
+    private sealed class TimerCounter : TimeProvider
+    {
+        private int _timers;
+
+        public int Timers => _timers;
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Interlocked.Increment(ref _timers);
+            return base.CreateTimer(callback, state, dueTime, period);
+        }
     }
 }
