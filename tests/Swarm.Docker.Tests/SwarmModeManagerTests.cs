@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
 
@@ -80,6 +81,49 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
             state: LogAsync
         );
         await CreateAsync("c");
+    }
+
+    [Theory(Timeout = TestLimits.LongRunSeconds * 1000)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Logs_FromEitherNodeThroughEitherManager_AreExact(bool oursCreatesTheCluster)
+    {
+        TestContext.Current.CancellationToken.ThrowIfCancellationRequested();
+        if (oursCreatesTheCluster)
+        {
+            Start();
+            await Eventually.TrueAsync("ours leads", async () => (await NodesAsync(Ours)) == "ours Manager leads", state: LogAsync);
+            await Theirs.JoinAsync(Address, (await Ours.Clusters.ListAsync(cancellationToken: Cancel)).Single().RootCa.JoinTokens.Manager);
+            await Theirs.ManagersAreAsync(BothReachable, Log);
+        }
+        else
+        {
+            await Theirs.InitAsync();
+            await JoinAsync();
+        }
+
+        const string script = "seq 5000; exec sleep 999";
+        string[] expected = [.. Enumerable.Range(1, 5000).Select(static i => $"{i}\n")];
+        await using var theirs = new SwarmClient(Theirs.ControlSocket);
+        ServiceBuilder[] specs =
+        [
+            ServiceBuilder.Replicated("ours", 1).Process("/bin/sh", "-c", script).Constraint("node.hostname==ours"),
+            ServiceBuilder
+                .Replicated("theirs", 1)
+                .Image(PrivateEngine.Image)
+                .Container(static c => c.Command("sh", "-c", script))
+                .Constraint("node.hostname==theirs"),
+        ];
+        foreach (ServiceBuilder spec in specs)
+        {
+            var selector = new LogSelector { ServiceIds = { (await Ours.Services.CreateAsync(spec, cancellationToken: Cancel)).Id } };
+            foreach (SwarmClient client in new[] { Ours, theirs })
+            {
+                IAsyncEnumerable<LogMessage> lines = client.Logs.ReadAsync(selector, new LogSubscriptionOptions { Follow = true }, Cancel);
+                List<LogMessage> read = await lines.Take(expected.Length).ToListAsync(Cancel);
+                Assert.Equal(expected, read.Select(static line => line.Data.ToStringUtf8()));
+            }
+        }
     }
 
     [Fact(Timeout = TestLimits.LongRunSeconds * 1000)]
@@ -210,7 +254,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         {
             return (await client.Services.ResolveAsync("web", Cancel)).Spec.Task.Container.Secrets.Single().SecretName;
         }
-        catch (Core.SwarmException)
+        catch (SwarmException)
         {
             return ""; // There is currently no leader.
         }
@@ -297,7 +341,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
                     .Order()
             );
         }
-        catch (Core.SwarmException)
+        catch (SwarmException)
         {
             // The manager isn't listening yet, or there is currently no leader.
             return "";
