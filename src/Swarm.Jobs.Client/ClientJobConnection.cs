@@ -30,7 +30,10 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         {
             if (command.ActionCase == ClaimCommand.ActionOneofCase.Enqueue && !_limit.TryAdd(_waiting.Count))
             {
-                throw LoadShedding.Reject("enqueue", "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later");
+                throw LoadShedding.Reject(
+                    "enqueue",
+                    "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later"
+                );
             }
 
             _waiting.AddLast(new Pending(command, response, client.Time.GetTimestamp()));

@@ -103,7 +103,10 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
             Interlocked.Increment(ref _succeeded);
             return true;
         }
-        else if (error is SwarmException { Reason: "overloaded" } || (error as RpcException)?.Trailers.Get("grpc-retry-pushback-ms") is not null)
+        else if (
+            error is SwarmException { Reason: "overloaded" }
+            || (error as RpcException)?.Trailers.Get("grpc-retry-pushback-ms") is not null
+        )
         {
             Interlocked.Increment(ref _rejected);
         }

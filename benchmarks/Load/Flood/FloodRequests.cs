@@ -55,15 +55,28 @@ internal static class FloodRequests
             {
                 Work = ClaimIds.OfWork(WorkKind.Job, nameof(Mail)),
                 Key = Guid.NewGuid().ToString("N"),
-                Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("{}") }, Limit = ClaimLimits.DefaultMaxClaims },
+                Enqueue = new()
+                {
+                    Job = new() { Arguments = ByteString.CopyFromUtf8("{}") },
+                    Limit = ClaimLimits.DefaultMaxClaims,
+                },
             };
-            ClaimResults response = await new Claims.ClaimsClient(raw).WriteAsync(new() { Commands = { command } }, cancellationToken: token);
+            ClaimResults response = await new Claims.ClaimsClient(raw).WriteAsync(
+                new() { Commands = { command } },
+                cancellationToken: token
+            );
             Check(response.Results[0].Code == 0);
         }
 
         async Task WatchAsync(CancellationToken token)
         {
-            var request = new WatchRequest { Entries = { new WatchRequest.Types.WatchEntry { Kind = "task", Action = WatchActionKind.WatchActionCreate } } };
+            var request = new WatchRequest
+            {
+                Entries =
+                {
+                    new WatchRequest.Types.WatchEntry { Kind = "task", Action = WatchActionKind.WatchActionCreate },
+                },
+            };
             using AsyncServerStreamingCall<WatchMessage> call = new Watch.WatchClient(raw).Watch(request, cancellationToken: token);
             Check(await call.ResponseStream.MoveNext(token));
             await control.ListTasksAsync(new(), cancellationToken: token);
@@ -71,7 +84,10 @@ internal static class FloodRequests
 
         async Task ReadLogsAsync(CancellationToken token)
         {
-            using AsyncServerStreamingCall<SubscribeLogsMessage> call = new Logs.LogsClient(raw).SubscribeLogs(logs, cancellationToken: token);
+            using AsyncServerStreamingCall<SubscribeLogsMessage> call = new Logs.LogsClient(raw).SubscribeLogs(
+                logs,
+                cancellationToken: token
+            );
             Check(await call.ResponseStream.ReadAllAsync(token).CountAsync(token) > 0);
         }
     }

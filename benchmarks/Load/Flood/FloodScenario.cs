@@ -90,7 +90,10 @@ internal sealed class FloodScenario(string directory, string kind, string client
             await hosts.WaitAsync("manager", HostGroup.Size);
             await hosts.CallAsync(0, "client-files");
             int leader = Array.IndexOf(await hosts.CallAllAsync("leader"), 1);
-            await using var admin = SwarmClient.Connect([_addresses[leader]], ClientFile.Load(Path.Combine(directory, "host-0-operator.swarm")));
+            await using var admin = SwarmClient.Connect(
+                [_addresses[leader]],
+                ClientFile.Load(Path.Combine(directory, "host-0-operator.swarm"))
+            );
             await CreateServicesAsync(admin);
             await hosts.CallAllAsync("hold");
             if (client == "embedded")
@@ -111,7 +114,9 @@ internal sealed class FloodScenario(string directory, string kind, string client
     private async Task CreateServicesAsync(SwarmClient admin)
     {
         // The printer exits, so that no process outlives its host.
-        ServiceBuilder printer = ServiceBuilder.ReplicatedBatchJob(FloodRequests.LogService).Process("/usr/bin/seq", $"{FloodRequests.LogLines}");
+        ServiceBuilder printer = ServiceBuilder
+            .ReplicatedBatchJob(FloodRequests.LogService)
+            .Process("/usr/bin/seq", $"{FloodRequests.LogLines}");
         await (await admin.Services.CreateAsync(printer, stop)).WaitAsync(cancellationToken: stop);
         if (kind is "lists" or "watches")
         {
@@ -182,10 +187,16 @@ internal sealed class FloodScenario(string directory, string kind, string client
         try
         {
             var time = Stopwatch.StartNew();
-            _hasLostSession |= (await admin.Nodes.ListAsync(null, limit.Token)).Any(static node => node.Status.State != NodeStatus.Types.State.Ready);
+            _hasLostSession |= (await admin.Nodes.ListAsync(null, limit.Token)).Any(static node =>
+                node.Status.State != NodeStatus.Types.State.Ready
+            );
             TimeSpan read = time.Elapsed;
             time.Restart();
-            var spec = new ConfigSpec { Annotations = new() { Name = $"c{Guid.NewGuid():N}" }, Data = Google.Protobuf.ByteString.CopyFromUtf8("x") };
+            var spec = new ConfigSpec
+            {
+                Annotations = new() { Name = $"c{Guid.NewGuid():N}" },
+                Data = Google.Protobuf.ByteString.CopyFromUtf8("x"),
+            };
             await admin.Configs.CreateAsync(spec, limit.Token);
             return time.Elapsed > read ? time.Elapsed : read;
         }

@@ -74,7 +74,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         // Only jobs are shed, so that locks and management calls get through a flood.
         if (command.ActionCase == ClaimAction.Enqueue && !_limit.TryAdd(_waiting.Count))
         {
-            const string Message = "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
+            const string Message =
+                "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
             response.TrySetException(LoadShedding.Reject("enqueue", Message));
             return;
         }

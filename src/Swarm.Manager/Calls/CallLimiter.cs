@@ -24,7 +24,12 @@ internal sealed class CallLimiter : Interceptor
 
     /// <param name="roles">The allowed callers of every method.</param>
     /// <param name="critical">The feature methods that nodes depend on. Only their use by clients is limited.</param>
-    public CallLimiter(IReadOnlyDictionary<string, AllowedCallers> roles, IEnumerable<string> critical, Func<bool> hasLeader, TimeProvider time)
+    public CallLimiter(
+        IReadOnlyDictionary<string, AllowedCallers> roles,
+        IEnumerable<string> critical,
+        Func<bool> hasLeader,
+        TimeProvider time
+    )
     {
         _critical = new HashSet<string>(critical, StringComparer.Ordinal);
         _hasLeader = hasLeader;
@@ -122,8 +127,7 @@ internal sealed class CallLimiter : Interceptor
         }
 
         bool isLongPoll = request is GetSandboxRequest { AfterVersion: > 0 };
-        bool isCritical =
-            _critical.Contains(context.Method) && context.GetCaller().Role is CallerRole.Manager or CallerRole.Worker;
+        bool isCritical = _critical.Contains(context.Method) && context.GetCaller().Role is CallerRole.Manager or CallerRole.Worker;
 
         // During an election, calls wait for a leader in a separate bounded queue, and must report that instead of an overload.
         bool waitsForLeader = request is not WatchRequest && !isCritical && !_hasLeader();

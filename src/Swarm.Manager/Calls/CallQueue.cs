@@ -84,7 +84,11 @@ internal sealed class CallQueue(string kind, int maxRunning, int reserved, int m
         throw LoadShedding.Reject(kind, _message);
     }
 
-    private async Task<bool> WaitAsync(Source source, LinkedListNode<TaskCompletionSource<bool>> waiter, CancellationToken cancellationToken)
+    private async Task<bool> WaitAsync(
+        Source source,
+        LinkedListNode<TaskCompletionSource<bool>> waiter,
+        CancellationToken cancellationToken
+    )
     {
         using ITimer timer = time.CreateTimer(GiveUp, null, MaxWait, Timeout.InfiniteTimeSpan);
         CancellationTokenRegistration registration = cancellationToken.Register(GiveUp, null);

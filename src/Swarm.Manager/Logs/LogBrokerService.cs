@@ -69,11 +69,7 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
 
     public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
-    internal Task SubscribeAsync(
-        SubscribeLogsRequest request,
-        IServerStreamWriter<SubscribeLogsMessage> writer,
-        ServerCallContext context
-    )
+    internal Task SubscribeAsync(SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> writer, ServerCallContext context)
     {
         bool acceptsBlocks = context.RequestHeaders?.Get(LogBlocks.Header) is not null;
         return _runner.ServeAsync(

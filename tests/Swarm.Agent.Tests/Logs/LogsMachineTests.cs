@@ -117,11 +117,17 @@ public sealed class LogsMachineTests
         IReadOnlyList<LogMessage> blocks = Batch(
             LineOf("a"),
             LineOf(""),
-            LineOf("b") with { IsPartial = true },
+            LineOf("b") with
+            {
+                IsPartial = true,
+            },
             LineOf("c"),
             later,
             error,
-            error with { Details = [new LogAttr { Key = "tier" }] }
+            error with
+            {
+                Details = [new LogAttr { Key = "tier" }],
+            }
         );
 
         Assert.Equal(["a\n\nb", "c\n", "d\n", "d\n", "d\n"], blocks.Select(static block => block.Data.ToStringUtf8()));
@@ -250,8 +256,7 @@ public sealed class LogsMachineTests
             [A, B]
         );
 
-    private IReadOnlyList<LogsOutput> Line(string id, string text) =>
-        _machine.Lines(id, Batch(LineOf(text)), out _);
+    private IReadOnlyList<LogsOutput> Line(string id, string text) => _machine.Lines(id, Batch(LineOf(text)), out _);
 
     private static TaskLogLine LineOf(string text) => new(Samples.Start, LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 

@@ -104,7 +104,9 @@ public sealed class OverloadTests
         _manager.Places = 0;
         _manager.FirstError = new SwarmException(SwarmErrorCode.OutcomeUnknown, "the connection was lost");
 
-        SwarmException error = Assert.Throws<SwarmException>(() => Run(() => _client.Services.CreateAsync(TestObjects.Spec("web"), default)));
+        SwarmException error = Assert.Throws<SwarmException>(() =>
+            Run(() => _client.Services.CreateAsync(TestObjects.Spec("web"), default))
+        );
 
         Assert.Equal(SwarmErrorCode.OutcomeUnknown, error.Code);
         Assert.True(_manager.Rejections.Count > 1);

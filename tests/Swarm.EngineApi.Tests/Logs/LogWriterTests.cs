@@ -67,7 +67,11 @@ public sealed class LogWriterTests
     {
         LogMessage line = CreateLine("x\n");
         line.Timestamp = new() { Seconds = 1, Nanos = 5 };
-        var next = new LogMessage(line) { Timestamp = new() { Seconds = 2 }, Attrs = { new LogAttr { Key = "tag" } } };
+        var next = new LogMessage(line)
+        {
+            Timestamp = new() { Seconds = 2 },
+            Attrs = { new LogAttr { Key = "tag" } },
+        };
         var output = new ArrayBufferWriter<byte>(1 << 20);
         var writer = new LogWriter(output, hasFrames: true, hasTimestamps: true, hasDetails: true);
         writer.Write(line, Origin);

@@ -89,7 +89,9 @@ public static class ManagerCalls
                 await Task.Delay(delay, time, cancellationToken);
                 if (error.Code == SwarmErrorCode.InvalidArgument || time.GetElapsedTime(started.Value) >= MaxOutage)
                 {
-                    throw IsRejection(error.Code) || error.Reason == LoadShedding.Reason ? error : CreateOutageError(error, "Try again later");
+                    throw IsRejection(error.Code) || error.Reason == LoadShedding.Reason
+                        ? error
+                        : CreateOutageError(error, "Try again later");
                 }
             }
         }

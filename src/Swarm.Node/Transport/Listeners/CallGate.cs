@@ -19,7 +19,11 @@ namespace Swarm.Hosting;
 /// HTTP middleware that rejects unauthorized calls before reading the body, based on the path and client certificate. It also enforces
 /// <see cref="AnonymousCallerLimits"/>, and rejects a client's flood without the cost of deserializing it or throwing exceptions.
 /// </summary>
-internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimits limits, Func<string, string, SwarmException?> rejectIfOverloaded)
+internal sealed class CallGate(
+    CallerAuthorizer authorizer,
+    AnonymousCallerLimits limits,
+    Func<string, string, SwarmException?> rejectIfOverloaded
+)
 {
     private const string TimeoutHeader = "grpc-timeout";
 
@@ -42,7 +46,10 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
         }
 
         // A manager's call may be on behalf of another caller, whom only the interceptors can identify.
-        if (role is not (CallerRole.None or CallerRole.Manager) && rejectIfOverloaded(peer.Subject!.CommonName, context.Request.Path.Value ?? "") is { } overload)
+        if (
+            role is not (CallerRole.None or CallerRole.Manager)
+            && rejectIfOverloaded(peer.Subject!.CommonName, context.Request.Path.Value ?? "") is { } overload
+        )
         {
             RpcException error = RpcErrors.ToRpcException(overload);
             Reject(context, error.Status);

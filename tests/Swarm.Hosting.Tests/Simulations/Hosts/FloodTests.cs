@@ -28,7 +28,10 @@ public sealed class FloodTests
         });
         world.Until(() => calls.All(static call => call.IsCompleted));
 
-        Assert.Equal(calls.Select(static c => c.IsCompletedSuccessfully), calls.Select((_, i) => world.State.GetByName<Config>($"c{i}") is not null));
+        Assert.Equal(
+            calls.Select(static c => c.IsCompletedSuccessfully),
+            calls.Select((_, i) => world.State.GetByName<Config>($"c{i}") is not null)
+        );
         RpcException[] errors = [.. calls.Select(static call => call.Exception?.InnerException).OfType<RpcException>()];
         Assert.Equal(88, errors.Length);
         Assert.All(errors, static error => Assert.Equal("250", error.Trailers.GetValue(LoadShedding.RetryTrailer)));
@@ -53,7 +56,13 @@ public sealed class FloodTests
         Task[] calls = world.Call(0, static c =>
         {
             var watches = new Watch.WatchClient(c.Node.Lifecycle.Router.ControlApi);
-            var request = new WatchRequest { Entries = { new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate } } };
+            var request = new WatchRequest
+            {
+                Entries =
+                {
+                    new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate },
+                },
+            };
             return Task.FromResult(Repeat(810, _ => watches.Watch(request).ResponseStream.MoveNext(default)));
         });
         world.Until(() => calls.All(static call => call.IsCompleted));
@@ -94,7 +103,11 @@ public sealed class FloodTests
             {
                 Work = first.Work,
                 Key = key,
-                Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("{}") }, Limit = ClaimLimits.DefaultMaxClaims },
+                Enqueue = new()
+                {
+                    Job = new() { Arguments = ByteString.CopyFromUtf8("{}") },
+                    Limit = ClaimLimits.DefaultMaxClaims,
+                },
             };
             return usesClient ? client.SendAsync(command, default) : caller.Runner.SendAsync(command, default);
         }
@@ -116,7 +129,15 @@ public sealed class FloodTests
             await calls[2];
 
             Task Enqueue(string key, CancellationToken token) =>
-                client.SendAsync(new ClaimCommand { Work = work, Key = key, Enqueue = new() { Job = new(), Limit = 10 } }, token);
+                client.SendAsync(
+                    new ClaimCommand
+                    {
+                        Work = work,
+                        Key = key,
+                        Enqueue = new() { Job = new(), Limit = 10 },
+                    },
+                    token
+                );
         });
 
         Assert.Equal(["a", "c"], world.Claims(work).Select(static claim => claim.Key));
@@ -146,5 +167,10 @@ public sealed class FloodTests
 
     private static Task[] Repeat(int count, Func<int, Task> call) => [.. Enumerable.Range(0, count).Select(call)];
 
-    private static ConfigSpec Config(int number) => new() { Annotations = new() { Name = $"c{number}" }, Data = ByteString.CopyFromUtf8("x") };
+    private static ConfigSpec Config(int number) =>
+        new()
+        {
+            Annotations = new() { Name = $"c{number}" },
+            Data = ByteString.CopyFromUtf8("x"),
+        };
 }
