@@ -23,7 +23,7 @@ internal sealed class LogOutput(Invocation run)
         {
             while (true)
             {
-                ValueTask<bool> next = messages.MoveNextAsync();
+                Task<bool> next = messages.MoveNextAsync().AsTask();
                 if (!next.IsCompleted || _text.Length >= MaxChars)
                 {
                     await FlushDuringReadAsync(next, stop);
@@ -69,7 +69,7 @@ internal sealed class LogOutput(Invocation run)
         }
     }
 
-    private async Task FlushDuringReadAsync(ValueTask<bool> read, CancellationTokenSource stop)
+    private async Task FlushDuringReadAsync(Task<bool> read, CancellationTokenSource stop)
     {
         try
         {
@@ -80,7 +80,7 @@ internal sealed class LogOutput(Invocation run)
         {
             // The enumerator cannot be disposed while a read is pending.
             await stop.CancelAsync();
-            await ((Task)read.AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)read).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }
     }

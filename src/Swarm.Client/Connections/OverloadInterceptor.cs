@@ -86,7 +86,10 @@ internal sealed class OverloadInterceptor(TimeProvider time) : Interceptor
         // Errors surface through the response. The caller may never read the headers, or even the response.
         public async Task<Metadata> GetHeadersAsync(Task response, Func<TCall, Task<Metadata>> select)
         {
-            await response.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAny(response);
+
+            // Reading the exception marks it as observed.
+            _ = response.Exception;
             try
             {
                 return response.IsCompletedSuccessfully ? await select(Last!) : Metadata.Empty;

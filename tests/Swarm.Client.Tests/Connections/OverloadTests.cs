@@ -9,7 +9,9 @@ using Swarm.Testing;
 namespace Swarm.Client.Tests.Connections;
 
 /// <summary>Tests how a client treats an overloaded manager, mostly in virtual time.</summary>
+#pragma warning disable CA1001 // The client runs in the simulation, and never opens a connection.
 public sealed class OverloadTests
+#pragma warning restore CA1001
 {
     private const int CallsPerSecond = 20;
 
