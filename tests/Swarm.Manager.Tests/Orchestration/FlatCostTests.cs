@@ -204,7 +204,9 @@ public sealed class FlatCostTests
             Change<Cluster>(tx, "cluster", static c => WithPeriod(c, TimeSpan.FromMilliseconds(1)))
         );
         c.Step("the timer for the heartbeats of a node expires", () => machine.OnHeartbeat(Own, session, c.Now));
-        Assert.Equal((NodeState.Down, 1), (c.State.Get<Node>(Own)!.Status.State, machine.LostNodes));
+
+        // The other nodes have not connected to this leader, which counts as a mass failure.
+        Assert.Equal((NodeState.Disconnected, 1), (c.State.Get<Node>(Own)!.Status.State, machine.HeldNodes));
     }
 
     private static Cluster WithPeriod(Cluster cluster, TimeSpan period) =>
