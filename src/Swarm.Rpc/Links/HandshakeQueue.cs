@@ -7,15 +7,13 @@ namespace Swarm.Rpc.Links;
 /// </summary>
 /// <remarks>
 /// A handshake that ends after its client gave up causes a retry, which sustains the overload (Bronson et al., "Metastable Failures in
-/// Distributed Systems", HotOS 2021). So once a backlog forms, the newest connection goes first, because its client will wait the longest
-/// (adaptive LIFO: Maurer, "Fail at Scale", ACM Queue 2015).
+/// Distributed Systems", HotOS 2021). So once a connection has used a third of its wait, the newest goes first, because its client will
+/// wait the longest (adaptive LIFO: Maurer, "Fail at Scale", ACM Queue 2015).
 /// </remarks>
 /// <param name="slots">The maximum number of concurrent handshakes.</param>
 /// <param name="maxWait">How long a connection may wait. Waiting costs the server nothing, and delays the client's next attempt.</param>
 internal sealed class HandshakeQueue<T>(int slots, TimeSpan maxWait)
 {
-    private static readonly TimeSpan BacklogAge = TimeSpan.FromSeconds(1);
-
     private readonly LinkedList<(T Connection, DateTimeOffset Since)> _waiting = [];
     private int _admitted;
 
@@ -29,7 +27,7 @@ internal sealed class HandshakeQueue<T>(int slots, TimeSpan maxWait)
     /// <summary>Takes the next connection if a slot is free. The slot stays in use until <see cref="Release"/> is called.</summary>
     public bool TryAdmit(DateTimeOffset now, out T connection)
     {
-        LinkedListNode<(T, DateTimeOffset)>? next = GetAge(now) >= BacklogAge ? _waiting.Last : _waiting.First;
+        LinkedListNode<(T, DateTimeOffset)>? next = GetAge(now) >= maxWait / 3 ? _waiting.Last : _waiting.First;
         bool isAdmitted = TryTake(_admitted < slots ? next : null, out connection);
         _admitted += isAdmitted ? 1 : 0;
         return isAdmitted;
