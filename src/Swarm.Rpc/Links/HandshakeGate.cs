@@ -12,17 +12,17 @@ internal sealed class HandshakeGate(TimeSpan maxWait, TimeProvider time)
     // One timer for all connections, because waking this thread costs more than rejecting one.
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly HandshakeQueue<TaskCompletionSource<bool>> _queue = new(2 * Environment.ProcessorCount, maxWait);
+    private readonly HandshakeQueue<TaskCompletionSource<IDisposable?>> _queue = new(2 * Environment.ProcessorCount, maxWait);
     private readonly MonotonicClock _clock = new(time);
     private bool _isSweeping;
 
     private static SocketPoller Poller => SocketPoller.Handshakes;
 
     /// <summary>Waits for a slot.</summary>
-    /// <returns>False if the connection must be closed. Otherwise, the caller must call <see cref="Exit"/>.</returns>
-    public Task<bool> EnterAsync()
+    /// <returns>The slot, which the caller must dispose once, or null if the connection must be closed.</returns>
+    public Task<IDisposable?> EnterAsync()
     {
-        var admitted = new TaskCompletionSource<bool>();
+        var admitted = new TaskCompletionSource<IDisposable?>();
         _queue.Add(admitted, _clock.Now);
         Advance();
         if (!_queue.IsEmpty && !_isSweeping)
@@ -33,8 +33,7 @@ internal sealed class HandshakeGate(TimeSpan maxWait, TimeProvider time)
         return admitted.Task;
     }
 
-    /// <summary>Releases a slot. Thread-safe.</summary>
-    public void Exit() =>
+    private void Exit() =>
         Poller.Post(() =>
         {
             _queue.Release();
@@ -43,14 +42,14 @@ internal sealed class HandshakeGate(TimeSpan maxWait, TimeProvider time)
 
     private void Advance()
     {
-        while (_queue.TryReject(_clock.Now, out TaskCompletionSource<bool> rejected))
+        while (_queue.TryReject(_clock.Now, out TaskCompletionSource<IDisposable?> rejected))
         {
-            rejected.SetResult(false);
+            rejected.SetResult(null);
         }
 
-        while (_queue.TryAdmit(_clock.Now, out TaskCompletionSource<bool> admitted))
+        while (_queue.TryAdmit(_clock.Now, out TaskCompletionSource<IDisposable?> admitted))
         {
-            admitted.SetResult(true);
+            admitted.SetResult(new Slot(this));
         }
     }
 
@@ -64,5 +63,10 @@ internal sealed class HandshakeGate(TimeSpan maxWait, TimeProvider time)
         }
 
         _isSweeping = false;
+    }
+
+    private sealed class Slot(HandshakeGate gate) : IDisposable
+    {
+        public void Dispose() => gate.Exit();
     }
 }

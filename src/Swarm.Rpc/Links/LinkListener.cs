@@ -230,12 +230,12 @@ public sealed class LinkListener
             CallerRole.Worker => _workers,
             _ => _unknownPeers,
         };
-        if (await AdmitAsync(socket, peer, gate))
+        using IDisposable? slot = await AdmitAsync(socket, peer, gate);
+        if (slot is not null)
         {
             var released = new TaskCompletionSource();
             _host.AcceptHttp2(socket, () => Poller.Post(released.SetResult));
             await released.Task;
-            gate.Exit();
         }
     }
 
@@ -249,18 +249,30 @@ public sealed class LinkListener
         {
             await HandshakeAsync(new PolledStream(socket, Poller, _mailbox.Time), peer, _nodeHandshakes);
         }
-        else if (!TryDecline(socket) && await AdmitAsync(socket, peer, _workerLinks))
+        else if (!TryDecline(socket))
         {
-            Task handshake = TryDecline(socket)
-                ? Task.CompletedTask
-                : HandshakeAsync(new PolledStream(socket, Poller, _mailbox.Time), peer, _nodeHandshakes);
-            await Task.WhenAny(handshake, Poller.DelayAsync(LinkSlotTime, _mailbox.Time));
-            _workerLinks.Exit();
-            await handshake;
+            await ServeWorkerLinkAsync(socket, peer);
         }
     }
 
-    // Most workers of a large cluster get no link. Telling them so before the handshake halves the cost of a reconnect.
+    private async Task ServeWorkerLinkAsync(Socket socket, IPEndPoint peer)
+    {
+        Task handshake;
+        using (IDisposable? slot = await AdmitAsync(socket, peer, _workerLinks))
+        {
+            if (slot is null || TryDecline(socket))
+            {
+                return;
+            }
+
+            handshake = HandshakeAsync(new PolledStream(socket, Poller, _mailbox.Time), peer, _nodeHandshakes);
+            await Task.WhenAny(handshake, Poller.DelayAsync(LinkSlotTime, _mailbox.Time));
+        }
+
+        await handshake;
+    }
+
+    // Most workers of a large cluster get no link. Telling them so right away saves a TLS handshake.
     private bool TryDecline(Socket socket)
     {
         if (CountWorkerLinks() < MaxTotalWorkerLinks)
@@ -275,29 +287,25 @@ public sealed class LinkListener
         return true;
     }
 
-    // Closes the connection and returns false, unless it gets a slot while its client is still waiting.
-    private async Task<bool> AdmitAsync(Socket socket, EndPoint peer, HandshakeGate gate)
+    // Closes the connection and returns null, unless it gets a slot while its client is still waiting.
+    private async Task<IDisposable?> AdmitAsync(Socket socket, EndPoint peer, HandshakeGate gate)
     {
         _waiting.Add(socket);
         using IDisposable place = _host.EnterHandshake(peer, () => CloseIfWaiting(socket));
-        bool hasSlot = await gate.EnterAsync();
+        IDisposable? slot = await gate.EnterAsync();
         _waiting.Remove(socket);
-        if (hasSlot && !TcpMonitor.IsClosed(socket))
-        {
-            return true;
-        }
-
-        if (hasSlot)
-        {
-            gate.Exit();
-        }
-        else
+        if (slot is null)
         {
             _host.OnOverloaded();
         }
+        else if (!TcpMonitor.IsClosed(socket))
+        {
+            return slot;
+        }
 
+        slot?.Dispose();
         Poller.Close(socket);
-        return false;
+        return null;
     }
 
     private void ServeUnknownPeer(Socket socket, IPEndPoint peer)
@@ -403,12 +411,15 @@ public sealed class LinkListener
             tls.Dispose();
             return;
         }
-        link.Mailbox.Post(link.Greet);
+
+        // Watch the certificate before the client can make a call. Going through this thread keeps the greeting first.
         if (maxCalls > 0)
         {
             _links.Add(link, (nodeId, role));
-            watch = _host.WatchCertificate(peer, () => link.Mailbox.Post(link.GoAway));
+            watch = _host.WatchCertificate(peer, () => Poller.Post(() => link.Mailbox.Post(link.GoAway)));
         }
+
+        link.Mailbox.Post(link.Greet);
 
         void OnClosed() =>
             Poller.Post(() =>

@@ -49,9 +49,16 @@ internal sealed class TcpMonitor : IDisposable
     {
         const byte Established = 1;
         Span<byte> state = [Established];
-        if (OperatingSystem.IsLinux() && !socket.SafeHandle.IsClosed)
+        try
         {
-            socket.GetRawSocketOption(TcpLevel, TcpInfo, state);
+            if (OperatingSystem.IsLinux())
+            {
+                socket.GetRawSocketOption(TcpLevel, TcpInfo, state);
+            }
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // Some sandboxed kernels lack this option, which says nothing about the connection.
         }
 
         return socket.SafeHandle.IsClosed || state[0] != Established;

@@ -47,7 +47,7 @@ internal sealed class ConnectionRules : IDisposable
             ClientCertificateRequired = askClient,
             AllowTlsResume = false,
             CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
-            RemoteCertificateValidationCallback = askClient ? (_, certificate, chain, _) => IsTrusted(own, certificate, chain) : null,
+            RemoteCertificateValidationCallback = askClient ? (_, certificate, chain, _) => IsTrusted(certificate, chain) : null,
         };
     }
 
@@ -89,17 +89,18 @@ internal sealed class ConnectionRules : IDisposable
 
     private static ByteString ToPem(X509Certificate2 certificate) => ByteString.CopyFromUtf8(certificate.ExportCertificatePem());
 
-    private bool IsTrusted(TlsMaterial own, X509Certificate? certificate, X509Chain? chain)
+    private bool IsTrusted(X509Certificate? certificate, X509Chain? chain)
     {
         if (certificate is null)
         {
             return true;
         }
 
+        // A client can stall its handshake, so use the current roots rather than those from when it connected.
         string? problem = TlsMaterial.Validate(
             certificate,
             TlsMaterial.GetSent(chain),
-            own.Roots,
+            TlsMaterial.Of(_credentials.Current!).Roots,
             CertificatePurpose.Client,
             _options.Time.GetUtcNow()
         );
