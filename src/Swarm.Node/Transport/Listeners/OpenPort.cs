@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 
@@ -50,10 +52,10 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
     /// <param name="slot">The connection's handshake slot, which becomes one of its features.</param>
     public void Add(Socket socket, IDisposable place, HandshakeSlot slot)
     {
-        if (!_accepted.Writer.TryWrite(new Accepted(socket, place, slot)))
+        var accepted = new Accepted(socket, place, slot);
+        if (!_accepted.Writer.TryWrite(accepted))
         {
-            socket.Dispose();
-            place.Dispose();
+            accepted.Drop();
         }
     }
 
@@ -77,12 +79,14 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
                 socket.NoDelay = true;
                 ConnectionContext connection = _connections!.Create(socket);
                 connection.Features.Set(slot);
+                connection.Features.Set<IMemoryPoolFeature>(NonEmptyPool.Instance);
                 return connection;
             }
             catch (Exception e) when (e is SocketException or ObjectDisposedException)
             {
                 // The client reset the connection, or it was evicted from the queue.
                 socket.Dispose();
+                slot.Dispose();
             }
         }
 
@@ -101,8 +105,7 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
         _accepted.Writer.TryComplete();
         while (_accepted.Reader.TryRead(out Accepted waiting))
         {
-            waiting.Socket.Dispose();
-            waiting.Place.Dispose();
+            waiting.Drop();
         }
     }
 
@@ -118,5 +121,28 @@ internal sealed class OpenPort : IConnectionListenerFactory, IConnectionListener
         Interlocked.Exchange(ref _connections, null)?.Dispose();
     }
 
-    private readonly record struct Accepted(Socket Socket, IDisposable Place, HandshakeSlot Slot);
+    // After a client resets a call, Kestrel discards the response by writing it to a buffer that it rents with a size hint of 0. The shared
+    // pool returns an empty buffer for that, which makes the serializer throw.
+    private sealed class NonEmptyPool : MemoryPool<byte>, IMemoryPoolFeature
+    {
+        public static readonly NonEmptyPool Instance = new();
+
+        public MemoryPool<byte> MemoryPool => this;
+
+        public override int MaxBufferSize => Shared.MaxBufferSize;
+
+        public override IMemoryOwner<byte> Rent(int minBufferSize = -1) => Shared.Rent(minBufferSize == 0 ? -1 : minBufferSize);
+
+        protected override void Dispose(bool disposing) { }
+    }
+
+    private readonly record struct Accepted(Socket Socket, IDisposable Place, HandshakeSlot Slot)
+    {
+        public void Drop()
+        {
+            Socket.Dispose();
+            Place.Dispose();
+            Slot.Dispose();
+        }
+    }
 }

@@ -75,6 +75,29 @@ public sealed class ServerLogTests
         Assert.Equal(errors, log.Categories.Count);
     }
 
+    [Fact]
+    public async Task Call_CanceledBeforeItsResponseIsWritten_IsNoError()
+    {
+        var control = new LateControl();
+        using var log = new CategoryLog();
+        using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Warning).AddProvider(log));
+        await using (RpcServer server = await _cluster.ServeAsync(Configure, loggers: loggers))
+        {
+            var manager = new NodeCredentialsSource(_cluster.Issue("m2", NodeRole.Manager));
+            await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(manager));
+            using AsyncUnaryCall<ListTasksResponse> call = new Control.ControlClient(connection.Invoker).ListTasksAsync(new());
+            await control.Started.Task;
+        }
+
+        Assert.Empty(log.Categories);
+
+        void Configure(RpcServerOptions options)
+        {
+            options.RemoteServices = [Control.BindService(control)];
+            options.StopGracePeriod = TestLimits.Hang;
+        }
+    }
+
     // Makes one successful and one rejected call. Returns the categories of all log lines, or another list that the caller selects.
     private async Task<IReadOnlyCollection<string>> CategoriesAsync(LogLevel min, Func<CategoryLog, ConcurrentQueue<string>>? select = null)
     {
@@ -89,6 +112,18 @@ public sealed class ServerLogTests
         }
 
         return select?.Invoke(log) ?? log.Categories;
+    }
+
+    private sealed class LateControl : Control.ControlBase
+    {
+        public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override async Task<ListTasksResponse> ListTasks(ListTasksRequest request, ServerCallContext context)
+        {
+            Started.SetResult();
+            await Task.Delay(Timeout.Infinite, context.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return new() { Tasks = { Enumerable.Range(0, 1_000).Select(static i => new Api.Objects.ClusterTask { Id = $"task-{i}" }) } };
+        }
     }
 
     private sealed class CategoryLog : ILoggerProvider
