@@ -92,9 +92,6 @@ public static class ClaimLimits
     /// <summary>The maximum number of commands per call, or claims per transaction or message.</summary>
     public const int MaxBatch = 1_000;
 
-    /// <summary>The number of commands that can wait in a host or client before new jobs may be rejected to shed load.</summary>
-    public const int MinBacklog = 5 * MaxBatch;
-
     /// <summary>The size in bytes at which a call, transaction or message stops accepting claims.</summary>
     public const int MaxBatchBytes = 256 * 1024;
 

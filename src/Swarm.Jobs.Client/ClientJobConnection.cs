@@ -12,12 +12,17 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
 {
     private const int FirstPollMs = 50;
     private const int MaxPollMs = 1_000;
+    private const string Overloaded =
+        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
 
     private readonly LinkedList<Pending> _waiting = [];
-    private readonly BacklogLimit _limit = new(ClaimLimits.MinBacklog, client.Time);
+    private readonly BacklogLimit _limit = new(5 * ClaimLimits.MaxBatch, client.Time);
     private bool _isSending;
 
     private Claims.ClaimsClient ClaimsApi => new(client.Invoker);
+
+    public override SwarmException? RejectIfOverloaded() =>
+        _limit.TryAdd(_waiting.Count) ? null : LoadShedding.Reject("enqueue", Overloaded);
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
@@ -28,14 +33,6 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         bool isFirst;
         lock (_waiting)
         {
-            if (command.ActionCase == ClaimCommand.ActionOneofCase.Enqueue && !_limit.TryAdd(_waiting.Count))
-            {
-                throw LoadShedding.Reject(
-                    "enqueue",
-                    "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later"
-                );
-            }
-
             _waiting.AddLast(new Pending(command, response, client.Time.GetTimestamp()));
             isFirst = !_isSending;
             _isSending = true;

@@ -25,6 +25,9 @@ public abstract class JobConnection
     /// <summary>Executes a command at most once. Overlapping calls are batched, and run in call order.</summary>
     public abstract Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken);
 
+    /// <summary>Gets the error for a new job if too many commands are waiting; otherwise, null. Call it before you send a job.</summary>
+    public virtual SwarmException? RejectIfOverloaded() => null;
+
     /// <summary>Makes a read-only call with a generated gRPC client. The delegate may run more than once.</summary>
     public abstract Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> read, CancellationToken cancellationToken);
 

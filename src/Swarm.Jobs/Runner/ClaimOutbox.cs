@@ -21,6 +21,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
 {
     private const int MaxWaiting = 100_000;
     private const int MinBusyBatch = 4;
+    private const string Overloaded =
+        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
     private const string UnknownOutcome =
         "The change may or may not have been stored. Retrying is safe with the same ID or key; without an ID, a new call adds a new job";
 
@@ -30,7 +32,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LinkedList<Pending> _waiting = [];
-    private readonly BacklogLimit _limit = new(ClaimLimits.MinBacklog, mailbox.Time);
+    private readonly BacklogLimit _limit = new(5 * ClaimLimits.MaxBatch, mailbox.Time);
     private long _lastResponse = mailbox.Time.GetTimestamp();
     private ulong _lastCall;
     private ulong _lastCommand;
@@ -60,6 +62,9 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     public static SwarmException ToError(ClaimResult result) =>
         new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
 
+    /// <summary>Gets the error for a new job, if it must be shed. Locks and management calls are never shed. Thread-safe.</summary>
+    public SwarmException? RejectIfOverloaded() => _limit.TryAdd(_waiting.Count) ? null : LoadShedding.Reject("enqueue", Overloaded);
+
     /// <summary>Queues a command on behalf of a caller.</summary>
     /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
     public void Add(ClaimCommand command, TaskCompletionSource<ClaimResult> response)
@@ -68,15 +73,6 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         {
             string message = $"{MaxWaiting} calls from this host are waiting for the leader. Await earlier calls before starting more";
             response.TrySetException(LoadShedding.Reject("enqueue", message));
-            return;
-        }
-
-        // Only jobs are shed, so that locks and management calls get through a flood.
-        if (command.ActionCase == ClaimAction.Enqueue && !_limit.TryAdd(_waiting.Count))
-        {
-            const string Message =
-                "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
-            response.TrySetException(LoadShedding.Reject("enqueue", Message));
             return;
         }
 

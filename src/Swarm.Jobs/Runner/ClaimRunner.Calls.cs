@@ -59,6 +59,9 @@ internal sealed partial class ClaimRunner
     public async Task<Claim?> CallAsync(ClaimCommand command, CancellationToken cancellationToken) =>
         (await SendAsync(command, cancellationToken)).Claim;
 
+    /// <inheritdoc cref="ClaimOutbox.RejectIfOverloaded"/>
+    public SwarmException? RejectIfOverloaded() => _calls.RejectIfOverloaded();
+
     /// <summary>Sends a command and returns the full result. After startup, commands are sent in call order. Thread-safe.</summary>
     public async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {

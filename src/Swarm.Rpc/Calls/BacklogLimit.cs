@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Swarm.Rpc;
 
-/// <summary>Limits a client's queue of unsent requests so that it absorbs a burst, but not a flood. Not thread-safe.</summary>
+/// <summary>Limits a client's queue of unsent requests so that it absorbs a burst, but not a flood. Thread-safe.</summary>
 /// <remarks>
 /// There is no limit until a request has waited for two seconds. From then on, the queue can barely grow, and each rejection lowers the
 /// limit by one. Callers who await their requests before they send more are therefore never rejected, whereas a flood soon shrinks the
@@ -17,6 +17,7 @@ public sealed class BacklogLimit(int minLimit, TimeProvider time)
     private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(5);
 
+    private readonly Lock _gate = new();
     private int? _limit;
     private long _lastOverload;
 
@@ -25,7 +26,12 @@ public sealed class BacklogLimit(int minLimit, TimeProvider time)
     /// <param name="backlog">The queue length.</param>
     public void OnWaited(TimeSpan wait, int backlog)
     {
-        if (wait >= LongWait)
+        if (wait < LongWait)
+        {
+            return;
+        }
+
+        lock (_gate)
         {
             _limit = GetLimit() ?? backlog + minLimit;
             _lastOverload = time.GetTimestamp();
@@ -36,14 +42,22 @@ public sealed class BacklogLimit(int minLimit, TimeProvider time)
     /// <param name="backlog">The queue length.</param>
     public bool TryAdd(int backlog)
     {
-        if (GetLimit() is not { } limit || backlog < limit)
+        if (backlog < minLimit)
         {
             return true;
         }
 
-        _limit = Math.Max(minLimit, limit - 1);
-        _lastOverload = time.GetTimestamp();
-        return false;
+        lock (_gate)
+        {
+            if (GetLimit() is not { } limit || backlog < limit)
+            {
+                return true;
+            }
+
+            _limit = Math.Max(minLimit, limit - 1);
+            _lastOverload = time.GetTimestamp();
+            return false;
+        }
     }
 
     private int? GetLimit() => _limit is not null && time.GetElapsedTime(_lastOverload) < Memory ? _limit : null;

@@ -118,32 +118,17 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     }
 
     /// <summary>Enqueues a job, and lets the caller change the command just before it is sent.</summary>
-    public async Task<EnqueueResult> EnqueueAsync<TJob>(
+    public Task<EnqueueResult> EnqueueAsync<TJob>(
         TJob job,
         EnqueueOptions? options,
         Action<ClaimCommand>? change,
         CancellationToken cancellationToken
     )
     {
-        TypedJobWork<TJob> queue = catalog.GetKind<TJob>();
-        ArgumentNullException.ThrowIfNull(job);
-        return await RunMiddlewareAsync(job, queue, options ?? DefaultOptions, SendAsync, cancellationToken);
-
-        async Task<EnqueueResult> SendAsync(TJob arguments, EnqueueOptions final, CancellationToken token)
-        {
-            ClaimCommand command = CreateCommand(queue, queue.Serialize(arguments), final);
-            change?.Invoke(command);
-            ClaimResult result = await sink.SendAsync(command, token);
-            JobState? existing = result.HasExistingState ? (JobState)result.ExistingState : null;
-            EnqueueOutcome added = result.HasReplaced ? EnqueueOutcome.Replaced : EnqueueOutcome.Added;
-            return new EnqueueResult
-            {
-                // The unique key may belong to a job that is stored under a former name.
-                Id = $"{(result.Work.Length > 0 ? ClaimIds.GetName(result.Work) : queue.Name)}:{command.Key}",
-                Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
-                ExistingState = existing,
-            };
-        }
+        // Reject without throwing: an exception that passes through the async methods below costs more than storing the job.
+        return sink.RejectIfOverloaded() is { } overloaded
+            ? Task.FromException<EnqueueResult>(overloaded)
+            : StoreAsync(job, options, change, cancellationToken);
     }
 
     /// <summary>Runs the middleware around a call that stores a job.</summary>
@@ -267,6 +252,34 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
         }
     }
 
+    private async Task<EnqueueResult> StoreAsync<TJob>(
+        TJob job,
+        EnqueueOptions? options,
+        Action<ClaimCommand>? change,
+        CancellationToken cancellationToken
+    )
+    {
+        TypedJobWork<TJob> queue = catalog.GetKind<TJob>();
+        ArgumentNullException.ThrowIfNull(job);
+        return await RunMiddlewareAsync(job, queue, options ?? DefaultOptions, SendAsync, cancellationToken);
+
+        async Task<EnqueueResult> SendAsync(TJob arguments, EnqueueOptions final, CancellationToken token)
+        {
+            ClaimCommand command = CreateCommand(queue, queue.Serialize(arguments), final);
+            change?.Invoke(command);
+            ClaimResult result = await sink.SendAsync(command, token);
+            JobState? existing = result.HasExistingState ? (JobState)result.ExistingState : null;
+            EnqueueOutcome added = result.HasReplaced ? EnqueueOutcome.Replaced : EnqueueOutcome.Added;
+            return new EnqueueResult
+            {
+                // The unique key may belong to a job that is stored under a former name.
+                Id = $"{(result.Work.Length > 0 ? ClaimIds.GetName(result.Work) : queue.Name)}:{command.Key}",
+                Outcome = existing is null ? added : EnqueueOutcome.AlreadyExists,
+                ExistingState = existing,
+            };
+        }
+    }
+
     // Returns once the command has reached the sink, so that asynchronous middleware cannot reorder jobs.
     private async ValueTask<Task<EnqueueResult>> BeginAsync<TJob>(TJob job, EnqueueOptions? options, CancellationToken cancellationToken)
     {
@@ -297,6 +310,8 @@ internal sealed class JobClient(JobCatalog catalog, IServiceProvider services, J
     private sealed class ObservedSink(JobSink inner, TaskCompletionSource begun) : JobSink
     {
         internal override bool IsDeferred => inner.IsDeferred;
+
+        internal override SwarmException? RejectIfOverloaded() => inner.RejectIfOverloaded();
 
         public override Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
         {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
+using Swarm.Core;
 
 namespace Swarm.Jobs;
 
@@ -20,6 +21,9 @@ public abstract class JobSink
     /// <summary>Waits until the sink can deliver commands in call order.</summary>
     internal virtual Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
+    /// <summary>Gets the error for a new job if too many commands are waiting; otherwise, null.</summary>
+    internal virtual SwarmException? RejectIfOverloaded() => null;
+
     /// <summary>Executes a command, such as an enqueue or a schedule change. Throw to reject it: the caller gets the exception.</summary>
     public abstract Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken);
 }
@@ -30,6 +34,8 @@ internal sealed class ClusterJobSink(ClaimRunner runner) : JobSink
     internal override ClaimRunner Runner => runner;
 
     internal override Task WaitForStartAsync(CancellationToken cancellationToken) => runner.WaitForStartAsync(cancellationToken);
+
+    internal override SwarmException? RejectIfOverloaded() => runner.RejectIfOverloaded();
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {

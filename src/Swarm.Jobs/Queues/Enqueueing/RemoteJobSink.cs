@@ -12,6 +12,8 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
 {
     public JobConnection Connection { get; } = JobConnection.Create(client);
 
+    internal override SwarmException? RejectIfOverloaded() => Connection.RejectIfOverloaded();
+
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
         command.Enqueue?.Job?.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";

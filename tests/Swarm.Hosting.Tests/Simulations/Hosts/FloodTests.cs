@@ -74,42 +74,34 @@ public sealed class FloodTests
     [InlineData(false)]
     [InlineData(true)]
     [Level(TestLevel.Long)]
-    public void Enqueues_FasterThanTheDisk_AreShedUnstored_AndALockGetsThrough(bool usesClient)
+    public void Enqueues_FasterThanTheDisk_AreShedAtOnceAndUnstored_AndALockGetsThrough(bool usesClient)
     {
         using ClaimWorld world = new ClaimWorld().Start(hosts: 1);
         world.Call(0, static c => c.Mails.PauseAsync());
-        world.Enqueue("first");
-        Claim first = world.Claims(ClaimIds.OfWork(WorkKind.Job, "mail"))[0];
-        JobConnection client = JobConnection.Create(world.Leader.Node.Client);
+        var remote = new RemoteJobSink(world.Leader.Node.Client);
         world.Leader.Host.Load.DiskDelay = TimeSpan.FromSeconds(0.5);
 
         var calls = new List<Task>();
+        int shed = 0;
         for (int second = 0; second < 6; second++)
         {
-            calls.AddRange(world.Call(0, c => Task.FromResult(Repeat(4_000, i => Enqueue(c, $"job-{calls.Count + i}")))));
+            calls.AddRange(world.Call(0, c => Task.FromResult(Repeat(4_000, _ => Enqueue(c)))));
             world.RunFor(1);
         }
 
         world.Call(0, static c => c.Locks.AcquireAsync("import"));
         world.Until(() => calls[^1].IsCompleted && calls.TrueForAll(static call => call.IsCompleted));
 
-        int shed = calls.Count(static call => call.Exception?.InnerException is SwarmException { Reason: LoadShedding.Reason });
         Assert.InRange(shed, 1, calls.Count / 2);
-        Assert.Equal(1 + calls.Count - shed, world.Claims(first.Work).Length);
+        Assert.Equal(calls.Count - shed, world.Claims(ClaimIds.OfWork(WorkKind.Job, "mail")).Length);
 
-        Task Enqueue(Caller caller, string key)
+        Task Enqueue(Caller caller)
         {
-            var command = new ClaimCommand
-            {
-                Work = first.Work,
-                Key = key,
-                Enqueue = new()
-                {
-                    Job = new() { Arguments = ByteString.CopyFromUtf8("{}") },
-                    Limit = ClaimLimits.DefaultMaxClaims,
-                },
-            };
-            return usesClient ? client.SendAsync(command, default) : caller.Runner.SendAsync(command, default);
+            var local = (JobClient)caller.Jobs;
+            IJobClient jobs = usesClient ? new JobClient(local.Catalog, local.Catalog.Root, remote) : local;
+            Task call = jobs.EnqueueAsync(new Mail("a"));
+            shed += call.Exception?.InnerException is SwarmException { Reason: LoadShedding.Reason } ? 1 : 0;
+            return call;
         }
     }
 
