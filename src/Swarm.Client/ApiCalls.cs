@@ -22,10 +22,16 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     // Each attempt rereads the object, so this many conflicts means that another client is writing to it continuously.
     private const int MaxUpdateAttempts = 20;
 
+    // As many lists as a manager serves at a time.
+    private const int MaxStartingWatches = 16;
+
     private readonly CallInvoker _invoker = invoker;
+    private readonly OverloadBackoff _watchStarts = new(time ?? TimeProvider.System, MaxStartingWatches);
     private int _waitWatches;
 
     internal bool AcceptsIdPrefixes { get; init; }
+
+    internal OverloadInterceptor? Overload { get; init; }
 
     internal Control.ControlClient Control { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
@@ -61,6 +67,28 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     /// <summary>Adjusts the number of watches held by this client's waits, and returns the new total.</summary>
     internal int AddWaitWatches(int count) => Interlocked.Add(ref _waitWatches, count);
+
+    /// <summary>
+    /// Gets the error if a call to this method would be shed; otherwise, null. Operations with many layers check this first, because
+    /// throwing through all of them would slow down a manager in the same process.
+    /// </summary>
+    internal SwarmException? RejectIfOverloaded(string method) => Overload?.GetBackoff(method).RejectIfFull();
+
+    /// <summary>
+    /// Opens a watch and lists its objects. The two share one queue, so that a flood does not open watches only to have their lists rejected.
+    /// </summary>
+    internal async Task<T> StartWatchAsync<T>(Func<Task<T>> openAndList, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _watchStarts.RunAsync(openAndList, new CallOptions(cancellationToken: cancellationToken));
+        }
+        catch (RpcException e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            throw RpcErrors.ToSwarmException(e);
+        }
+    }
 
     /// <summary>Starts an operation on a task's node. The token applies only to opening the channel.</summary>
     internal Task<TaskChannel> OpenAsync(Api.Ext.TaskRequest request, CancellationToken cancellationToken) =>

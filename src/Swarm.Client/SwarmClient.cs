@@ -26,6 +26,7 @@ public partial class SwarmClient : IAsyncDisposable
     private readonly IRpcConnection? _connection;
     private readonly TimeProvider? _time;
     private readonly bool _acceptsIdPrefixes;
+    private readonly Retries _retries;
 
     /// <summary>
     /// Creates a client over an existing call invoker, such as the in-memory transport's. The caller must dispose the underlying
@@ -44,12 +45,13 @@ public partial class SwarmClient : IAsyncDisposable
         : this(acceptsIdPrefixes: false, AddRetries(invoker, time, callTimeout, waitsForRestart: connection is not null), time) =>
         _connection = connection;
 
-    private SwarmClient(bool acceptsIdPrefixes, CallInvoker invoker, TimeProvider? time)
+    private SwarmClient(bool acceptsIdPrefixes, Retries retries, TimeProvider? time)
     {
         _acceptsIdPrefixes = acceptsIdPrefixes;
-        Invoker = invoker;
+        _retries = retries;
+        Invoker = retries.Invoker;
         _time = time;
-        var calls = new ApiCalls(invoker, time) { AcceptsIdPrefixes = acceptsIdPrefixes };
+        var calls = new ApiCalls(retries.Invoker, time) { AcceptsIdPrefixes = acceptsIdPrefixes, Overload = retries.Overload };
         var nodes = new NodeOperations(calls);
         Nodes = nodes;
         var tasks = new TaskOperations(calls);
@@ -81,7 +83,7 @@ public partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected SwarmClient()
-        : this(acceptsIdPrefixes: false, TestDoubles.Invoker, time: null) { }
+        : this(acceptsIdPrefixes: false, new Retries(TestDoubles.Invoker, Overload: null), time: null) { }
 
     private SwarmClient(IRpcConnection connection, TimeProvider? time, TimeSpan callTimeout)
         : this(connection.Invoker, connection, time, callTimeout) { }
@@ -178,7 +180,7 @@ public partial class SwarmClient : IAsyncDisposable
     /// input: a name that does not exist can then match an unrelated object.
     /// </summary>
     /// <returns>A client that shares this client's connection. Dispose only the original client.</returns>
-    public virtual SwarmClient AcceptIdPrefixes() => new(acceptsIdPrefixes: true, Invoker, _time);
+    public virtual SwarmClient AcceptIdPrefixes() => new(acceptsIdPrefixes: true, _retries with { Invoker = Invoker }, _time);
 
     /// <summary>
     /// Returns options that make <see cref="Invoker"/> retry a feature's unary write after a lost connection or leader change. The method
@@ -195,17 +197,20 @@ public partial class SwarmClient : IAsyncDisposable
         return _connection?.DisposeAsync() ?? ValueTask.CompletedTask;
     }
 
-    private static CallInvoker AddRetries(CallInvoker invoker, TimeProvider? time, TimeSpan? callTimeout, bool waitsForRestart)
+    private static Retries AddRetries(CallInvoker invoker, TimeProvider? time, TimeSpan? callTimeout, bool waitsForRestart)
     {
         ArgumentNullException.ThrowIfNull(invoker);
         invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart));
-        invoker = invoker.Intercept(new OverloadInterceptor(time ?? TimeProvider.System));
+        var overload = new OverloadInterceptor(time ?? TimeProvider.System);
+        invoker = invoker.Intercept(overload);
         if (callTimeout is { } limit)
         {
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));
             invoker = invoker.Intercept(new CallTimeoutInterceptor(limit, time ?? TimeProvider.System));
         }
 
-        return invoker;
+        return new Retries(invoker, overload);
     }
+
+    private sealed record Retries(CallInvoker Invoker, OverloadInterceptor? Overload);
 }

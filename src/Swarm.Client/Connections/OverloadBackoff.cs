@@ -12,7 +12,9 @@ namespace Swarm.Client;
 /// Independent retries would multiply a flood. Instead, rejected calls form a queue that new calls must join. A call leaves the queue when
 /// its backoff ends, or when another call completes and frees a place on the manager.
 /// </remarks>
-internal sealed class OverloadBackoff(TimeProvider time)
+/// <param name="time">The clock.</param>
+/// <param name="queuesFrom">The number of unfinished calls at which new ones join the queue, even if none was rejected.</param>
+internal sealed class OverloadBackoff(TimeProvider time, int queuesFrom = int.MaxValue)
 {
     public const int MinBacklog = 64;
 
@@ -35,31 +37,48 @@ internal sealed class OverloadBackoff(TimeProvider time)
 
     public Task<T> RunAsync<T>(Func<Task<T>> attempt, CallOptions options)
     {
+        if (RejectIfFull() is { } error)
+        {
+            return Task.FromException<T>(RpcErrors.ToRpcException(error));
+        }
+
         bool mustWait;
-        bool isRejected;
         lock (_waiting)
         {
-            mustWait = _waiting.Count > 0;
-            if (mustWait)
+            mustWait = _waiting.Count > 0 || _calls >= queuesFrom;
+            _calls++;
+        }
+
+        return RetryAsync(attempt, options, mustWait);
+    }
+
+    /// <summary>Gets the error for a new call if the backlog is full; otherwise, null.</summary>
+    public SwarmException? RejectIfFull()
+    {
+        lock (_waiting)
+        {
+            if (_waiting.Count > 0)
             {
                 _limit.OnWaited(time.GetElapsedTime(_waitingSince), _calls);
             }
 
-            isRejected = !_limit.TryAdd(_calls);
-            _calls += isRejected ? 0 : 1;
+            if (_limit.TryAdd(_calls))
+            {
+                return null;
+            }
 
             // The backlog from the start of a flood would otherwise wait for so long that its callers leave just as their turn comes.
-            if (isRejected && mustWait && _calls > MinBacklog)
+            if (_waiting.Last is { } newest && _calls > MinBacklog)
             {
-                _calls -= _waiting.Last!.Value.TrySetResult(false) ? 1 : 0;
+                _calls -= newest.Value.TrySetResult(false) ? 1 : 0;
                 _waiting.RemoveLast();
             }
         }
 
-        return isRejected ? Task.FromException<T>(Shed()) : RetryAsync(attempt, options, mustWait);
+        return Shed();
     }
 
-    private static RpcException Shed()
+    private static SwarmException Shed()
     {
         const string Message =
             "the manager is overloaded, and too many of this client's requests are waiting for it, so this one was not run. "
@@ -68,8 +87,7 @@ internal sealed class OverloadBackoff(TimeProvider time)
     }
 
     // Drops the retry delay, so that a client that wraps this one does not retry again.
-    private static RpcException ToFinalError(SwarmException error) =>
-        RpcErrors.ToRpcException(new SwarmException(error.Code, error.Message) { Reason = error.Reason });
+    private static SwarmException ToFinalError(SwarmException error) => new(error.Code, error.Message) { Reason = error.Reason };
 
     private async Task<T> RetryAsync<T>(Func<Task<T>> attempt, CallOptions options, bool mustWait)
     {
@@ -82,7 +100,7 @@ internal sealed class OverloadBackoff(TimeProvider time)
                 isShed = (mustWait || rejections > 0) && !await WaitAsync(started, rejections, options);
                 if (isShed)
                 {
-                    throw Shed();
+                    throw RpcErrors.ToRpcException(Shed());
                 }
 
                 if (options.CancellationToken.IsCancellationRequested)
@@ -100,7 +118,7 @@ internal sealed class OverloadBackoff(TimeProvider time)
                 {
                     if (GetTimeLeft(started, options) < delay)
                     {
-                        throw ToFinalError(RpcErrors.ToSwarmException(e));
+                        throw RpcErrors.ToRpcException(ToFinalError(RpcErrors.ToSwarmException(e)));
                     }
 
                     lock (_waiting)

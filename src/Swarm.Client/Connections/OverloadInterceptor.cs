@@ -13,6 +13,8 @@ internal sealed class OverloadInterceptor(TimeProvider time) : Interceptor
 {
     private readonly ConcurrentDictionary<string, OverloadBackoff> _methods = new(StringComparer.Ordinal);
 
+    public OverloadBackoff GetBackoff(string method) => _methods.GetOrAdd(method, static (_, time) => new OverloadBackoff(time), time);
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
@@ -20,7 +22,7 @@ internal sealed class OverloadInterceptor(TimeProvider time) : Interceptor
     )
     {
         var attempts = new Attempts<AsyncUnaryCall<TResponse>>(() => continuation(request, context));
-        Task<TResponse> response = GetBackoff(context.Method).RunAsync(() => attempts.Start().ResponseAsync, context.Options);
+        Task<TResponse> response = GetBackoff(context.Method.FullName).RunAsync(() => attempts.Start().ResponseAsync, context.Options);
         return new AsyncUnaryCall<TResponse>(
             response,
             attempts.GetHeadersAsync(response, static call => call.ResponseHeadersAsync),
@@ -43,7 +45,7 @@ internal sealed class OverloadInterceptor(TimeProvider time) : Interceptor
         }
 
         var attempts = new Attempts<AsyncServerStreamingCall<TResponse>>(() => continuation(request, context));
-        Task<bool> first = GetBackoff(context.Method)
+        Task<bool> first = GetBackoff(context.Method.FullName)
             .RunAsync(() => attempts.Start().ResponseStream.MoveNext(CancellationToken.None), context.Options);
         return new AsyncServerStreamingCall<TResponse>(
             new Reader<TResponse>(attempts, first),
@@ -56,9 +58,6 @@ internal sealed class OverloadInterceptor(TimeProvider time) : Interceptor
 
     private static Status GetStatus(Task unsent) =>
         (unsent.Exception?.InnerException as RpcException)?.Status ?? throw new InvalidOperationException("The call has not completed.");
-
-    private OverloadBackoff GetBackoff(IMethod method) =>
-        _methods.GetOrAdd(method.FullName, static (_, time) => new OverloadBackoff(time), time);
 
     private sealed class Attempts<TCall>(Func<TCall> start) : IDisposable
         where TCall : class, IDisposable

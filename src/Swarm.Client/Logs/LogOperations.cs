@@ -19,6 +19,8 @@ public class LogOperations
     // Blocks of short lines expand to many objects, so they are split a little at a time.
     private const int MaxBatchLines = 1024;
 
+    private const string SubscribeMethod = "/docker.swarmkit.v1.Logs/SubscribeLogs";
+
     private readonly ApiCalls _calls;
 
     /// <summary>Initializes a new instance for mocking. Only overridden members are usable.</summary>
@@ -49,6 +51,11 @@ public class LogOperations
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
+        if (_calls.RejectIfOverloaded(SubscribeMethod) is { } overloaded)
+        {
+            throw overloaded;
+        }
+
         await foreach (IReadOnlyList<LogMessage> batch in ReadBatchesAsync(selector, options, cancellationToken))
         {
             foreach (LogMessage message in batch)

@@ -14,6 +14,8 @@ public class SandboxOperations
 {
     private const string Unsupported = "the leader does not support runs or sandboxes";
 
+    private const string CreateMethod = "/swarm.ext.v1.Sandboxes/CreateSandbox";
+
     private readonly ApiCalls _calls;
     private readonly SwarmClient _client;
     private int _created;
@@ -154,7 +156,9 @@ public class SandboxOperations
         (await CallAsync(_calls.Sandboxes.RemovePoolAsync(new() { Name = name }, cancellationToken: cancellationToken))).Existed;
 
     internal Task<RunResult> RunAsync(SandboxBuilder run, RunOptions options, CancellationToken cancellationToken) =>
-        SandboxTelemetry.MeasureAsync(SandboxTelemetry.Run, _calls.Time, span => RunCoreAsync(run, options, span, cancellationToken));
+        _calls.RejectIfOverloaded(CreateMethod) is { } overloaded
+            ? Task.FromException<RunResult>(overloaded)
+            : SandboxTelemetry.MeasureAsync(SandboxTelemetry.Run, _calls.Time, span => RunCoreAsync(run, options, span, cancellationToken));
 
     private async Task<RunResult> RunCoreAsync(SandboxBuilder run, RunOptions options, Activity? span, CancellationToken cancellationToken)
     {

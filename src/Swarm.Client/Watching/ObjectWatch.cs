@@ -35,17 +35,18 @@ internal static class ObjectWatch
         where T : class, IStoreObject
     {
         using var reader = new WatchReader<T>(calls, await find(cancellationToken), options);
-        Action? existingReported = options.ExistingReported;
+        foreach (ObjectChange<T> existing in await calls.StartWatchAsync(() => reader.ReadAsync(cancellationToken), cancellationToken))
+        {
+            yield return existing;
+        }
+
+        options.ExistingReported?.Invoke();
         while (true)
         {
             foreach (ObjectChange<T> change in await reader.ReadAsync(cancellationToken))
             {
                 yield return change;
             }
-
-            // The reader's first batch contains all existing objects.
-            existingReported?.Invoke();
-            existingReported = null;
         }
     }
 }

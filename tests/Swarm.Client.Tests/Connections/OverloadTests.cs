@@ -53,6 +53,26 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public void WatchFlood_OpensFewWatchesThatCannotBeListed()
+    {
+        var calls = new List<Task>();
+        Run(async () =>
+        {
+            for (int tick = 0; tick < 400; tick++)
+            {
+                calls.AddRange(Enumerable.Range(0, CallsPerSecond).Select(_ => _client.Nodes.WatchAsync().FirstAsync().AsTask()));
+                await Task.Delay(TimeSpan.FromSeconds(0.1), _host.Time);
+            }
+        });
+        _loop.RunFor(TimeSpan.FromSeconds(5));
+
+        int served = calls.Count(static call => call.IsCompletedSuccessfully);
+        Assert.All(calls, static call => Assert.True(call.IsCompletedSuccessfully || IsOverload(call)));
+        Assert.InRange(served, 40 * CallsPerSecond, 45 * CallsPerSecond);
+        Assert.InRange(_manager.Watches, served, 2 * served);
+    }
+
+    [Fact]
     public void Burst_AndCallersWhoAwaitEachCall_AreNeverRejected() =>
         Run(async () =>
         {
@@ -157,11 +177,24 @@ public sealed class OverloadTests
 
         public List<DateTimeOffset> Rejections { get; } = [];
 
+        public int Watches { get; private set; }
+
         public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
             TRequest request,
             ClientInterceptorContext<TRequest, TResponse> context,
             AsyncUnaryCallContinuation<TRequest, TResponse> continuation
         ) => new(ServeAsync<TResponse>(), Task.FromResult(Metadata.Empty), static () => default, static () => [], static () => { });
+
+        public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+            TRequest request,
+            ClientInterceptorContext<TRequest, TResponse> context,
+            AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
+        )
+        {
+            Watches++;
+            var stream = (IAsyncStreamReader<TResponse>)(object)new OpenWatch();
+            return new(stream, Task.FromResult(Metadata.Empty), static () => default, static () => [], static () => { });
+        }
 
         private async Task<T> ServeAsync<T>()
         {
@@ -180,7 +213,14 @@ public sealed class OverloadTests
             _running++;
             await Task.Delay(TimeSpan.FromSeconds(Places) / CallsPerSecond, time);
             _running--;
-            return (T)(object)new ListNodesResponse();
+            return (T)(object)new ListNodesResponse { Nodes = { new Api.Objects.Node { Id = "n1" } } };
         }
+    }
+
+    private sealed class OpenWatch : IAsyncStreamReader<WatchMessage>
+    {
+        public WatchMessage Current { get; } = new();
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromResult(true);
     }
 }
