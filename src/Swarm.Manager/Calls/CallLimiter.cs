@@ -88,6 +88,11 @@ internal sealed class CallLimiter : Interceptor
             {
                 return await continuation(request, context);
             }
+            catch (Exception e) when (IsShed(e))
+            {
+                queue.OnShed(GetSource(context));
+                throw;
+            }
             finally
             {
                 // Most of a list's cost is in its response, which also takes up memory until the caller has read it.
@@ -111,6 +116,10 @@ internal sealed class CallLimiter : Interceptor
             await continuation(request, responseStream, context);
         }
     }
+
+    private static bool IsShed(Exception error) =>
+        error is SwarmException { Reason: LoadShedding.Reason }
+        || (error as RpcException)?.Trailers.Get(LoadShedding.RetryTrailer) is not null;
 
     // The application and the control socket both act as this node, but an operator must get past the application's flood.
     private static CallSource GetSource(ServerCallContext context)

@@ -16,12 +16,16 @@ internal sealed class CallQueue(string kind, int maxRunning, int reserved, int m
 {
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
+    // Far shorter than the delay that a rejection asks for, so it affects only callers who ignore that.
+    public static readonly TimeSpan Cooldown = TimeSpan.FromMilliseconds(20);
+
     private readonly string _message =
         $"the manager is overloaded with {kind} requests, and did not run this one. Try again later, or send fewer at a time";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<CallSource, Source> _sources = [];
     private readonly List<Source> _waitingSources = [];
+    private readonly Dictionary<CallSource, long> _lastShed = [];
     private int _running;
 
     /// <summary>Returns the error if a new call would be rejected without waiting; otherwise, null.</summary>
@@ -29,13 +33,28 @@ internal sealed class CallQueue(string kind, int maxRunning, int reserved, int m
     {
         lock (_gate)
         {
-            if (!_sources.TryGetValue(key, out Source? source) || CanRun(source) || source.Waiting.Count < maxWaiting)
+            bool isFull = _sources.TryGetValue(key, out Source? source) && !CanRun(source) && source.Waiting.Count >= maxWaiting;
+            bool isCoolingDown = _lastShed.TryGetValue(key, out long shed) && time.GetElapsedTime(shed) < Cooldown;
+            if (!isFull && !isCoolingDown)
             {
                 return null;
             }
         }
 
         return LoadShedding.Reject(kind, _message);
+    }
+
+    /// <summary>
+    /// Records that a call was admitted, but then rejected by its service or by the leader. That costs much more than
+    /// <see cref="RejectIfFull"/>, which therefore rejects the source's calls for the next <see cref="Cooldown"/>.
+    /// </summary>
+    public void OnShed(CallSource key)
+    {
+        lock (_gate)
+        {
+            _lastShed.Where(last => time.GetElapsedTime(last.Value) >= Cooldown).ToList().ForEach(last => _lastShed.Remove(last.Key));
+            _lastShed[key] = time.GetTimestamp();
+        }
     }
 
     /// <summary>Waits until a call may run. Dispose the result when the call has completed.</summary>

@@ -31,6 +31,17 @@ public sealed class CallQueueTests
     }
 
     [Fact]
+    public void OnShed_RejectsOnlyThatSource_AndOnlyBriefly()
+    {
+        _queue.OnShed(Flood);
+
+        Assert.NotNull(_queue.RejectIfFull(Flood));
+        Assert.Null(_queue.RejectIfFull(Other));
+        _time.Advance(CallQueue.Cooldown);
+        Assert.Null(_queue.RejectIfFull(Flood));
+    }
+
+    [Fact]
     public async Task Enter_WaitsTooLong_IsRejected_AndTakesNoPlace()
     {
         Task<IDisposable>[] calls = Enter(Flood, 5);

@@ -30,6 +30,8 @@ internal sealed class CallGate(
     // The gRPC message prefix: a 1-byte compression flag and a 4-byte length.
     private const int PrefixSize = 5;
 
+    private const int MaxDiscardedBytes = 256 * 1024;
+
     public Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         PeerIdentity peer = context.Features.GetRequiredFeature<PeerIdentity>();
@@ -58,7 +60,7 @@ internal sealed class CallGate(
                 context.Response.Headers[trailer.Key] = trailer.Value;
             }
 
-            return Task.CompletedTask;
+            return DiscardRequestAsync(context);
         }
 
         if (role != CallerRole.None)
@@ -141,6 +143,30 @@ internal sealed class CallGate(
             'n' => TimeSpan.FromTicks(n / TimeSpan.NanosecondsPerTick),
             _ => null,
         };
+    }
+
+    // Kestrel tracks a stream that ends before its request for five more seconds, and closes a connection that has too many of them. That
+    // would also fail the calls that were admitted.
+    private static async Task DiscardRequestAsync(HttpContext context)
+    {
+        PipeReader body = context.Request.BodyReader;
+        try
+        {
+            for (long discarded = 0; discarded < MaxDiscardedBytes; )
+            {
+                ReadResult read = await body.ReadAsync();
+                discarded += read.Buffer.Length;
+                body.AdvanceTo(read.Buffer.End);
+                if (read.IsCompleted)
+                {
+                    return;
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The client has left, or sends too slowly.
+        }
     }
 
     // Peeks at the length prefix. Kestrel closes the connection if the client sends too slowly.
