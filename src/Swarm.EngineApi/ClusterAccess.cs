@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -27,6 +28,8 @@ namespace Swarm.EngineApi;
 /// </remarks>
 internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 {
+    private readonly ConcurrentDictionary<string, ListQueue> _lists = new(StringComparer.Ordinal);
+
     /// <summary>Gets the local node, which is also used to create, join, unlock and leave clusters.</summary>
     public SwarmNode Node => node;
 
@@ -66,6 +69,15 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
         }
 
         return request.IsResponseStale ? manager.Writer.Committed : await manager.ReadAsync(request.Aborted);
+    }
+
+    /// <summary>Like <see cref="ReadAsync"/>, but also waits for a turn to build a list of the given kind of object.</summary>
+    public async Task<StoreView> ReadForListAsync(EngineRequest request, string kind)
+    {
+        // Read first, so that an election is not reported as an overload.
+        StoreView state = await ReadAsync(request);
+        await _lists.GetOrAdd(kind, _ => new ListQueue(time)).EnterAsync(request.Http);
+        return state;
     }
 
     /// <summary>

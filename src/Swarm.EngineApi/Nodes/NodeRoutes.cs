@@ -36,7 +36,7 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, NodeSpecC
         Filters filters = request.ReadFilters("id", "label", "membership", "name", "node.label", "role");
         List<NodeRole> roles = EnumText.ReadFilter<NodeRole>(filters, "role");
         List<Membership> memberships = EnumText.ReadFilter<Membership>(filters, "membership");
-        IEnumerable<Node> stored = (await cluster.ReadAsync(request)).All<Node>();
+        IEnumerable<Node> stored = (await cluster.ReadForListAsync(request, Kind)).All<Node>();
         Func<Node, Node> addStatus = await cluster.GetStatusesAsync(request);
         if (filters.Count == 0)
         {

@@ -64,7 +64,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
     private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters(filterKeys);
-        IStoreReader state = await cluster.ReadAsync(request);
+        IStoreReader state = await cluster.ReadForListAsync(request, kind);
         List<DockerData<TSpec>> list =
         [
             .. ClusterObjects

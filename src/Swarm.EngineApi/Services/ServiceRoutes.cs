@@ -39,7 +39,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     {
         Filters filters = request.ReadFilters("id", "label", "mode", "name", "runtime");
         bool hasStatus = request.Version >= new Version(1, 41) && request.StrictFlag("status");
-        StoreView state = await cluster.ReadAsync(request);
+        StoreView state = await cluster.ReadForListAsync(request, Kind);
         List<DockerService> services =
         [
             .. ClusterObjects

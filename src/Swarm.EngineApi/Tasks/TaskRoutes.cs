@@ -26,7 +26,7 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
     private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("_up-to-date", "desired-state", "id", "label", "name", "node", "runtime", "service");
-        StoreView state = await cluster.ReadAsync(request);
+        StoreView state = await cluster.ReadForListAsync(request, "task");
         string[] services = [.. filters["service"].Select(reference => ClusterObjects.Find<Service>(state, "service", reference).Id)];
         string[] nodes = [.. filters["node"].Select(reference => ClusterObjects.Find<Node>(state, "node", reference).Id)];
         List<TaskState> states = EnumText.ReadFilter<TaskState>(filters, "desired-state");
