@@ -12,7 +12,7 @@
 #   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks invariants after each step (default: 1,000 seeds, 60 steps)
 #   hosts FIRST_SEED SEEDS [ACTIONS]     full hosts with peers, work, schedules, scaling, networks, volumes and host names, under clock
 #                                        skew, cloned directories, address changes, pauses, blocked threads, CPU starvation, slow disks, low
-#                                        memory, lost directories, corrupt files and poison jobs (default: 1,000 seeds).
+#                                        memory, floods, lost directories, corrupt files and poison jobs (default: 1,000 seeds).
 #                                        For single seeds and ACTIONS, see managers
 #   managers FIRST_SEED SEEDS [ACTIONS]  full managers; each node must converge to its last requested state (default: 20,000 seeds). A
 #                                        single seed prints a full trace. ACTIONS selects a subset of its actions, for example 0,3,7

@@ -59,6 +59,9 @@ internal enum HostFaultKind
     /// <summary>All hosts lose their leases, then start many keys with little CPU. No host loses its lease a second time.</summary>
     OutageWithLittleCpu,
 
+    /// <summary>One application floods the client API. Another still gets through, there is no election, and no lease is lost.</summary>
+    Flood,
+
     /// <summary>
     /// A job crashes every process that runs it. The job fails, and quorum is restored. With volumes, the next faults may overlap with this
     /// one.

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests.Hosts;
 
@@ -48,6 +51,9 @@ internal sealed partial class SimulatedHosts
                 break;
             case HostFaultKind.SlowLeaderDisk:
                 SlowLeaderDisk(fault.Length);
+                break;
+            case HostFaultKind.Flood:
+                Flood(machine, Machines[fault.Other]);
                 break;
             default:
                 OutageWithLittleCpu();
@@ -110,6 +116,35 @@ internal sealed partial class SimulatedHosts
         // The election may need a dead connection between the followers. With longer ticks, replacing it exceeds the failover budget.
         int permitted = _mayHaveDeadConnections && !CanElectWithinALease ? 1 : 0;
         RequireLeases(lost, Machines.Where(m => m != leader), permitted);
+    }
+
+    private void Flood(HostMachine flooder, HostMachine other)
+    {
+        const int Bursts = 5;
+        const int CallsPerBurst = 200;
+        ulong term = Term;
+        int[] lost = CountLostLeases();
+        var control = new Control.ControlClient(flooder.Node.Lifecycle.Router.ControlApi);
+        List<Task> calls = [];
+        for (int i = 0; i < Bursts; i++)
+        {
+            Call(flooder, _ =>
+            {
+                calls.AddRange(Enumerable.Range(0, CallsPerBurst).Select(_ => control.ListNodesAsync(new()).ResponseAsync));
+                return Task.CompletedTask;
+            });
+            Call(other, _ => other.Node.Client.Nodes.ListAsync());
+        }
+
+        RunFor(Outage);
+        int served = calls.Count(static call => call.IsCompletedSuccessfully);
+        int shed = calls.Count(static call =>
+            call.Exception?.InnerException is RpcException error && error.Trailers.Get(LoadShedding.RetryTrailer) is not null
+        );
+        Note($"the flood ended with {served} calls served and {shed} shed");
+        Require(served > 0 && shed > 0 && served + shed == calls.Count, $"{calls.Count} calls were not all either served or shed");
+        Require(Term == term, "the flood caused an election");
+        RequireLeases(lost, Machines, permitted: 0);
     }
 
     private void OutageWithLittleCpu()

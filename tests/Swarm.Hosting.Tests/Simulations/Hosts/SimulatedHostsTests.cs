@@ -114,6 +114,10 @@ public sealed class SimulatedHostsTests
     public void Overload_KeepsItsRules_AndTheLogNamesTheCause(string kind, string cause) =>
         Run(ThreeHosts, cause, new HostFault(Enum.Parse<HostFaultKind>(kind), 0));
 
+    [Fact]
+    public void Flood_IsShed_AndAnotherHostGetsThrough() =>
+        Run(ThreeHosts, "the flood ended", new HostFault(HostFaultKind.Flood, 0, Other: 1));
+
     [Theory]
     [InlineData(nameof(HostFaultKind.OutageBesideLongJob), "long-running jobs are still running")]
     [InlineData(nameof(HostFaultKind.FillQueue), "Adding memory raises the limit")]
