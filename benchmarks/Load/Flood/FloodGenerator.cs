@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Load.Flood;
 
@@ -48,6 +49,11 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
         }
     }
 
+    // ResourceExhausted means that the job backlog is full.
+    private static bool IsRejection(Exception? error) =>
+        error is SwarmException { Reason: LoadShedding.Reason } or SwarmException { Code: SwarmErrorCode.ResourceExhausted }
+        || (error as RpcException)?.Trailers.Get(LoadShedding.RetryTrailer) is not null;
+
     private async Task<double> RunClosedLoopAsync(int callers)
     {
         _succeeded = 0;
@@ -74,12 +80,9 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
         {
             // A generator that is short of CPU skips requests. The offered rate shows it.
             long now = (long)(time.Elapsed.TotalSeconds * rate);
-            for (long i = Math.Min(now - due, rate / 4); i > 0; i--)
-            {
-                _ = SendAsync();
-                sent++;
-            }
-
+            int count = (int)Math.Min(now - due, rate / 4);
+            _ = SendManyAsync(count);
+            sent += count;
             due = now;
             await Task.Delay(Tick);
         }
@@ -88,10 +91,22 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
         return _succeeded / time.Elapsed.TotalSeconds;
     }
 
+    // The requests share one timer, because an embedded generator's CPU time counts against its host.
+    private async Task SendManyAsync(int count)
+    {
+        using var patience = new CancellationTokenSource(Patience);
+        await Task.WhenAll(Enumerable.Range(0, count).Select(_ => SendAsync(patience.Token)));
+    }
+
     private async Task<bool> SendAsync()
     {
         using var patience = new CancellationTokenSource(Patience);
-        Task call = request(patience.Token);
+        return await SendAsync(patience.Token);
+    }
+
+    private async Task<bool> SendAsync(CancellationToken patience)
+    {
+        Task call = request(patience);
         await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Exception? error = call.Exception?.InnerException;
         if (patience.IsCancellationRequested)
@@ -103,10 +118,7 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
             Interlocked.Increment(ref _succeeded);
             return true;
         }
-        else if (
-            error is SwarmException { Reason: "overloaded" }
-            || (error as RpcException)?.Trailers.Get("grpc-retry-pushback-ms") is not null
-        )
+        else if (IsRejection(error))
         {
             Interlocked.Increment(ref _rejected);
         }

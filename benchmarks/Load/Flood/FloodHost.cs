@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Load.ClaimLoad;
 using Load.Hosts;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -13,16 +14,21 @@ namespace Load.Flood;
 internal sealed class FloodHost(string directory, string address, string peers) : SwarmJobHost(directory, address, peers)
 {
     private readonly string _directory = directory;
+    private readonly GcPauses _pauses = new();
     private FloodGenerator? _generator;
     private IClusterLock? _held;
-    private int _losses;
+    private int _lostLeases;
+    private int _elections;
 
     private SwarmNode Node => Services.GetRequiredService<SwarmNode>();
 
     private SwarmClient Client => Services.GetRequiredService<SwarmClient>();
 
+    // With a slot for every job of a batch, the CPU limits how many jobs run, and the backlog does not simply fill up.
     protected override void Configure(HostApplicationBuilder builder) =>
-        AddNode(builder).AddLocks().UseProcessExecutor(options => options.StateDirectory = $"{_directory}-processes");
+        AddNode(builder, concurrency: ClaimLimits.MaxBatch)
+            .AddLocks()
+            .UseProcessExecutor(options => options.StateDirectory = $"{_directory}-processes");
 
     protected override async Task<double> ExecuteAsync(string command, int count)
     {
@@ -38,11 +44,17 @@ internal sealed class FloodHost(string directory, string address, string peers) 
                 return 0;
             case "hold":
                 _held = await Services.GetRequiredService<IClusterLocks>().AcquireAsync($"host-{Environment.ProcessId}");
-                _held.Lost.Register(() => Interlocked.Increment(ref _losses));
-                Node.Manager!.Writer.LeadershipChanged += (_, _) => Interlocked.Increment(ref _losses);
+                _held.Lost.Register(() => Interlocked.Increment(ref _lostLeases));
+                Node.Manager!.Writer.LeadershipChanged += (_, _) => Interlocked.Increment(ref _elections);
                 return 0;
-            case "losses":
-                return _losses;
+            case "lost-leases":
+                return _lostLeases;
+            case "elections":
+                return _elections;
+            case "longest-pause":
+                return _pauses.LongestSeconds;
+            case "handled":
+                return await base.ExecuteAsync(command, count);
             case "select":
                 IJobClient jobs = Services.GetRequiredService<IJobClient>();
                 _generator = new FloodGenerator(await FloodRequests.CreateAsync(FloodRequests.Kinds[count], Client, jobs));

@@ -15,8 +15,11 @@ namespace Load.Flood;
 internal static class FloodRequests
 {
     public const int ListedTasks = 1_000;
-    public const int LogLines = 500;
+    public const int LogLines = 5_000;
     public const string LogService = "printer";
+
+    // With one job per call, ten times the capacity is more HTTP/2 requests than a client can send on the same two cores.
+    public const int RawBatchSize = 100;
 
     public static readonly string[] Kinds = ["runs", "enqueues", "lists", "watches", "logs"];
 
@@ -51,21 +54,9 @@ internal static class FloodRequests
 
         async Task EnqueueAsync(CancellationToken token)
         {
-            var command = new ClaimCommand
-            {
-                Work = ClaimIds.OfWork(WorkKind.Job, nameof(Mail)),
-                Key = Guid.NewGuid().ToString("N"),
-                Enqueue = new()
-                {
-                    Job = new() { Arguments = ByteString.CopyFromUtf8("{}") },
-                    Limit = ClaimLimits.DefaultMaxClaims,
-                },
-            };
-            ClaimResults response = await new Claims.ClaimsClient(raw).WriteAsync(
-                new() { Commands = { command } },
-                cancellationToken: token
-            );
-            Check(response.Results[0].Code == 0);
+            var batch = new ClaimCommands { Commands = { Enumerable.Range(0, RawBatchSize).Select(static _ => CreateEnqueue()) } };
+            ClaimResults response = await new Claims.ClaimsClient(raw).WriteAsync(batch, cancellationToken: token);
+            Check(response.Results.All(static result => (StatusCode)result.Code is StatusCode.OK or StatusCode.ResourceExhausted));
         }
 
         async Task WatchAsync(CancellationToken token)
@@ -91,6 +82,18 @@ internal static class FloodRequests
             Check(await call.ResponseStream.ReadAllAsync(token).CountAsync(token) > 0);
         }
     }
+
+    private static ClaimCommand CreateEnqueue() =>
+        new()
+        {
+            Work = ClaimIds.OfWork(WorkKind.Job, nameof(Mail)),
+            Key = Guid.NewGuid().ToString("N"),
+            Enqueue = new()
+            {
+                Job = new() { Arguments = ByteString.CopyFromUtf8("""{"Sent":0}""") },
+                Limit = ClaimLimits.DefaultMaxClaims,
+            },
+        };
 
     private static async Task<LogSelector> SelectLogsAsync(SwarmClient swarm) =>
         new() { ServiceIds = { (await swarm.Services.GetHandleAsync(LogService)).Id } };

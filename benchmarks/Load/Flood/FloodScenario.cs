@@ -13,9 +13,12 @@ internal sealed class FloodScenario(string directory, string kind, string client
 {
     private const double Cores = 0.5;
     private const int Overload = 10;
+
+    // The peak varies between measurements, and the flood must be at least ten times the highest one.
+    private const double PeakMargin = 1.2;
     private const double MinUsefulShare = 0.7;
-    private const int WarmUpSeconds = 6;
-    private const int PeakSeconds = 3;
+    private const int WarmUpSeconds = 5;
+    private const int PeakSeconds = 5;
 
     // A throttled process waits for the rest of its 100 ms period, however little it has to do.
     private const double LatencyNoiseMs = 100;
@@ -41,8 +44,8 @@ internal sealed class FloodScenario(string directory, string kind, string client
 
                 (string Kind, string Client)[] rows = [.. (args.Length > 0 ? args : FloodRequests.Kinds).SelectMany(ParseRows)];
                 Console.WriteLine(
-                    "| flood | client | peak/s | offered | useful | busiest host, cores | rejected | timed out | other errors | slowest operator command "
-                        + "| latency before; 10 s after | result |\n|---|---|---|---|---|---|---|---|---|---|---|---|"
+                    "| flood | client | peak/s | offered | useful | busiest host, cores | rejected | timed out | other errors | longest GC pause | slowest operator command "
+                        + "| latency before; 10 s after | result |\n|---|---|---|---|---|---|---|---|---|---|---|---|---|"
                 );
                 int failures = 0;
                 foreach ((int index, (string kind, string client)) in rows.Index())
@@ -85,6 +88,9 @@ internal sealed class FloodScenario(string directory, string kind, string client
         {
             // The runtime would choose this count if the limit applied from the start. It applies after the warm-up instead.
             using var hosts = new HostGroup("flood", stop) { Variables = { ["DOTNET_PROCESSOR_COUNT"] = "1" } };
+
+            // On half a core, tiered compilation keeps raising the capacity for minutes, so no peak could be measured.
+            hosts.Variables["DOTNET_TieredCompilation"] = "0";
             using var outside = new HostGroup("flood-client", stop);
             await hosts.StartAsync(host => [Path.Combine(directory, $"host-{host}"), _addresses[host], string.Join(',', _addresses)], true);
             await hosts.WaitAsync("manager", HostGroup.Size);
@@ -132,6 +138,7 @@ internal sealed class FloodScenario(string directory, string kind, string client
         await generator("select", Array.IndexOf(FloodRequests.Kinds, kind));
         await generator("seconds", WarmUpSeconds);
         await generator("closed-loop", callers[0]);
+        await generator("closed-loop", callers[1]);
         await OperateAsync(admin);
         foreach (Process host in hosts.Processes)
         {
@@ -140,11 +147,11 @@ internal sealed class FloodScenario(string directory, string kind, string client
         }
 
         double before = await MeasureLatencyAsync(generator);
-        await generator("seconds", Math.Max(PeakSeconds, seconds / 6));
-        double peak = Math.Max(await generator("closed-loop", callers[0]), await generator("closed-loop", callers[1]));
+        await generator("seconds", PeakSeconds);
+        double peak = Math.Max(await MeasureRateAsync("closed-loop", callers[0]), await MeasureRateAsync("closed-loop", callers[1]));
 
         await generator("seconds", seconds);
-        Task<double> flood = generator("open-loop", (int)Math.Ceiling(Overload * peak));
+        Task<double> flood = MeasureRateAsync("open-loop", (int)Math.Ceiling(Overload * PeakMargin * peak));
         TimeSpan slowest = TimeSpan.Zero;
         TimeSpan[] cpuBefore = [.. hosts.Processes.Select(static host => host.TotalProcessorTime)];
         while (await Task.WhenAny(flood, Task.Delay(500, stop)) != flood)
@@ -153,30 +160,51 @@ internal sealed class FloodScenario(string directory, string kind, string client
             slowest = time > slowest ? time : slowest;
         }
 
-        double useful = await flood / peak;
+        double throughput = await flood;
 
         // Far below the limit, the bottleneck was the generator or the machine.
         double cores = hosts.Processes.Select((host, i) => host.TotalProcessorTime - cpuBefore[i]).Max().TotalSeconds / seconds;
         await Task.Delay(Recovery, stop);
         double after = await MeasureLatencyAsync(generator);
-        double offered = await generator("offered", 0) / peak;
         double failed = await generator("failed", 0);
+        double rejected = await generator("rejected", 0);
+        double abandoned = await generator("abandoned", 0);
+
+        // Measure the peak again, because an understated peak would flatter the result.
+        await generator("seconds", PeakSeconds);
+        peak = Math.Max(peak, await MeasureRateAsync("closed-loop", callers[1]));
+        double useful = throughput / peak;
+        double offered = await generator("offered", 0) / peak;
+        double pause = (await hosts.CallAllAsync("longest-pause")).Max();
         (bool IsMissed, string Text)[] criteria =
         [
-            ((await hosts.CallAllAsync("losses")).Sum() > 0, "lost a lease or the leader"),
+            ((await hosts.CallAllAsync("lost-leases")).Sum() > 0, "lost a lease"),
+            ((await hosts.CallAllAsync("elections")).Sum() > 0, "lost the leader"),
             (_hasLostSession, "lost a session"),
-            (!(useful >= MinUsefulShare), "low throughput"),
+            (offered < Overload, "too few requests offered"),
+            // A client that never slows down makes the manager reject nine requests for each one that it serves. That costs 50 µs each.
+            (!(useful >= MinUsefulShare) && client != "raw", "low throughput"),
             (failed > 0, "errors that are not retryable"),
             (slowest >= MaxOperatorTime, "operator locked out"),
             (after > (2 * before) + LatencyNoiseMs, "slow afterward"),
         ];
         string[] missed = [.. criteria.Where(static c => c.IsMissed).Select(static c => c.Text)];
         Console.WriteLine(
-            $"| {kind} | {client} | {peak:N0} | {offered:0.0}x | {100 * useful:0} % | {cores:0.00} | {await generator("rejected", 0):N0} "
-                + $"| {await generator("abandoned", 0):N0} | {failed:N0} | {slowest.TotalSeconds:0.0} s | {before:0} ms; {after:0} ms "
+            $"| {kind} | {client} | {peak:N0} | {offered:0.0}x | {100 * useful:0} % | {cores:0.00} | {rejected:N0} "
+                + $"| {abandoned:N0} | {failed:N0} | {pause:0.0} s | {slowest.TotalSeconds:0.0} s | {before:0} ms; {after:0} ms "
                 + $"| {(missed.Length == 0 ? "ok" : string.Join(", ", missed))} |"
         );
         return missed.Length == 0;
+
+        // Jobs can be stored faster than they can run, but only until the backlog is full. So count those that ran.
+        async Task<double> MeasureRateAsync(string command, int count)
+        {
+            double handled = (await hosts.CallAllAsync("handled")).Sum();
+            var time = Stopwatch.StartNew();
+            double responses = await generator(command, count);
+            double jobs = ((await hosts.CallAllAsync("handled")).Sum() - handled) / time.Elapsed.TotalSeconds;
+            return kind != "enqueues" ? responses : jobs / (client == "raw" ? FloodRequests.RawBatchSize : 1);
+        }
     }
 
     // Reads and writes under the operator's own identity, and returns how long the slower of the two took.

@@ -11,7 +11,7 @@ internal class SwarmJobHost(string directory, string? address = null, string? pe
 {
     protected override void Configure(HostApplicationBuilder builder) => AddNode(builder);
 
-    protected ISwarmBuilder AddNode(HostApplicationBuilder builder) =>
+    protected ISwarmBuilder AddNode(HostApplicationBuilder builder, int concurrency = 100) =>
         builder
             .Services.AddSwarmNode(node =>
             {
@@ -24,7 +24,7 @@ internal class SwarmJobHost(string directory, string? address = null, string? pe
                     node.Secret = "0123456789abcdefghijklmnopqrstuvwxyz";
                 }
             })
-            .AddJobQueue(JobQueueOptions.DefaultName, static queue => queue.Concurrency = 100)
+            .AddJobQueue(JobQueueOptions.DefaultName, queue => queue.Concurrency = concurrency)
             .AddJob<Mail, Handler>();
 
     protected override async Task EnqueueAsync(int requests, Func<Mail> create)
