@@ -25,6 +25,9 @@ internal sealed class ClientTransport(IOptions<SocketTransportOptions> options, 
 
         public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
         {
+            // Passing through the thread pool's queue accepts connections only as fast as they are served. A flood then waits in the
+            // kernel's backlog, and not ahead of heartbeats and operators' commands.
+            await Task.Yield();
             ConnectionContext? connection = await sockets.AcceptAsync(cancellationToken);
             if (connection is not null)
             {

@@ -12,7 +12,7 @@ namespace Swarm.EngineApi.Http;
 internal sealed class ListQueue(TimeProvider time)
 #pragma warning restore CA1001
 {
-    public const int MaxRunning = 4;
+    public const int MaxRunning = 2;
     public const int MaxWaiting = 1_000;
 
     // Longer than a manager's own queues allow, because the docker CLI doesn't retry.
