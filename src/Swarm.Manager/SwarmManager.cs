@@ -430,7 +430,8 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.Options.AdvertiseAddress,
             manager.Ids,
             manager.Random.NextUInt64(),
-            manager.CreateLogger<DispatcherService>()
+            manager.CreateLogger<DispatcherService>(),
+            manager.CreateMailbox("dispatcher-probe")
         );
 
     private static void AddLeaderComponents(BuiltInContext manager, ClusterBootstrap? bootstrap)

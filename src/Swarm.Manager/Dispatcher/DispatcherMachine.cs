@@ -17,6 +17,9 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed partial class DispatcherMachine : ILeaderMachine
 {
+    // A thread pool that never recovers must not hide dead nodes forever.
+    private static readonly TimeSpan MaxThreadPoolWait = TimeSpan.FromMinutes(2);
+
     private const int MaxDescriptionBytes = 256 * 1024;
 
     private readonly DispatcherOutputs _outputs = new();
@@ -53,6 +56,9 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
 
     public IReadOnlyCollection<ObjectKind> Kinds =>
         [ObjectKind.Cluster, ObjectKind.Node, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Volume, ObjectKind.Task];
+
+    /// <summary>Gets whether a node times out only after a <see cref="DispatcherOutput.CheckThreadPool"/>.</summary>
+    public bool ChecksThreadPool { get; init; }
 
     /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer =>
@@ -146,34 +152,23 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(DateTimeOffset now)
     {
-        _heartbeats.OnTimerFired(now - (NextTimer ?? now), now);
-        if (!_reports.OnTimer(now))
+        // Most heartbeats arrive through the thread pool, so a node's silence counts only once the work queued there has run.
+        bool isNodeOverdue = _heartbeats.NextTimer <= now || _liveness?.NextAbsence <= now;
+        if (isNodeOverdue && ChecksThreadPool && _heartbeats.SuspendedUntil is null)
         {
-            StopServing(NoLeader());
+            _heartbeats.SuspendedUntil = now + MaxThreadPoolWait;
+            _outputs.Add(new DispatcherOutput.CheckThreadPool());
+            return;
         }
 
-        _assignments.OnTimer(_view, now);
-        foreach (string nodeId in _heartbeats.OnTimer(now))
-        {
-            if (IsExemptFromHeartbeats(nodeId))
-            {
-                continue;
-            }
+        ProcessTimers(now);
+    }
 
-            NodeSession session = _sessions.Expire(nodeId);
-            _assignments.Close(nodeId, LeaderErrors.MustDisconnect());
-            Report(session, now);
-        }
-
-        _liveness?.OnTimer(_view, now);
-        foreach (string nodeId in _portWaits.OnTimer(now))
-        {
-            _sessions.EndPortWait(nodeId, _view);
-            ResumeAssignments(nodeId, now);
-        }
-
-        _secrets.OnTimer(_view, now);
-        _taskStatuses.OnTimer(now);
+    /// <summary>Resumes node timeouts. If the check took long, the timers are now late, which counts as a stall.</summary>
+    public void OnThreadPoolChecked(DateTimeOffset now)
+    {
+        _heartbeats.SuspendedUntil = null;
+        ProcessTimers(now);
     }
 
     /// <summary>Processes the result of a write.</summary>
@@ -391,6 +386,38 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         new(SwarmErrorCode.NotLeader, "this manager is not in contact with a leader. Try another manager, or try again in a moment");
 
     private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasExited());
+
+    private void ProcessTimers(DateTimeOffset now)
+    {
+        _heartbeats.OnTimerFired(now - (NextTimer ?? now), now);
+        if (!_reports.OnTimer(now))
+        {
+            StopServing(NoLeader());
+        }
+
+        _assignments.OnTimer(_view, now);
+        foreach (string nodeId in _heartbeats.OnTimer(now))
+        {
+            if (IsExemptFromHeartbeats(nodeId))
+            {
+                continue;
+            }
+
+            NodeSession session = _sessions.Expire(nodeId);
+            _assignments.Close(nodeId, LeaderErrors.MustDisconnect());
+            Report(session, now);
+        }
+
+        _liveness?.OnTimer(_view, now);
+        foreach (string nodeId in _portWaits.OnTimer(now))
+        {
+            _sessions.EndPortWait(nodeId, _view);
+            ResumeAssignments(nodeId, now);
+        }
+
+        _secrets.OnTimer(_view, now);
+        _taskStatuses.OnTimer(now);
+    }
 
     // In a single-node cluster, the node runs in this process and nothing could take over its tasks. Its heartbeat timer must be restarted
     // when the exemption no longer applies.

@@ -31,6 +31,9 @@ internal abstract record DispatcherOutput : MachineOutput
     /// <summary>Checks whether a follower's process has exited and, if so, reports the nodes it was serving.</summary>
     public sealed record CheckManager(string ManagerId, IReadOnlyList<string> NodeIds) : DispatcherOutput;
 
+    /// <summary>Calls <see cref="DispatcherMachine.OnThreadPoolChecked"/> once the work now queued in the thread pool has started.</summary>
+    public sealed record CheckThreadPool : DispatcherOutput;
+
     /// <summary>Sends session changes to the leader and reports the response.</summary>
     public sealed record Report(ServedNodeChanges Changes) : DispatcherOutput;
 

@@ -24,6 +24,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 {
     private readonly DispatcherMachine _machine;
     private readonly LeaderMachineRunner _runner;
+    private readonly Mailbox? _pool;
     private readonly DispatcherOptions _options;
     private readonly StoreWriter _writer;
     private readonly string _managerNodeId;
@@ -46,6 +47,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     /// <param name="ids">Generates session IDs.</param>
     /// <param name="seed">The seed for heartbeat jitter.</param>
     /// <param name="logger">An optional logger for errors.</param>
+    /// <param name="pool">A mailbox on the thread pool, whose backlog delays node timeouts. Null if calls do not use the pool.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public DispatcherService(
         StoreWriter writer,
@@ -55,7 +57,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         string advertiseAddress,
         IIdGenerator ids,
         ulong seed,
-        ILogger? logger = null
+        ILogger? logger = null,
+        Mailbox? pool = null
     )
     {
         ArgumentNullException.ThrowIfNull(options);
@@ -64,7 +67,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _writer = writer;
         _managerNodeId = managerNodeId;
         _localAddr = GetHost(advertiseAddress);
-        _machine = new DispatcherMachine(options, managerNodeId, new SeededRandom(seed), ids);
+        _machine = new DispatcherMachine(options, managerNodeId, new SeededRandom(seed), ids) { ChecksThreadPool = pool is not null };
+        _pool = pool;
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute) { AfterStep = UpdateStatistics };
     }
 
@@ -351,6 +355,9 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
                 break;
             case DispatcherOutput.ExpectLeader:
                 _runner.Step(_machine.ExpectLeader);
+                break;
+            case DispatcherOutput.CheckThreadPool:
+                _pool!.Post(() => _runner.Mailbox.Post(() => _runner.Step(_machine.OnThreadPoolChecked)));
                 break;
             case DispatcherOutput.CheckManager check:
                 _runner.Mailbox.Observe(CheckManagerAsync(check));

@@ -31,6 +31,28 @@ public sealed class BusyHostTests : IDisposable
         Assert.All(_world.Tenants, static run => Assert.True(run.Context.IsHeld && !run.Stop.IsCancellationRequested));
     }
 
+    // A worker without application features has no link, so its heartbeats could be waiting in the manager's thread pool.
+    [Theory]
+    [InlineData(0, 5, 20)]
+    [InlineData(60, 65, 80)]
+    [InlineData(600, 120, 150)]
+    public void ManagersPoolIsBlocked_ASilentWorkerIsMarkedDownOnlyAfterward(int blocked, int earliest, int latest)
+    {
+        using var world = Sandboxes.SandboxWorld.Create();
+        string worker = world.Worker.Node.Status.NodeId;
+        world.FindLeader()!.Host.Load.BlockPool(TimeSpan.FromSeconds(blocked));
+        world.CutPower(world.Worker);
+
+        int seconds = 0;
+        while (seconds <= latest && world.State.Get<Api.Objects.Node>(worker)!.Status.State != Api.NodeStatus.Types.State.Down)
+        {
+            world.RunFor(1);
+            seconds++;
+        }
+
+        Assert.InRange(seconds, earliest, latest);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

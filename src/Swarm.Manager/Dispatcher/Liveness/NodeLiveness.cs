@@ -65,6 +65,9 @@ internal sealed class NodeLiveness
     public DateTimeOffset? NextTimer =>
         TimerQueue.Earliest(_absentNodes.NextTimer, _closed.NextTimer, _brake.NextTimer, _statuses.NextTimer, _silentLinks.Next);
 
+    /// <summary>Gets the earliest deadline of a node that has not connected, or null if there is none.</summary>
+    public DateTimeOffset? NextAbsence => _absentNodes.NextTimer;
+
     /// <summary>Gets the number of times a node has timed out without announcing a shutdown.</summary>
     public long LostNodes { get; private set; }
 

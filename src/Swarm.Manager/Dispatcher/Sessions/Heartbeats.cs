@@ -32,6 +32,9 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     /// <summary>Gets the maximum interval between a follower's reports to the leader.</summary>
     public TimeSpan ReportPeriod => Period / 5;
 
+    /// <summary>Gets or sets the time before which no node times out, or null.</summary>
+    public DateTimeOffset? SuspendedUntil { get; set; }
+
     /// <summary>Gets the time when <see cref="OnTimer"/> is next due, or null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => Postpone(_timers.Next);
 
@@ -64,8 +67,12 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
         }
     }
 
-    /// <summary>Returns the effective deadline, which is extended only if this manager recently stalled.</summary>
-    public DateTimeOffset? Postpone(DateTimeOffset? deadline) => deadline < _graceUntil ? _graceUntil : deadline;
+    /// <summary>Returns the effective deadline, which is extended only if this manager recently stalled or may be stalling.</summary>
+    public DateTimeOffset? Postpone(DateTimeOffset? deadline)
+    {
+        DateTimeOffset? extended = deadline < _graceUntil ? _graceUntil : deadline;
+        return extended < SuspendedUntil ? SuspendedUntil : extended;
+    }
 
     /// <summary>Starts expecting heartbeats from a node that opened its session stream.</summary>
     public void OnConnected(string nodeId, DateTimeOffset now) => _timers.Set(nodeId, now + (Period * options.HeartbeatGraceMultiplier));
