@@ -13,7 +13,8 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
     private const int FirstPollMs = 50;
     private const int MaxPollMs = 1_000;
     private const string Overloaded =
-        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
+        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. "
+        + "Try again later, and await earlier calls or use EnqueueManyAsync";
 
     private readonly LinkedList<Pending> _waiting = [];
     private readonly BacklogLimit _limit = new(5 * ClaimLimits.MaxBatch, client.Time);

@@ -146,6 +146,13 @@ internal static partial class ClaimLog
     )]
     public static partial void GraceShortened(ILogger logger, string kind, string time);
 
+    [LoggerMessage(
+        EventId = 262,
+        Level = LogLevel.Warning,
+        Message = "jobs are being enqueued faster than the cluster can store them. Rejected so far: {Count}. Await each call, or use EnqueueManyAsync"
+    )]
+    public static partial void JobsRejected(ILogger logger, long count);
+
     [LoggerMessage(EventId = 259, Level = LogLevel.Warning, Message = "the outbox job '{Job}' will not run: {Reason}")]
     public static partial void OutboxJobWillNotRun(ILogger logger, string job, string reason);
 

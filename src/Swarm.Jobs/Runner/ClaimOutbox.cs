@@ -22,7 +22,8 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private const int MaxWaiting = 100_000;
     private const int MinBusyBatch = 4;
     private const string Overloaded =
-        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. Try again later";
+        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. "
+        + "Try again later, and await earlier calls or use EnqueueManyAsync";
     private const string UnknownOutcome =
         "The change may or may not have been stored. Retrying is safe with the same ID or key; without an ID, a new call adds a new job";
 

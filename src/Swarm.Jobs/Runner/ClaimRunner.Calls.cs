@@ -60,7 +60,19 @@ internal sealed partial class ClaimRunner
         (await SendAsync(command, cancellationToken)).Claim;
 
     /// <inheritdoc cref="ClaimOutbox.RejectIfOverloaded"/>
-    public SwarmException? RejectIfOverloaded() => _calls.RejectIfOverloaded();
+    public SwarmException? RejectIfOverloaded()
+    {
+        SwarmException? error = _calls.RejectIfOverloaded();
+
+        // The callers that flood a queue often ignore their results. Log at powers of ten, which needs neither a clock nor a lock.
+        long count = error is null ? 0 : Interlocked.Increment(ref _rejectedJobs);
+        if (count > 0 && double.IsInteger(Math.Log10(count)))
+        {
+            ClaimLog.JobsRejected(Logger, count);
+        }
+
+        return error;
+    }
 
     /// <summary>Sends a command and returns the full result. After startup, commands are sent in call order. Thread-safe.</summary>
     public async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)

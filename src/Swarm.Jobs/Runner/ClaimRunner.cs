@@ -34,6 +34,7 @@ internal sealed partial class ClaimRunner
     private readonly ClaimRunsMachine _runs;
     private readonly MailboxTimer _timer;
     private readonly ClaimOutbox _calls;
+    private long _rejectedJobs;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Phase _phase;
     private bool _isStepPosted;

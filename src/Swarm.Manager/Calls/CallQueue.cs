@@ -20,7 +20,9 @@ internal sealed class CallQueue(string kind, int maxRunning, int reserved, int m
     public static readonly TimeSpan Cooldown = TimeSpan.FromMilliseconds(20);
 
     private readonly string _message =
-        $"the manager is overloaded with {kind} requests, and did not run this one. Try again later, or send fewer at a time";
+        maxWaiting == 0
+            ? $"the manager already has {maxRunning} open {kind} streams, so it did not open this one. Close some, or use another manager"
+            : $"the manager is overloaded with {kind} requests, and did not run this one. Try again later, or send fewer at a time";
 
     private readonly Lock _gate = new();
     private readonly Dictionary<CallSource, Source> _sources = [];
