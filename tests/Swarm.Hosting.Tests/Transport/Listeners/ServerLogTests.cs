@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -75,26 +76,38 @@ public sealed class ServerLogTests
         Assert.Equal(errors, log.Categories.Count);
     }
 
+    // With an empty buffer, the protobuf serializer throws an exception that is logged as an error.
     [Fact]
-    public async Task Call_CanceledBeforeItsResponseIsWritten_IsNoError()
+    public async Task Call_CanceledWhileItsResponseIsSerialized_StillGetsABuffer()
     {
-        var control = new LateControl();
-        using var log = new CategoryLog();
-        using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(LogLevel.Warning).AddProvider(log));
-        await using (RpcServer server = await _cluster.ServeAsync(Configure, loggers: loggers))
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var bufferSize = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var bytes = Marshallers.Create(static (byte[] b) => b, static b => b);
+        var slow = new Marshaller<ServerCallContext>(Serialize, static _ => null!);
+        var method = new Method<byte[], ServerCallContext>(MethodType.Unary, "docker.swarmkit.v1.Control", "ListTasks", bytes, slow);
+        ServerServiceDefinition service = ServerServiceDefinition
+            .CreateBuilder()
+            .AddMethod(method, static (byte[] _, ServerCallContext context) => Task.FromResult(context))
+            .Build();
+        await using RpcServer server = await _cluster.ServeAsync(o => o.RemoteServices = [service]);
+        var manager = new NodeCredentialsSource(_cluster.Issue("m2", NodeRole.Manager));
+        await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(manager));
+
+        using (connection.Invoker.AsyncUnaryCall(method, null, default, []))
         {
-            var manager = new NodeCredentialsSource(_cluster.Issue("m2", NodeRole.Manager));
-            await using IRpcConnection connection = TlsCluster.Connect(server, RpcTrust.Mutual(manager));
-            using AsyncUnaryCall<ListTasksResponse> call = new Control.ControlClient(connection.Invoker).ListTasksAsync(new());
-            await control.Started.Task;
+            await started.Task;
         }
 
-        Assert.Empty(log.Categories);
+        Assert.NotEqual(0, await bufferSize.Task);
 
-        void Configure(RpcServerOptions options)
+        void Serialize(ServerCallContext call, SerializationContext context)
         {
-            options.RemoteServices = [Control.BindService(control)];
-            options.StopGracePeriod = TestLimits.Hang;
+            context.SetPayloadLength(1);
+            IBufferWriter<byte> writer = context.GetBufferWriter();
+            started.SetResult();
+            call.CancellationToken.WaitHandle.WaitOne(TestLimits.Hang);
+            bufferSize.SetResult(writer.GetSpan().Length);
+            throw new OperationCanceledException();
         }
     }
 
@@ -112,18 +125,6 @@ public sealed class ServerLogTests
         }
 
         return select?.Invoke(log) ?? log.Categories;
-    }
-
-    private sealed class LateControl : Control.ControlBase
-    {
-        public TaskCompletionSource Started { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public override async Task<ListTasksResponse> ListTasks(ListTasksRequest request, ServerCallContext context)
-        {
-            Started.SetResult();
-            await Task.Delay(Timeout.Infinite, context.CancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return new() { Tasks = { Enumerable.Range(0, 1_000).Select(static i => new Api.Objects.ClusterTask { Id = $"task-{i}" }) } };
-        }
     }
 
     private sealed class CategoryLog : ILoggerProvider
