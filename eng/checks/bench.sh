@@ -11,7 +11,7 @@
 #                             limits). Fails if a running host loses its lease, or a key runs on two hosts at once
 #   flood [--seconds N] [KIND[:CLIENT]...]
 #                             ten times the capacity of three hosts with half a core each. KIND is runs, enqueues, lists, watches or logs.
-#                             CLIENT is remote, forwarded, embedded or raw (default: all, 60 s each, about 35 minutes). Requires root
+#                             CLIENT is remote, forwarded, embedded or raw (default: all, 60 s each, about 40 minutes). Requires root
 #   peers [--keys N] [--seconds N] [PEER...]
 #                             claims, then the same workload on wolverine, wolverine-quorum, hangfire, orleans and akka (default: all, 10000
 #                             keys, 3 s per round of jobs). Installs PostgreSQL and starts temporary servers
