@@ -75,7 +75,7 @@ public sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
     internal SwarmException? RejectIfOverloaded(string method) => Overload?.GetBackoff(method).RejectIfFull();
 
     /// <summary>
-    /// Opens a watch and lists its objects. The two share one queue, so that a flood does not open watches only to have their lists rejected.
+    /// Opens a watch and lists its objects. The two share one queue, so that a flood opens no watches whose lists would be rejected.
     /// </summary>
     internal async Task<T> StartWatchAsync<T>(Func<Task<T>> openAndList, CancellationToken cancellationToken)
     {

@@ -149,7 +149,8 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 262,
         Level = LogLevel.Warning,
-        Message = "jobs are being enqueued faster than the cluster can store them. Rejected so far: {Count}. Await each call, or use EnqueueManyAsync"
+        Message = "jobs are being enqueued faster than the cluster can store them. Rejected so far: {Count}. "
+            + "Await each call, or use EnqueueManyAsync"
     )]
     public static partial void JobsRejected(ILogger logger, long count);
 

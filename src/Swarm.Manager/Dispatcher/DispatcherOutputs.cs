@@ -31,7 +31,7 @@ internal abstract record DispatcherOutput : MachineOutput
     /// <summary>Checks whether a follower's process has exited and, if so, reports the nodes it was serving.</summary>
     public sealed record CheckManager(string ManagerId, IReadOnlyList<string> NodeIds) : DispatcherOutput;
 
-    /// <summary>Calls <see cref="DispatcherMachine.OnThreadPoolChecked"/> once the work now queued in the thread pool has started.</summary>
+    /// <summary>Calls <see cref="DispatcherMachine.OnThreadPoolChecked"/> after passing through the thread pool's queue.</summary>
     public sealed record CheckThreadPool : DispatcherOutput;
 
     /// <summary>Sends session changes to the leader and reports the response.</summary>
