@@ -12,18 +12,14 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
 {
     private const int FirstPollMs = 50;
     private const int MaxPollMs = 1_000;
-    private const string Overloaded =
-        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. "
-        + "Try again later, and await earlier calls or use EnqueueManyAsync";
 
     private readonly LinkedList<Pending> _waiting = [];
-    private readonly BacklogLimit _limit = new(5 * ClaimLimits.MaxBatch, client.Time);
+    private readonly CommandBacklog _limit = new(client.Time);
     private bool _isSending;
 
     private Claims.ClaimsClient ClaimsApi => new(client.Invoker);
 
-    public override SwarmException? RejectIfOverloaded() =>
-        _limit.TryAdd(_waiting.Count) ? null : LoadShedding.Reject("enqueue", Overloaded);
+    public override SwarmException? RejectIfOverloaded() => _limit.RejectIfOverloaded(_waiting.Count);
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
@@ -34,6 +30,11 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         bool isFirst;
         lock (_waiting)
         {
+            if (CommandBacklog.RejectIfFull(_waiting.Count) is { } full)
+            {
+                throw full;
+            }
+
             _waiting.AddLast(new Pending(command, response, client.Time.GetTimestamp()));
             isFirst = !_isSending;
             _isSending = true;

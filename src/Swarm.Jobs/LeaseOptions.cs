@@ -24,6 +24,8 @@ public sealed class LeaseOptions
         [nameof(MinFencingToken)] = static (options, key) => options.MinFencingToken = ReadInt64(key),
     };
 
+    private long? _maxStorageBytes;
+
     /// <summary>
     /// Gets or sets how long other hosts wait before taking over a failed host's work. If no manager responds for two thirds of this
     /// time, the work is asked to stop, and then has one fifth of this time to finish.
@@ -43,8 +45,15 @@ public sealed class LeaseOptions
     /// data in memory, so more of it means longer garbage collection pauses. Raise <see cref="Duration"/> in proportion, because a pause of
     /// more than half that time can cost a host its lease.
     /// </summary>
-    /// <value>Default: 128 MiB. From 1 MiB to 1,280 MiB. The highest value among running hosts applies, if manager memory allows.</value>
-    public long MaxStorageBytes { get; set; } = DefaultStorageBytes;
+    /// <value>
+    /// Default: 128 MiB, or proportionally less in a container with less than one CPU, down to 32 MiB. From 1 MiB to 1,280 MiB. The highest
+    /// value among running hosts applies, if manager memory allows.
+    /// </value>
+    public long MaxStorageBytes
+    {
+        get => GetStorageBytes(cpuLimit: null);
+        set => _maxStorageBytes = value;
+    }
 
     /// <summary>
     /// Gets or sets the lowest fencing token for the whole cluster. If all state is lost, tokens restart from the clock, so set this if
@@ -52,6 +61,10 @@ public sealed class LeaseOptions
     /// </summary>
     /// <value>Default: 0. From 0 to 2^62. Tokens stay above it after you remove the option.</value>
     public long MinFencingToken { get; set; }
+
+    // A CPU limit stretches garbage collection pauses, like all other work.
+    internal long GetStorageBytes(double? cpuLimit) =>
+        _maxStorageBytes ?? (long)(DefaultStorageBytes * Math.Clamp(cpuLimit ?? 1, 0.25, 1));
 
     internal void Bind(IConfiguration section) => ConfigurationReader.Bind(section, this, Setters);
 

@@ -91,22 +91,37 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
         return _succeeded / time.Elapsed.TotalSeconds;
     }
 
-    // The requests share one timer, because an embedded generator's CPU time counts against its host.
+    // An embedded generator's CPU time counts against its host, so the requests share one timer, and immediate rejections aren't awaited.
     private async Task SendManyAsync(int count)
     {
         using var patience = new CancellationTokenSource(Patience);
-        await Task.WhenAll(Enumerable.Range(0, count).Select(_ => SendAsync(patience.Token)));
+        var calls = new List<Task>();
+        int rejected = 0;
+        for (int i = 0; i < count; i++)
+        {
+            Task call = request(patience.Token);
+            if (IsRejection(call.Exception?.InnerException))
+            {
+                rejected++;
+            }
+            else
+            {
+                calls.Add(CountAsync(call, patience.Token));
+            }
+        }
+
+        Interlocked.Add(ref _rejected, rejected);
+        await Task.WhenAll(calls);
     }
 
     private async Task<bool> SendAsync()
     {
         using var patience = new CancellationTokenSource(Patience);
-        return await SendAsync(patience.Token);
+        return await CountAsync(request(patience.Token), patience.Token);
     }
 
-    private async Task<bool> SendAsync(CancellationToken patience)
+    private async Task<bool> CountAsync(Task call, CancellationToken patience)
     {
-        Task call = request(patience);
         await call.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Exception? error = call.Exception?.InnerException;
         if (patience.IsCancellationRequested)

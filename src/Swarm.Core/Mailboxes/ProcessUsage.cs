@@ -15,7 +15,7 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTime, long ThrottledPeriods)
 {
-    private static readonly Lazy<SafeFileHandle?> CpuStatistics = new(OpenCpuStatistics);
+    private static readonly (SafeFileHandle? Statistics, double? Limit) Cgroup = OpenCgroup();
     private static readonly long AvailableMemory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>Gets the fraction (0 to 1) of busy thread pool threads that are runnable rather than blocked, or null if unknown.</summary>
@@ -26,12 +26,25 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
     /// </summary>
     public long? MemoryLimit { get; init; }
 
+    /// <summary>Gets the number of CPUs that the process's cgroup allowed at startup, such as 0.5, or null if there is no limit.</summary>
+    public double? CpuLimit { get; init; }
+
+    /// <summary>Parses a quota and its period, as in cgroup v2's <c>cpu.max</c>. "max" and -1 mean no limit.</summary>
+    internal static double? ParseCpuLimit(string text)
+    {
+        string[] fields = text.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries);
+        return fields.Length == 2 && uint.TryParse(fields[0], out uint quota) && uint.TryParse(fields[1], out uint period) && period > 0
+            ? (double)quota / period
+            : null;
+    }
+
     /// <summary>Samples the current process's resource usage.</summary>
     internal static ProcessUsage Read(bool includeThreads) =>
         new(Environment.CpuUsage.TotalTime / Environment.ProcessorCount, GC.GetTotalPauseDuration(), ReadThrottledPeriods())
         {
             RunnableShare = includeThreads && OperatingSystem.IsLinux() ? ReadRunnableShare() : null,
             MemoryLimit = AvailableMemory,
+            CpuLimit = Cgroup.Limit,
         };
 
     private static double? ReadRunnableShare()
@@ -59,7 +72,7 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
         Span<byte> text = stackalloc byte[512];
         try
         {
-            text = text[..(CpuStatistics.Value is { } file ? RandomAccess.Read(file, text, 0) : 0)];
+            text = text[..(Cgroup.Statistics is { } file ? RandomAccess.Read(file, text, 0) : 0)];
         }
         catch (IOException)
         {
@@ -73,22 +86,30 @@ public readonly record struct ProcessUsage(TimeSpan CpuTime, TimeSpan GcPauseTim
 
     // Lines look like "4:cpu,cpuacct:/path" in cgroup v1 and "0::/path" in v2. Also try the root, because a container may see its cgroup
     // mounted there.
-    private static SafeFileHandle? OpenCpuStatistics()
+    private static (SafeFileHandle?, double?) OpenCgroup()
     {
         try
         {
-            IEnumerable<string> files =
+            IEnumerable<string> folders =
                 from line in OperatingSystem.IsLinux() ? File.ReadAllLines("/proc/self/cgroup") : []
                 let parts = line.Split(':', 3)
                 where parts is [_, var controllers, _] && (controllers.Length == 0 || controllers.Split(',').Contains("cpu"))
                 let root = parts[1].Length == 0 ? "/sys/fs/cgroup" : "/sys/fs/cgroup/cpu"
                 from folder in new[] { root + parts[2], root }
-                select Path.Combine(folder, "cpu.stat");
-            return files.FirstOrDefault(File.Exists) is { } path ? File.OpenHandle(path) : null;
+                where File.Exists(Path.Combine(folder, "cpu.stat"))
+                select folder;
+            if (folders.FirstOrDefault() is not { } found)
+            {
+                return (null, null);
+            }
+
+            string[] names = ["cpu.max", "cpu.cfs_quota_us", "cpu.cfs_period_us"];
+            string quota = string.Concat(names.Select(name => Path.Combine(found, name)).Where(File.Exists).Select(File.ReadAllText));
+            return (File.OpenHandle(Path.Combine(found, "cpu.stat")), ParseCpuLimit(quota));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return null;
+            return (null, null);
         }
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
             new WorkDeadlines(context.ShutdownTimeout, context.DrainTimeout)
         )
         {
-            MaxStorageBytes = leases.MaxStorageBytes,
+            MaxStorageBytes = leases.GetStorageBytes(context.CpuLimit),
             MinFencingToken = leases.MinFencingToken,
             WaitForRestore = options.Recovery.WaitForRestore,
             Host = context,

@@ -19,11 +19,7 @@ namespace Swarm.Jobs;
 /// <param name="onEmpty">Called when the outbox becomes empty.</param>
 internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute> getRoute, Action onEmpty)
 {
-    private const int MaxWaiting = 100_000;
     private const int MinBusyBatch = 4;
-    private const string Overloaded =
-        "jobs are being enqueued faster than the cluster can store them, so this one was not stored. "
-        + "Try again later, and await earlier calls or use EnqueueManyAsync";
     private const string UnknownOutcome =
         "The change may or may not have been stored. Retrying is safe with the same ID or key; without an ID, a new call adds a new job";
 
@@ -33,7 +29,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LinkedList<Pending> _waiting = [];
-    private readonly BacklogLimit _limit = new(5 * ClaimLimits.MaxBatch, mailbox.Time);
+    private readonly CommandBacklog _limit = new(mailbox.Time);
     private long _lastResponse = mailbox.Time.GetTimestamp();
     private ulong _lastCall;
     private ulong _lastCommand;
@@ -63,17 +59,16 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
     public static SwarmException ToError(ClaimResult result) =>
         new(RpcErrors.ToErrorCode((StatusCode)result.Code), result.Error) { Reason = result.Reason.Length == 0 ? null : result.Reason };
 
-    /// <summary>Gets the error for a new job, if it must be shed. Locks and management calls are never shed. Thread-safe.</summary>
-    public SwarmException? RejectIfOverloaded() => _limit.TryAdd(_waiting.Count) ? null : LoadShedding.Reject("enqueue", Overloaded);
+    /// <inheritdoc cref="CommandBacklog.RejectIfOverloaded"/>
+    public SwarmException? RejectIfOverloaded() => _limit.RejectIfOverloaded(_waiting.Count);
 
     /// <summary>Queues a command on behalf of a caller.</summary>
     /// <param name="response">Receives the result. If the caller cancels it, the command is not sent again.</param>
     public void Add(ClaimCommand command, TaskCompletionSource<ClaimResult> response)
     {
-        if (_waiting.Count >= MaxWaiting)
+        if (CommandBacklog.RejectIfFull(_waiting.Count) is { } full)
         {
-            string message = $"{MaxWaiting} calls from this host are waiting for the leader. Await earlier calls before starting more";
-            response.TrySetException(LoadShedding.Reject("enqueue", message));
+            response.TrySetException(full);
             return;
         }
 

@@ -16,8 +16,11 @@ internal sealed class CallQueue(string kind, int maxRunning, int reserved, int m
 {
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    // Far shorter than the delay that a rejection asks for, so it affects only callers who ignore that.
+    // Far shorter than the delay that a rejection asks for, so the rejected call's own retry is not affected.
     public static readonly TimeSpan Cooldown = TimeSpan.FromMilliseconds(20);
+
+    private const string CoolingDown =
+        "the cluster is overloaded with requests like this one from the same client, and did not run it. Try again later";
 
     private readonly string _message =
         maxWaiting == 0
@@ -33,17 +36,15 @@ internal sealed class CallQueue(string kind, int maxRunning, int reserved, int m
     /// <summary>Returns the error if a new call would be rejected without waiting; otherwise, null.</summary>
     public SwarmException? RejectIfFull(CallSource key)
     {
+        bool isFull;
+        bool isCoolingDown;
         lock (_gate)
         {
-            bool isFull = _sources.TryGetValue(key, out Source? source) && !CanRun(source) && source.Waiting.Count >= maxWaiting;
-            bool isCoolingDown = _lastShed.TryGetValue(key, out long shed) && time.GetElapsedTime(shed) < Cooldown;
-            if (!isFull && !isCoolingDown)
-            {
-                return null;
-            }
+            isFull = _sources.TryGetValue(key, out Source? source) && !CanRun(source) && source.Waiting.Count >= maxWaiting;
+            isCoolingDown = _lastShed.TryGetValue(key, out long shed) && time.GetElapsedTime(shed) < Cooldown;
         }
 
-        return LoadShedding.Reject(kind, _message);
+        return isFull || isCoolingDown ? LoadShedding.Reject(kind, isFull ? _message : CoolingDown) : null;
     }
 
     /// <summary>

@@ -37,6 +37,9 @@ public sealed class HostFeatureContext
     /// <remarks>An idle single node stops sampling. Reading this property returns its last sample and resumes sampling.</remarks>
     public HostLoad Load => _node.Lifecycle.Load.Current;
 
+    /// <summary>Gets the number of CPUs that the process's container allowed at startup, such as 0.5, or null if there is no limit.</summary>
+    public double? CpuLimit => _services.GetRequiredService<IMailboxFactory>().ReadUsage(includeThreads: false)?.CpuLimit;
+
     /// <summary>
     /// Gets the total time allowed for shutdown, measured from <see cref="HostFeature.BeginStop"/>, or null if unlimited.
     /// </summary>

@@ -96,6 +96,22 @@ public sealed class FullQueueTests : IDisposable
         Assert.Equal(5_000, space.GetKeyLimit(own: 10, used: 30_010));
     }
 
+    [Theory]
+    [InlineData(0.5, false, 64)]
+    [InlineData(0.2, false, 32)]
+    [InlineData(2, false, 128)]
+    [InlineData(0.5, true, 128)]
+    public void StorageLimit_ShrinksWithTheCpuLimit_UnlessItIsSet(double cpus, bool isSet, long mebibytes)
+    {
+        _world.Cpus = cpus;
+
+        _ = isSet ? Start() : _world.Start(hosts: 1);
+        _world.RunFor(2);
+
+        long stored = ClaimRecords.GetCounters(_world.State).MaxStorageBytes;
+        Assert.Equal(mebibytes * ClaimSpace.Mebibyte, ClaimRecords.FromStoredLimit(stored));
+    }
+
     [Fact]
     public void StorageLimit_IsTheHighestOfTheRunningHosts_AndOutlastsAnElection()
     {

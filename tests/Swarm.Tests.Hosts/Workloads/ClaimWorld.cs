@@ -30,6 +30,9 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     /// <summary>Gets or sets the memory limit in bytes for hosts that start later, or null for no limit.</summary>
     public long? MemoryLimit { get; set; }
 
+    /// <summary>Gets or sets the CPU limit of hosts that start later.</summary>
+    public double? Cpus { get; set; }
+
     /// <summary>Gets additional DNS records. Machine names resolve automatically.</summary>
     public Dictionary<string, IPAddress[]> Dns { get; } = [];
 
@@ -197,6 +200,7 @@ internal sealed class ClaimWorld(ulong seed = 1) : SimulatedWorld<SimulatedMachi
     {
         base.OnBoot(machine);
         machine.Host.Load.MemoryLimit ??= MemoryLimit;
+        machine.Host.Load.Cpus ??= Cpus;
     }
 
     protected override void Configure(ISwarmBuilder node, SimulatedMachine machine)

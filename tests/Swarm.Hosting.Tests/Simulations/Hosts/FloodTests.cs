@@ -106,6 +106,30 @@ public sealed class FloodTests
     }
 
     [Fact]
+    public void Commands_SentDirectlyToAConnection_AreBounded()
+    {
+        using ClaimWorld world = new ClaimWorld().Start(hosts: 1);
+        var command = new ClaimCommand
+        {
+            Work = ClaimIds.OfWork(WorkKind.Job, "mail"),
+            Key = "a",
+            Get = new(),
+        };
+
+        Task[] calls = world.Call(0, c =>
+        {
+            using var leave = new CancellationTokenSource();
+            JobConnection client = JobConnection.Create(c.Node.Client);
+            Task[] sent = Repeat(100_001, _ => client.SendAsync(command, leave.Token));
+            leave.Cancel();
+            return Task.FromResult(sent);
+        });
+
+        Assert.False(calls[^2].IsFaulted);
+        Assert.Equal(LoadShedding.Reason, Assert.IsType<SwarmException>(calls[^1].Exception?.InnerException).Reason);
+    }
+
+    [Fact]
     public void Enqueue_CanceledWhileItWaitsInAClient_IsNotSent()
     {
         using ClaimWorld world = new ClaimWorld().Start(hosts: 1);
