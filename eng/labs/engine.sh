@@ -57,7 +57,7 @@ if [ $runtimes = yes ]; then
   current+=:$repository/artifacts/tools/runtimes/usr
   # Debian's gVisor cannot set up its own network stack on recent kernels. Here, "host" means the container's network namespace.
   settings=${settings%\}}',"runtimes":{"runsc":{"path":"/usr/bin/runsc",
-    "runtimeArgs":["--network=host","--overlay2=none","--file-access=shared"]}}}'
+    "runtimeArgs":["--network=host"]}}}'
 fi
 
 # ---- inside the namespaces. This is their PID 1: when it exits, the kernel kills every process in them.

@@ -277,6 +277,7 @@ need_for_smoke_tests() {
   need_kernel_headers
   need_engine
   need_current_docker
+  need_guest
   need_browser
   need_server nginx
 }
@@ -420,6 +421,28 @@ publish_native() {
   echo "Error: failed to publish $1 for $2. The full log is in $3.log." >&2
   grep -E 'error' "$3.log" | sed -E 's/ \[[^]]*\]$//' | sort -u | head -n 20 >&2
   return 1
+}
+
+# need_guest [ARCHITECTURE...]: compiles the sandbox guest, unless it is up to date. Builds that follow embed it.
+need_guest() {
+  local architecture guest work options
+  for architecture in "${@:-$architecture_here}"; do
+    guest=artifacts/guest/swarm-guest-$architecture work=$PWD/artifacts/guest/build-$architecture
+    [ -n "$(triple_of "$architecture")" ] || { echo "Error: the guest has no build for '$architecture'. Use x64 or arm64." >&2; return 1; }
+    [ ! -e "$guest" ] || [ -n "$(find src/Swarm.Guest -newer "$guest" -print -quit)" ] || continue
+    need_native "$architecture" || return 1
+    echo "Compiling the sandbox guest for $architecture"
+    options=(-p:CppCompilerAndLinker=gcc)
+    [ "$architecture" = "$architecture_here" ] || options=("-p:ObjCopyName=$(triple_of "$architecture")-objcopy")
+    mkdir -p "$work"
+    if ! attended dotnet publish src/Swarm.Guest -c Release -r "linux-$architecture" -o "$work/out" -v:q -nologo "-p:ArtifactsPath=$work" \
+      -p:SwarmAot=true -p:SwarmSkipAnalysis=true "${options[@]}" >"$work.log" 2>&1 </dev/null; then
+      echo "Error: failed to compile the guest. The full log is in $work.log." >&2
+      grep -E 'error' "$work.log" | sed -E 's/ \[[^]]*\]$//' | sort -u | head -n 20 >&2
+      return 1
+    fi
+    cp "$work/out/Swarm.Guest" "$guest"
+  done
 }
 
 architecture_here=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')

@@ -14,9 +14,12 @@ builder.Configuration["AllowedHosts"] ??= "localhost;127.0.0.1";
 builder.WebHost.ConfigureKestrel(kestrel => kestrel.Limits.MaxRequestBodySize = 32 * 1024);
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 
-// Containers have no network and no capabilities by default. Builders are immutable, so runs and sandboxes can share this one.
-SandboxBuilder container = Sandbox.Image(builder.Configuration["Playground:Image"] ?? "busybox").Limit(cpus: 0.5, memory: "64m");
-SandboxBuilder webServer = container
+// Containers have no network and no capabilities by default. Builders are immutable, so all users can share these.
+string image = builder.Configuration["Playground:Image"] ?? "busybox";
+RunBuilder container = RunBuilder.Image(image).Limit(cpus: 0.5, memory: "64m");
+SandboxBuilder webServer = Sandbox
+    .Image(image)
+    .Limit(cpus: 0.5, memory: "64m")
     .Command("httpd", "-f", "-p", $"{WebPort}")
     .Directory("/www")
     .ReadyOnPort(WebPort)

@@ -15,7 +15,7 @@ internal sealed record Script(string Code)
 }
 
 /// <summary>Runs each script in a new container.</summary>
-internal sealed class ScriptRunner(SwarmClient swarm, SandboxBuilder container) : IJobHandler<Script>
+internal sealed class ScriptRunner(SwarmClient swarm, RunBuilder container) : IJobHandler<Script>
 {
     // If the job is retried, even on another host, it attaches to the same run instead of starting a second one.
     public Task HandleAsync(Script job, JobAttempt attempt, CancellationToken cancellationToken) =>

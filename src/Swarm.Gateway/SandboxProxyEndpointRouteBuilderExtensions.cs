@@ -34,7 +34,7 @@ public static class SandboxProxyEndpointRouteBuilderExtensions
         return endpoints.MapSandboxProxy(prefix, getId, FindAsync, port, options);
 
         async Task<Sandbox> FindAsync(string id, CancellationToken cancellationToken) =>
-            await client.Sandboxes.FindAsync(id, cancellationToken) is { Info.IsRun: false } sandbox
+            await client.Sandboxes.FindAsync(id, cancellationToken) is { IsRun: false } sandbox
                 ? sandbox
                 : throw new SwarmException(SwarmErrorCode.NotFound, "there is no sandbox with this ID");
     }

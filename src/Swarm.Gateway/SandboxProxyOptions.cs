@@ -19,7 +19,7 @@ public sealed class SandboxProxyOptions
         CreateHeaders(
             "Accept Accept-Encoding Accept-Language Cache-Control Expect Host If-Match If-Modified-Since If-None-Match If-Range "
                 + "If-Unmodified-Since Last-Event-ID Origin Range Referer Sec-Fetch-Dest Sec-Fetch-Mode Sec-Fetch-Site "
-                + "Sec-WebSocket-Key User-Agent X-Requested-With"
+                + "Sec-WebSocket-Key User-Agent X-CSRF-Token X-CSRFToken X-Requested-With X-XSRF-Token X-XSRFToken"
         );
 
     /// <summary>

@@ -11,6 +11,7 @@ using Swarm.Runtime.Docker.Attachments;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Guest;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Internal;
@@ -23,7 +24,7 @@ namespace Swarm.Runtime.Docker;
 /// <summary>Runs tasks as Docker containers. Requires Engine API 1.24 (Docker 1.12) or later. Thread-safe.</summary>
 /// <remarks>
 /// <para>All state lives in the engine. Containers are labeled with their task and node, so a new executor adopts them instead of creating
-/// duplicates. Containers that do not belong to this node are never modified.</para>
+/// duplicates. Other nodes' containers are never modified, except that stopped runs and sandboxes are removed once they have expired.</para>
 /// <para>Tasks do not fail while the engine is unreachable. Calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be retried,
 /// and pending waits resume when the engine recovers.</para>
 /// <para>Disposing the executor does not stop the containers.</para>
@@ -36,6 +37,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     private readonly DockerExecutorOptions _options;
     private readonly ILogger _logger;
     private readonly DockerServices _services;
+    private readonly ExpiredContainers _leftovers = new();
     private readonly SemaphoreSlim _reconciling = new(1);
     private HashSet<string>? _toReconcile;
     private HashSet<string> _known = [];
@@ -144,6 +146,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             _services.Description = described;
             _isFull = await _services.Disk.IsFullAsync(info, _nodeIds.LastOrDefault() ?? "", _services, either.Token);
             cancellationToken.ThrowIfCancellationRequested();
+            _leftovers.Sweep(_services, _nodeIds);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
@@ -221,13 +224,14 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             _ownTaskIds.Add(task.Id);
         }
 
-        if (task.Status?.State.IsTerminal() == true)
+        bool hasGuest = TaskSettings.IsStandalone(task);
+        if (task.Status?.State.IsTerminal() == true && !hasGuest)
         {
             _services.FinishedTasks.Add(task.Id);
         }
 
         _services.Egress.Track(task, dependencies);
-        return new DockerTaskController(task, dependencies, _services);
+        return hasGuest ? new GuestTaskController(task, dependencies, _services) : new DockerTaskController(task, dependencies, _services);
     }
 
     /// <inheritdoc/>

@@ -14,7 +14,6 @@ public sealed class DockerExecutorOptions
     /// <summary>The default engine address on Linux and macOS.</summary>
     public const string DefaultEndpoint = "unix:///var/run/docker.sock";
 
-    internal const string DefaultToolsImage = "busybox:stable-musl";
     internal const string Endpoints = "unix:///path, npipe:////./pipe/name, tcp://host:port, http://host:port or https://host:port";
 
     /// <summary>
@@ -53,13 +52,6 @@ public sealed class DockerExecutorOptions
     /// times this duration. Default: 5 s. Range: 100 ms to 10 min.
     /// </summary>
     public TimeSpan PullStallTimeout { get; set; } = TimeSpan.FromSeconds(5);
-
-    /// <summary>
-    /// The image that supplies a static <c>/bin/busybox</c>, which the executor uses to reach ports and kill commands when it cannot do so
-    /// from the host. It is pulled on first use, without credentials. Default: <c>busybox:stable-musl</c>, unless a suitable BusyBox is
-    /// installed on this machine.
-    /// </summary>
-    public string ToolsImage { get; set; } = DefaultToolsImage;
 
     /// <summary>
     /// The timeout for each engine call, for opening a stream, and for a file transfer or a finite log to make progress. Default: 1 min.
@@ -135,9 +127,6 @@ public sealed class DockerExecutorOptions
     /// <summary>Gets or sets the current boot ID, or null to read it from the Linux kernel.</summary>
     internal string? BootId { get; set; }
 
-    /// <summary>Gets or sets whether root may bypass the engine. Tests turn this off to act like an unprivileged process.</summary>
-    internal bool UseHostKernel { get; set; } = true;
-
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()
@@ -153,11 +142,6 @@ public sealed class DockerExecutorOptions
                 || (Version.TryParse(ApiVersion, out Version? version) && version >= new Version(1, 24) && version.Build < 0),
             nameof(ApiVersion),
             "must be a version such as 1.41, and at least 1.24"
-        );
-        Check(
-            ToolsImage is { Length: > 0 } && Core.Internal.ImageReference.FindError(ToolsImage) is null,
-            nameof(ToolsImage),
-            "must be an image name"
         );
         CheckTime(PullStallTimeout, TimeSpan.FromMilliseconds(100), TimeSpan.FromMinutes(10), nameof(PullStallTimeout));
         CheckTime(CallTimeout, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1), nameof(CallTimeout));

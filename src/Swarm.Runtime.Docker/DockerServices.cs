@@ -9,7 +9,6 @@ using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
-using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
 using NodeDescription = Swarm.Api.NodeDescription;
@@ -78,8 +77,8 @@ internal sealed record DockerServices(
     /// <summary>The engine's latest system information, or null until it is first read.</summary>
     public SystemInfoResponse? Info { get; set; }
 
-    /// <summary>The tools that are copied into containers.</summary>
-    public BusyBoxCache Tools { get; } = new();
+    /// <summary>Installs the guest process.</summary>
+    public Guest.GuestInstaller Guest { get; } = new();
 
     /// <summary>The node's name in the cluster, or an empty string if unknown.</summary>
     public string Hostname { get; set; } = "";

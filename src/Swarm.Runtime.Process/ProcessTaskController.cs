@@ -107,17 +107,12 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
         CancellationToken cancellationToken = default
     ) => GetAsync(run => run.AttachAsync(input, maxOutputBytes, cancellationToken));
 
-    public Task<ITaskCommand> StartCommandAsync(
-        ExecStart start,
-        ReadOnlyMemory<byte> input,
-        long maxOutputBytes,
-        CancellationToken cancellationToken = default
-    ) =>
+    public Task<ITaskCommand> StartCommandAsync(CommandStart start, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default) =>
         GetAsync(run =>
-            run.StartCommandAsync(Expand(out ITaskDependencies expanded), expanded, start, input, maxOutputBytes, cancellationToken)
+            run.StartCommandAsync(Expand(out ITaskDependencies expanded), expanded, start.Program, input, start.MaxOutputBytes, cancellationToken)
         );
 
-    public Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default) =>
+    public Task<ITaskCommand?> FindCommandAsync(string id, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default) =>
         GetAsync(run => Task.FromResult(run.FindCommand(id)));
 
     public Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default) =>

@@ -23,7 +23,7 @@ public sealed partial class TestDoubleTests
         [
             Assert.Throws<NotSupportedException>(() => Create<SwarmNode>().NodeId),
             Assert.Throws<NotSupportedException>(() => Create<RaftGroup>().Members),
-            Assert.Throws<NotSupportedException>(() => Create<Sandbox>().Info),
+            Assert.Throws<NotSupportedException>(() => Create<Sandbox>().Files),
             Assert.Throws<NotSupportedException>(() => Create<InProcessTaskContext>().WriteLine("hello")),
             await Assert.ThrowsAsync<NotSupportedException>(() => Create<TaskExec>().CloseInputAsync()),
             await Assert.ThrowsAsync<NotSupportedException>(() => Create<SwarmClient>().Nodes.ListAsync()),

@@ -24,12 +24,12 @@ public sealed class SandboxApiTests
         await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client);
         await cluster.Client.Sandboxes.SetPoolAsync("warm", Sandbox.Image("lab:1").Label("course", "101"), size: 1);
         Sandbox lab = await cluster.Client.Sandboxes.ClaimAsync("warm", "alice");
-        await cluster.Client.RunAsync(Sandbox.Image("crash:1"), new RunOptions { Id = "report" });
+        await cluster.Client.RunAsync(RunBuilder.Image("crash:1"), new RunOptions { Id = "report" });
         await Eventually.TrueAsync("the exit is recorded", async () => (await ReadAsync(app, "failed")).Total == 1);
 
         SandboxPage page = await ReadAsync(app, "RUNNING course=101");
         SandboxRow row = Assert.Single(page.Rows);
-        Assert.Equal($"alice lab:1 warm {lab.TaskId} {lab.Info.NodeId}", $"{row.Id} {row.Image} {row.Pool} {row.Task} {row.Node}");
+        Assert.Equal($"alice lab:1 warm {lab.TaskId} {lab.NodeId}", $"{row.Id} {row.Image} {row.Pool} {row.Task} {row.Node}");
         Assert.Equal(TimeSpan.FromHours(1), row.ExpiresAt - row.CreatedAt);
         Assert.Equal("warm", Assert.Single(page.Pools).Id);
 
@@ -130,25 +130,20 @@ public sealed class SandboxApiTests
 
     private sealed class ManySandboxes : SandboxOperations
     {
-        public override Task<IReadOnlyList<SandboxPoolInfo>> ListPoolsAsync(CancellationToken cancellationToken = default) =>
-            Task.FromResult<IReadOnlyList<SandboxPoolInfo>>([]);
+        public override Task<IReadOnlyList<SandboxPool>> ListPoolsAsync(CancellationToken cancellationToken = default) =>
+            Task.FromResult<IReadOnlyList<SandboxPool>>([]);
 
         // Multiplying by a prime shuffles the numbers.
         public override IAsyncEnumerable<Sandbox> ListAsync(
             SandboxListOptions? options = null,
             CancellationToken cancellationToken = default
-        ) => Enumerable.Range(0, 10_000).Select(static i => new ListedSandbox(i * 7919 % 10_000)).ToAsyncEnumerable();
+        ) => Enumerable.Range(0, 10_000).Select(static i => Listed(i * 7919 % 10_000)).ToAsyncEnumerable();
     }
 
-    private sealed class ListedSandbox(int number) : Sandbox
+    // Sandboxes with the same creation time straddle the page boundary.
+    private static Sandbox Listed(int number)
     {
-        // Sandboxes with the same creation time straddle the page boundary.
-        public override SandboxInfo Info { get; } =
-            new()
-            {
-                Id = $"user-{number:D4}",
-                TaskId = $"t{number:D4}",
-                CreatedAt = new Timestamp { Seconds = number / 20 },
-            };
+        var info = new SandboxInfo { Id = $"user-{number:D4}", TaskId = $"t{number:D4}", CreatedAt = new Timestamp { Seconds = number / 20 } };
+        return new Sandbox(new SwarmClient(TestDoubles.Invoker), new SandboxSession(TestDoubles.Calls, info));
     }
 }

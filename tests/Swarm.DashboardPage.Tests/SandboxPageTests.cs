@@ -24,7 +24,7 @@ public sealed class SandboxPageTests
         );
         await cluster.Client.Sandboxes.SetPoolAsync("warm", Sandbox.Image("lab:1").Label("course", "<b>101</b>"), size: 1);
         Sandbox lab = await cluster.Client.Sandboxes.ClaimAsync("warm", HostileId);
-        await cluster.Client.RunAsync(Sandbox.Image("missing:1"), new RunOptions { Id = new string('x', 256) });
+        await cluster.Client.RunAsync(RunBuilder.Image("missing:1"), new RunOptions { Id = new string('x', 256) });
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();

@@ -5,9 +5,9 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
-using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Internal;
 using Swarm.Tests.Engines;
+using CommandStart = Swarm.Api.Ext.CommandStart;
 using ExecStart = Swarm.Api.Ext.ExecStart;
 
 namespace Swarm.Docker.Tests;
@@ -23,49 +23,30 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     public async Task Attach_UnreadInputAndLongLine_IsExactLiveAndReplayed()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ClusterTask run = Run(@"head -c 40000 /dev/zero; printf '\n\377'");
-        string expected = new string('\0', 40000) + "\n\u00ff";
+        ClusterTask run = Run(@"head -c 40000 /dev/zero; printf '\n\377\300\301'");
+        string expected = new string('\0', 40000) + "\n\u00ff\u00c0\u00c1";
+        ITaskController first = on.Controller(run);
 
-        Assert.Equal(expected, await TextAsync(await StartRunAsync(on.Controller(run), new byte[8 << 20])));
+        Assert.Equal(expected, await TextAsync(await StartRunAsync(first, new byte[8 << 20])));
 
-        await on.RestartExecutorAsync();
-        var adopted = (ITaskAttachSource)on.Controller(run);
-        Task<string> replayed = TextAsync(await adopted.AttachAsync(default, MaxOutput, Cancel));
-        if (Version.Parse((await on.Others.System.GetVersionAsync(Cancel)).APIVersion) >= new Version(1, 42))
-        {
-            Assert.Equal(expected, await replayed);
-        }
-        else
-        {
-            // This engine's log loses the line break, so the replay must fail instead of returning different bytes.
-            Assert.Contains(
-                "Docker 23",
-                (await Assert.ThrowsAsync<TaskControllerException>(() => replayed)).Message,
-                StringComparison.Ordinal
-            );
-
-            // Unlike a complete replay, a failed one does not wait for the exit.
-            await ((ITaskController)adopted).WaitAsync(Cancel);
-        }
-
-        Assert.NotNull(adopted.RunTime);
+        await first.DisposeAsync();
+        await using ITaskController adopted = on.Controller(run);
+        Assert.Equal(expected, await TextAsync(await ((ITaskAttachSource)adopted).AttachAsync(default, MaxOutput, Cancel)));
+        await adopted.WaitAsync(Cancel);
+        Assert.NotNull(((ITaskAttachSource)adopted).RunTime);
     }
 
-    [Theory]
-    [InlineData("echo")]
-    [InlineData("true")] // The output has no final line break.
-    public async Task Attach_RotatedLog_IsNotReplayedAndHasANotice(string lastCommand)
+    [Fact]
+    public async Task Logs_MoreThanTheGuestKeeps_HaveTheEndAndANotice()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ClusterTask run = Run($"head -c 40000000 /dev/zero; {lastCommand}");
-        Assert.Equal(MaxOutput + 1, (await TextAsync(await StartRunAsync(on.Controller(run), []))).Length);
+        await using ITaskController task = on.Controller(Run("seq 1000000"));
+        Assert.Equal(MaxOutput + 1, (await TextAsync(await StartRunAsync(task, []))).Length);
 
-        ITaskController adopted = on.Controller(run);
-        IAsyncEnumerable<ExecChunk> replay = await ((ITaskAttachSource)adopted).AttachAsync(default, MaxOutput, Cancel);
+        List<TaskLogLine> lines = await ((ITaskLogSource)task).ReadLogsAsync(new(), Cancel).ToListAsync(Cancel);
 
-        await Assert.ThrowsAsync<TaskControllerException>(async () => await replay.FirstAsync(Cancel));
-        TaskLogLine last = await ((ITaskLogSource)adopted).ReadLogsAsync(new(), Cancel).LastAsync(Cancel);
-        Assert.EndsWith("the log is full]", Encoding.UTF8.GetString(last.Data.Span), StringComparison.Ordinal);
+        Assert.Equal(LogSelection.DroppedNotice, lines[0].Data);
+        Assert.Equal("1000000", Encoding.UTF8.GetString(lines[^1].Data.Span));
     }
 
     [Theory]
@@ -74,8 +55,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     public async Task Wait_LimitedTaskFloods_TheEngineLogsOnlyItsShare(bool hasTerminal)
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ClusterTask task = Limit(Sandbox("sleep 3; timeout 8 yes 0123456789abcdef; echo; echo end", c => c.Tty = hasTerminal));
-        task.ServiceId = "service1";
+        ClusterTask task = Limit(Service("sleep 3; timeout 8 yes 0123456789abcdef; echo; echo end", c => c.Tty = hasTerminal));
         ITaskController controller = await on.RunAsync(task);
 
         await controller.WaitAsync(Cancel).WaitAsync(TestLimits.LongRun, Cancel);
@@ -87,33 +67,10 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     }
 
     [Fact]
-    public async Task Attach_LimitedRunExitsWhileItIsPaced_LosesNoOutput()
-    {
-        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-
-        // The line breaks use up the budget for longer than the engine waits, and the zeros fill every buffer on the way. The exit code
-        // counts the blocks of zeros that the program has written.
-        const int maxOutput = 10_000_000;
-        const string writeZeros = "(i=0; while head -c 32768 /dev/zero; do i=$((i+1)); echo $i >/next; mv /next /count; done)";
-        ClusterTask run = Limit(Run($"yes '' | head -c 300000; {writeZeros} & sleep 6; exit $(cat /count)"));
-        run.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel] = $"{maxOutput}";
-        ITaskController controller = on.Controller(run);
-        await controller.PrepareAsync(Cancel);
-        IAsyncEnumerable<ExecChunk> output = await ((ITaskAttachSource)controller).AttachAsync(default, maxOutput, Cancel);
-        await controller.StartAsync(Cancel);
-        Task<string> text = TextAsync(output);
-
-        TaskExitException exit = await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel));
-
-        Assert.InRange(exit.ExitCode, 1, 200);
-        Assert.InRange((await text).Length - 300_000, exit.ExitCode * 32768, (exit.ExitCode + 1) * 32768);
-    }
-
-    [Fact]
     public async Task Follow_ReaderFallsSeveralFilesBehind_IsToldOfEveryGap()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ClusterTask task = Sandbox("echo 0; until [ -e /tmp/go ]; do sleep 0.1; done; seq 300000; sleep 999");
+        ClusterTask task = Service("echo 0; until [ -e /tmp/go ]; do sleep 0.1; done; seq 300000; sleep 999");
         task.Spec.LogDriver = new Api.Driver { Name = "json-file", Options = { ["max-size"] = "2m", ["max-file"] = "2" } };
         ITaskController controller = await on.RunAsync(task);
         var source = (ITaskLogSource)controller;
@@ -151,17 +108,19 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         ITaskController task = on.Controller(run);
 
         await Assert.ThrowsAsync<TaskControllerException>(() => StartRunAsync(task, []));
-        string? volume = (await on.InspectAsync(Assert.Single(await on.ContainersAsync()))).Mounts[0].Name;
+        string? volume = (await on.InspectAsync(Assert.Single(await on.ContainersAsync()))).Mounts.Single(static m => m.Destination == "/etc").Name;
         await task.RemoveAsync(Cancel);
 
         Assert.DoesNotContain((await on.Others.Volumes.ListAsync(new(), cancellationToken: Cancel)).Volumes ?? [], v => v.Name == volume);
     }
 
-    [Fact]
-    public async Task Files_NamedUser_OwnsOnlyWhatIsCreated()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Files_NamedUser_OwnsOnlyWhatIsCreated(bool isService)
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ITaskController task = await on.RunAsync(Sandbox("idle", static c => c.User = "nobody"));
+        ITaskController task = await on.RunAsync(Create(isService, "idle", static c => c.User = "nobody"));
         string name = new('n', 150);
 
         await WriteAsync(task, new TaskFile("/tmp") { Kind = TaskFileKind.Directory }, NewFile($"tmp/new/{name}", 3));
@@ -170,15 +129,17 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         long[] lengths = await ((ITaskFileSource)task).ReadFilesAsync("/tmp/new", Cancel).Select(static f => f.Length).ToArrayAsync(Cancel);
         Assert.Equal([0L, 3L, 3L], lengths);
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/etc", 1)));
-        await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/dev/shm/hidden", 1)));
+        await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile(isService ? "/dev/shm/hidden" : "/proc/1/mem", 1)));
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, new TaskFile("/tmp/short") { Length = 1 }));
     }
 
-    [Fact]
-    public async Task Files_FullDisk_IsResourceExhausted()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Files_FullDisk_IsResourceExhausted(bool isService)
     {
         await using EngineUnderTest on = await EngineUnderTest.StartAsync(new PrivateEngineOptions { DataSize = "64m" });
-        ITaskController task = await on.RunAsync(Sandbox("idle"));
+        ITaskController task = await on.RunAsync(Create(isService, "idle"));
 
         await AssertFailsAsync(SwarmErrorCode.ResourceExhausted, WriteAsync(task, NewFile("/large", 80 << 20)));
     }
@@ -188,7 +149,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     public async Task Terminate_StalledDownload_AbortsIt()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ITaskController task = await on.RunAsync(Sandbox("idle"));
+        ITaskController task = await on.RunAsync(Service("idle"));
         await ExecAsync(task, "truncate -s 1G /large");
         await using IAsyncEnumerator<TaskFile> files = ((ITaskFileSource)task).ReadFilesAsync("/large", Cancel).GetAsyncEnumerator(Cancel);
         Assert.True(await files.MoveNextAsync());
@@ -199,15 +160,14 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Connect_WithoutRoot_RelaysAndLeavesNoProcess(bool readOnly)
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task Connect_ToAnyContainer_RelaysWithHalfClose(bool isService, bool readOnly)
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        await using DockerExecutor executor = NewExecutor(isRoot: false);
-        ClusterTask sandbox = Sandbox("nc -ll -p 8001 -e sleep 999 & nc -ll -p 8000 -e wc -c", c => c.ReadOnly = readOnly);
-        await on.RunAsync(sandbox);
-        ITaskController task = executor.CreateController(sandbox, NoTaskDependencies.Instance);
+        await on.Executor.DescribeAsync(Cancel);
+        ITaskController task = await on.RunAsync(Create(isService, "nc -ll -p 8001 -e sleep 999 & nc -ll -p 8000 -e wc -c", c => c.ReadOnly = readOnly));
         var ports = (ITaskConnectionSource)task;
         await ExecAsync(task, "until [ $(netstat -ltn | grep -c :800) = 2 ]; do sleep 0.05; done");
 
@@ -219,84 +179,53 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
 
         using var reader = new StreamReader(connection);
         Assert.Equal("1000000\n", await reader.ReadToEndAsync(Cancel));
-        await ExecAsync(task, "while ps | grep -q 'swar[m]'; do sleep 0.1; done");
     }
 
     [Theory]
-    [InlineData(false, "rm /bin/sh; echo ready; sleep 999 & wait")]
-    [InlineData(false, "exec env -i /bin/sh -c 'echo ready; sleep 999 & wait'")]
-    [InlineData(true, "exec env -i /bin/sh -c 'echo ready; sleep 999 & wait'")]
-    public async Task Kill_WithoutShellOrMarker_KillsTheCommand(bool isRoot, string script)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Exec_DisposedWithoutAShellInTheImage_KillsItsTree(bool isService)
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        await using DockerExecutor executor = NewExecutor(isRoot);
-        ClusterTask sandbox = Sandbox("sleep 999");
-        await on.RunAsync(sandbox);
-        ITaskController task = executor.CreateController(sandbox, NoTaskDependencies.Instance);
-        await Assert.ThrowsAsync<TaskControllerException>(() => StartCommandAsync(task, "missing"));
-        await using ITaskCommand command = await StartCommandAsync(task, "sh", "-c", script);
-        await command.ReadOutputAsync(Cancel).FirstAsync(Cancel);
+        ITaskController task = await on.RunAsync(Create(isService, "sleep 999"));
+        var start = new ExecStart { Command = { "ash", "-c", "trap '' HUP; rm /bin/sh; env -i /bin/sleep 7777 & echo ready; wait" } };
+        ITaskExec exec = await ((ITaskExecSource)task).StartExecAsync(start, Cancel);
+        await exec.ReadOutputAsync(Cancel);
 
-        await command.KillAsync(Cancel);
+        await exec.DisposeAsync();
 
-        Assert.Equal(137, await command.WaitAsync(Cancel));
+        Assert.DoesNotContain("sleep 7777", await ExecAsync(task, "ps"), StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(10, null)]
-    [InlineData(8 << 20, ExecConnection.InputLost)]
-    public async Task Restart_UnreadInput_IsDeliveredOrReportedAsLost(int length, string? error)
+    [InlineData(10)]
+    [InlineData(8 << 20)]
+    public async Task Restart_WithUnreadInputAndOutput_LosesNothing(int length)
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        string Script(string gate) => $"until [ -e {gate} ]; do sleep 0.05; done; [ $(wc -c) = {length} ]";
+        byte[] input = Sandboxes.SandboxLab.RandomBytes(length);
+        string expected = $"before\n{Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData(input))}  -\n";
+        static string Script(string gate) => $"echo before; until [ -e {gate} ]; do sleep 0.05; done; sha256sum";
         ClusterTask run = Run(Script("/main"));
-        InputProgress saved = InputProgress.Unsent;
-        ITaskController first = Open();
-        await StartRunAsync(first, new byte[length]);
-        var start = new ExecStart { Command = { "sh", "-c", Script("/command") } };
-        ITaskCommand command = await ((ITaskCommandSource)first).StartCommandAsync(start, new byte[length], MaxOutput, Cancel);
+        ITaskController first = on.Controller(run);
+        await StartRunAsync(first, input);
+        var start = new CommandStart { Id = "c1", Program = new() { Command = { "sh", "-c", Script("/command") } }, MaxOutputBytes = MaxOutput };
+        ITaskCommand command = await ((ITaskCommandSource)first).StartCommandAsync(start, input, Cancel);
+        await command.ReadOutputAsync(Cancel).FirstAsync(Cancel);
 
         await command.DisposeAsync();
         await first.DisposeAsync();
-        await using ITaskController second = Open();
-
-        await using ITaskCommand found = (await ((ITaskCommandSource)second).FindCommandAsync(command.Id, Cancel))!;
-        await WriteAsync(second, NewFile("/command", 0));
-        Assert.Equal(error, (await Record.ExceptionAsync(async () => Assert.Equal(0, await found.WaitAsync(Cancel))))?.Message);
-        await WriteAsync(second, NewFile("/main", 0));
-        Assert.Equal(error, (await Record.ExceptionAsync(() => second.WaitAsync(Cancel)))?.Message);
-
-        ITaskController Open()
-        {
-            ITaskController controller = on.Controller(run);
-            ((ITrackedInput)controller).TrackInput(saved, SaveAsync);
-            return controller;
-        }
-
-        Task<bool> SaveAsync(InputProgress progress)
-        {
-            saved = progress;
-            return Task.FromResult(true);
-        }
-    }
-
-    [Fact]
-    public async Task Restart_AfterAttaching_DeliversTheExactInput()
-    {
-        await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ClusterTask run = Run("cat");
-        byte[] input = "exact\n"u8.ToArray();
-        ITaskController first = on.Controller(run);
-        ((ITrackedInput)first).TrackInput(InputProgress.Unsent, static _ => Task.FromResult(false));
-        await Assert.ThrowsAsync<OperationCanceledException>(() => StartRunAsync(first, input));
-        await first.DisposeAsync();
-
         await using ITaskController second = on.Controller(run);
+
         IAsyncEnumerable<ExecChunk> output = await ((ITaskAttachSource)second).AttachAsync(input, MaxOutput, Cancel);
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => second.StartAsync(Cancel));
-
+        await using ITaskCommand found = (await ((ITaskCommandSource)second).FindCommandAsync("c1", input, Cancel))!;
+        await WriteAsync(second, NewFile("/command", 0));
+        Assert.Equal(expected, await TextAsync(found.ReadOutputAsync(Cancel)));
+        Assert.Equal(0, await found.WaitAsync(Cancel));
+        await WriteAsync(second, NewFile("/main", 0));
+        Assert.Equal(expected, await TextAsync(output));
         Assert.Equal(TaskControllerErrorKind.AlreadyStarted, error.Kind);
-        Assert.Equal("exact\n", await TextAsync(output));
     }
 
     [Fact]
@@ -306,10 +235,10 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         var options = new DockerExecutorOptions { Endpoint = shared.Engine.Endpoint, SandboxDiskLimitBytes = 8 << 20 };
         await using var executor = new DockerExecutor(options);
         ClusterTask large = Sandbox("head -c 10000000 /dev/zero >/large; sleep 999");
-        ClusterTask small = Sandbox("sleep 999");
+        ClusterTask small = Sandbox("truncate -s 1G /sparse; sleep 999");
         small.Id = "task2";
-        await on.RunAsync(large);
-        await on.RunAsync(small);
+        await (await on.RunAsync(large)).DisposeAsync();
+        await (await on.RunAsync(small)).DisposeAsync();
         await using ITaskController innocent = executor.CreateController(small, NoTaskDependencies.Instance);
         await using ITaskController writer = executor.CreateController(large, NoTaskDependencies.Instance);
         Task running = innocent.WaitAsync(Cancel);
@@ -339,20 +268,14 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         Assert.True(exit.IsEvicted);
     }
 
-    private DockerExecutor NewExecutor(bool isRoot) =>
-        new(
-            new DockerExecutorOptions
-            {
-                Endpoint = shared.Engine.Endpoint,
-                ToolsImage = PrivateEngine.Image,
-                UseHostKernel = isRoot,
-            }
-        );
+    private static ClusterTask Sandbox(string script) => Create(isService: false, script);
 
-    private static ClusterTask Sandbox(string script, Action<Api.ContainerSpec>? change = null)
+    private static ClusterTask Service(string script, Action<Api.ContainerSpec>? change = null) => Create(isService: true, script, change);
+
+    private static ClusterTask Create(bool isService, string script, Action<Api.ContainerSpec>? change = null)
     {
         ClusterTask task = EngineUnderTest.TaskOf("task1", change);
-        task.ServiceId = "";
+        task.ServiceId = isService ? task.ServiceId : "";
         task.Spec.Container.Command.AddRange(["sh", "-c", script]);
         new ContainerBuilder(task.Spec.Container).DropCapability("ALL").NoHealthCheck().Pull(PullPolicy.Never);
         return task;
@@ -379,13 +302,16 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         return output;
     }
 
-    private static Task<ITaskCommand> StartCommandAsync(ITaskController task, params string[] command) =>
-        ((ITaskCommandSource)task).StartCommandAsync(new ExecStart { Command = { command } }, default, MaxOutput, Cancel);
-
     private static async Task<string> ExecAsync(ITaskController task, string script)
     {
-        await using ITaskCommand command = await StartCommandAsync(task, "sh", "-c", script);
-        return await TextAsync(command.ReadOutputAsync(Cancel));
+        await using ITaskExec exec = await ((ITaskExecSource)task).StartExecAsync(new() { Command = { "ash", "-c", script } }, Cancel);
+        string text = "";
+        while (await exec.ReadOutputAsync(Cancel).WaitAsync(TestLimits.Hang, Cancel) is { } chunk)
+        {
+            text += Encoding.Latin1.GetString(chunk.Data.Span);
+        }
+
+        return text;
     }
 
     private static async Task<string> TextAsync(IAsyncEnumerable<ExecChunk> output)

@@ -84,13 +84,13 @@ public sealed class StandaloneTaskTests : IAsyncDisposable
     {
         ProcessTaskController task = await PrepareAsync(Shell("cat"));
         await task.StartAsync();
-        ITaskCommand server = await task.StartCommandAsync(new() { Command = { "sh", "-c", "sleep 1000 & printf $!" } }, default, Limit);
+        ITaskCommand server = await task.StartCommandAsync(new() { Program = new() { Command = { "sh", "-c", "sleep 1000 & printf $!" } }, MaxOutputBytes = Limit }, default);
         string child = (await TextAsync(server.ReadOutputAsync())).TrimEnd('|');
-        ITaskCommand slow = await task.StartCommandAsync(new() { Command = { "sh", "-c", "printf x; exec sleep 1000" } }, default, Limit);
+        ITaskCommand slow = await task.StartCommandAsync(new() { Program = new() { Command = { "sh", "-c", "printf x; exec sleep 1000" } }, MaxOutputBytes = Limit }, default);
         await slow.ReadOutputAsync().FirstAsync();
         await _fixture.RestartAsync();
 
-        ITaskCommand found = (await Create(Shell("cat")).FindCommandAsync(slow.Id))!;
+        ITaskCommand found = (await Create(Shell("cat")).FindCommandAsync(slow.Id, default))!;
         await found.KillAsync();
         Assert.Equal("x|", await TextAsync(found.ReadOutputAsync()));
         Assert.Equal(137, await found.WaitAsync());

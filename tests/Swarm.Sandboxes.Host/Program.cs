@@ -22,7 +22,7 @@ app.MapGet("/voters", (SwarmNode node) => node.GetVotingManagers().Count);
 app.MapSandboxProxy("/echo", static _ => "echo", port: 80).AllowAnonymous();
 app.MapPost("/run", (RunRequest request, SwarmClient swarm) =>
 {
-    SandboxBuilder run = Sandbox
+    ContainerRunBuilder run = RunBuilder
         .Image(request.Image)
         .Command("sh", "-c", request.Script)
         .Container(c => c.Bind(request.Shared, "/shared"))

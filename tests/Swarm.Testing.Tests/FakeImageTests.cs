@@ -8,7 +8,7 @@ namespace Swarm.Testing.Tests;
 
 public sealed class FakeImageTests
 {
-    private static readonly SandboxBuilder App = Sandbox.Image("docker.io/library/app:latest");
+    private static readonly ContainerRunBuilder App = RunBuilder.Image("docker.io/library/app:latest");
 
     [Fact]
     public void Limit_ThatWouldMeanNoLimit_IsRejected()
@@ -60,7 +60,7 @@ public sealed class FakeImageTests
             process.Files["/evil/../../escaped"] = [1];
             return Task.FromResult(0);
         });
-        SandboxBuilder build = App.Copy(local.At("project"), "/src").Collect("/src/out").Collect("/evil");
+        ContainerRunBuilder build = App.Copy(local.At("project"), "/src").Collect("/src/out").Collect("/evil");
 
         RunResult result = await cluster
             .Client.RunAsync(build, new RunOptions { OutputDirectory = local.At("results") })
@@ -79,17 +79,17 @@ public sealed class FakeImageTests
             process.Listen(80, static _ => Task.CompletedTask);
             return process.RunUntilKilledAsync();
         });
-        Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", App.ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
+        Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("app").ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
         await using Stream unseekable = PipeReader.Create(new MemoryStream([1, 2, 3])).AsStream();
-        await lab.UploadAsync("/data", unseekable).WaitAsync(TestLimits.Hang);
+        await lab.Files.WriteAsync("/data", unseekable).WaitAsync(TestLimits.Hang);
 
         await cluster.KillAsync(cluster.Nodes[0]);
         await cluster.StartAsync(cluster.Nodes[0]);
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(10));
 
         using var content = new MemoryStream();
-        lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", App.ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
-        await lab.DownloadAsync("/data", content).WaitAsync(TestLimits.Hang);
+        lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("app").ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
+        await lab.Files.ReadAsync("/data", content).WaitAsync(TestLimits.Hang);
         Assert.Equal(new byte[] { 1, 2, 3 }, content.ToArray());
     }
 

@@ -27,7 +27,7 @@ public sealed class SandboxTelemetryTests
         };
         ActivitySource.AddActivityListener(listener);
 
-        await cluster.Client.RunAsync(Sandbox.Image("secret")).WaitAsync(TestLimits.Hang);
+        await cluster.Client.RunAsync(RunBuilder.Image("secret")).WaitAsync(TestLimits.Hang);
         Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("secret", Sandbox.Image("app")).WaitAsync(TestLimits.Hang);
         await lab.ExecAsync(["secret"]).WaitAsync(TestLimits.Hang);
         await Assert.ThrowsAnyAsync<SwarmException>(() => cluster.Client.Sandboxes.ClaimAsync("secret", "secret-2"));

@@ -99,7 +99,7 @@ internal static class FloodRequests
         new() { ServiceIds = { (await swarm.Services.GetHandleAsync(LogService)).Id } };
 
     private static async Task RunAsync(SwarmClient swarm, CancellationToken token) =>
-        Check((await swarm.RunAsync(Sandbox.Process("/bin/true"), token)).IsSuccess);
+        Check((await swarm.RunAsync(RunBuilder.Process("/bin/true"), token)).IsSuccess);
 
     private static void Check(bool isExpected)
     {

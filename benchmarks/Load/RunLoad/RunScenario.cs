@@ -74,7 +74,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
             // The JIT compiler keeps one core busy for the first few thousand runs.
             WarmUpRounds = 5,
         };
-        return comparison.RunAsync(new("Process.Start", StartAsync), ThroughSwarm(swarm, Sandbox.Process(Shell, "-c", Script)));
+        return comparison.RunAsync(new("Process.Start", StartAsync), ThroughSwarm(swarm, RunBuilder.Process(Shell, "-c", Script)));
 
         async Task StartAsync(Action onResult)
         {
@@ -91,7 +91,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
     {
         using DockerClient docker = new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
         var comparison = new RunComparison(rounds, () => WaitForDirectoriesAsync(ContainersOf(engine), 0), stop) { BatchSize = 32 };
-        SandboxBuilder run = Sandbox.Image(PrivateEngine.Image).Command(Shell, "-c", Script);
+        ContainerRunBuilder run = RunBuilder.Image(PrivateEngine.Image).Command(Shell, "-c", Script);
         await comparison.RunAsync(new("Docker.DotNet", StartAsync), ThroughSwarm(swarm, run));
 
         async Task StartAsync(Action onResult)
@@ -135,11 +135,11 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
     private async Task CompareClaimsAsync(SwarmClient swarm, PrivateEngine engine)
     {
         const int Size = 2;
-        SandboxBuilder spec = Sandbox.Image(PrivateEngine.Image);
+        ContainerSandboxBuilder spec = Sandbox.Image(PrivateEngine.Image);
         await swarm.Sandboxes.SetPoolAsync("pool", spec, Size, stop);
         await new RunComparison(rounds, WaitForFullPoolAsync, stop).RunAsync(
             Opening("cold start", id => swarm.Sandboxes.GetOrCreateAsync(id, spec, stop)),
-            Opening("warm claim", id => swarm.Sandboxes.ClaimAsync("pool", id, stop))
+            Opening("warm claim", id => swarm.Sandboxes.ClaimAsync("pool", id, null, stop))
         );
 
         Contender Opening(string name, Func<string, Task<Sandbox>> open) => new(name, async onResult =>
@@ -168,7 +168,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
         }
     }
 
-    private Contender ThroughSwarm(SwarmClient swarm, SandboxBuilder run) => new("RunAsync", async onResult =>
+    private Contender ThroughSwarm(SwarmClient swarm, RunBuilder run) => new("RunAsync", async onResult =>
         {
             RunResult result = await swarm.RunAsync(run, stop);
             onResult();

@@ -37,7 +37,7 @@ internal static class RunCommand
             options.MaxCollectedBytes = run.Get(maxCollected) ?? options.MaxCollectedBytes;
             try
             {
-                SandboxBuilder spec = flags.Read(run);
+                RunBuilder spec = flags.Read(run);
                 spec = run.Get(input) ? spec.Input(await ReadInputAsync(streams, run.Cancellation)) : spec;
 
                 // The console ignores a broken pipe, so "swarmctl run alpine yes | head" would otherwise run until its timeout.

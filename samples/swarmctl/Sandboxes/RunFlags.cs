@@ -62,16 +62,16 @@ internal sealed class RunFlags
 
     public static Option<long?> Size(string name, string description) => Flag.Value(name, description, "bytes", SpecParser.ParseBytes);
 
-    public SandboxBuilder Read(Invocation run)
+    public RunBuilder Read(Invocation run)
     {
         string[] arguments = run.Result.GetValue(_arguments) ?? [];
         Option? containerFlag = Array.Find(ContainerOnly, flag => run.Result.IsSet(flag));
         Cli.Require(!run.Get(_process) || containerFlag is null, $"{containerFlag?.Name} cannot be used with --process");
         Cli.Require(run.Get(_runtime) != "process", "use --process instead of --runtime process");
-        SandboxBuilder spec = run.Get(_process) ? Sandbox.Process(run.Get(_image), arguments) : ReadContainer(run, arguments);
-        if ((run.Get(_cpus) ?? run.Get(_memory) ?? run.Get(_pids)) is not null)
+        RunBuilder spec = run.Get(_process) ? RunBuilder.Process(run.Get(_image), arguments) : ReadContainer(run, arguments);
+        if ((run.Get(_cpus) ?? run.Get(_memory)) is not null)
         {
-            spec = spec.Limit(run.Get(_cpus) / 1e9, run.Get(_memory)?.ToString(CultureInfo.InvariantCulture), (int?)run.Get(_pids));
+            spec = spec.Limit(run.Get(_cpus) / 1e9, run.Get(_memory)?.ToString(CultureInfo.InvariantCulture));
         }
 
         spec = run.Get(_directory) is { } directory ? spec.Directory(directory) : spec;
@@ -82,23 +82,23 @@ internal sealed class RunFlags
         spec = (run.Get(_labels) ?? []).Aggregate(spec, AddLabel);
         spec = (run.Get(_files) ?? []).Aggregate(spec, AddFile);
         spec = (run.Get(_collect) ?? []).Aggregate(spec, static (next, path) => next.Collect(TaskTarget.CheckPath(path)));
-        return spec.Configure(task => Array.ForEach(run.Get(_constraints) ?? [], constraint => task.Constraint(constraint)));
+        return (run.Get(_constraints) ?? []).Aggregate(spec, static (next, constraint) => next.Constraint(constraint));
     }
 
-    private static SandboxBuilder AddVariable(SandboxBuilder spec, string text)
+    private static RunBuilder AddVariable(RunBuilder spec, string text)
     {
         string[] parts = text.Split('=', 2);
         string? value = parts.Length == 2 ? parts[1] : Environment.GetEnvironmentVariable(text);
         return value is null ? spec : spec.Env(parts[0], value);
     }
 
-    private static SandboxBuilder AddLabel(SandboxBuilder spec, string text)
+    private static RunBuilder AddLabel(RunBuilder spec, string text)
     {
         (string key, string value) = SpecParser.ParsePair(text);
         return spec.Label(key, value);
     }
 
-    private static SandboxBuilder AddFile(SandboxBuilder spec, string text)
+    private static RunBuilder AddFile(RunBuilder spec, string text)
     {
         int colon = text.LastIndexOf(':');
         Cli.Require(colon > 0, $"invalid value \"{text}\" for --file: use LOCAL:REMOTE, such as main.py:/app/main.py");
@@ -106,9 +106,10 @@ internal sealed class RunFlags
         return spec.Copy(text[..colon], TaskTarget.CheckPath(text[(colon + 1)..]));
     }
 
-    private SandboxBuilder ReadContainer(Invocation run, string[] arguments)
+    private ContainerRunBuilder ReadContainer(Invocation run, string[] arguments)
     {
-        SandboxBuilder spec = Sandbox.Image(run.Get(_image));
+        ContainerRunBuilder spec = RunBuilder.Image(run.Get(_image));
+        spec = run.Get(_pids) is { } pids ? spec.MaxProcesses((int)pids) : spec;
         spec = run.Get(_entrypoint) is { } program ? spec.Command(program) : spec;
         spec = run.Get(_internet) ? spec.AllowInternet() : spec;
         spec = run.Get(_egress) is { Length: > 0 } ranges ? spec.AllowEgress(ranges) : spec;

@@ -17,12 +17,18 @@ internal static class SandboxCommands
         Option<bool> all = new("--all", "-a") { Description = "Include runs" };
         return cli.CreateCommand("ls", "List sandboxes", [all, filter.Option, .. flags.Symbols], async run =>
         {
-            SandboxInfo[] found = await run
-                .Client.Sandboxes.ListAsync(new() { IncludeRuns = run.Get(all) }, run.Cancellation)
-                .Select(static sandbox => sandbox.Info)
-                .Where(info => filter.Matches(run, (_, label) => FilterFlag.HasLabel(info.Labels, label)))
-                .ToArrayAsync(run.Cancellation);
-            found = Names.Sort(found, static s => s.Id);
+            // The JSON output is the wire format, as for other objects.
+            var sandboxes = new Sandboxes.SandboxesClient(run.Client.Invoker);
+            var request = new ListSandboxesRequest { IncludeRuns = run.Get(all) };
+            List<SandboxInfo> matches = [];
+            do
+            {
+                ListSandboxesResponse page = await sandboxes.ListSandboxesAsync(request, cancellationToken: run.Cancellation);
+                matches.AddRange(page.Sandboxes.Where(info => filter.Matches(run, (_, label) => FilterFlag.HasLabel(info.Labels, label))));
+                request.PageToken = page.NextPageToken;
+            } while (request.PageToken.Length > 0);
+
+            SandboxInfo[] found = Names.Sort(matches, static s => s.Id);
             Names names = await run.ReadNamesAsync();
             run.PrintList(
                 flags,

@@ -25,7 +25,11 @@ internal sealed record TaskTarget(string TaskId, Sandbox? Sandbox)
 
         try
         {
-            return new TaskTarget((await ExecCommand.FindTaskAsync(run, reference)).Id, null);
+            // A mistyped or expired sandbox ID must not match the start of another user's task ID.
+            Api.Objects.ClusterTask task = await ExecCommand.FindTaskAsync(run, reference);
+            return task.ServiceId.Length > 0 || task.Id == reference
+                ? new TaskTarget(task.Id, null)
+                : throw new SwarmException(SwarmErrorCode.NotFound, $"task {task.Id} requires its full ID");
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {

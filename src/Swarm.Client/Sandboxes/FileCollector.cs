@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>One attempt to collect a finished run's files, within the caller's limits. Not thread-safe.</summary>
-internal sealed class FileCollector(RunOptions options)
+internal sealed class FileCollector(RunResultOptions options)
 {
     private const int MaxEntries = 10_000;
 
@@ -15,9 +15,10 @@ internal sealed class FileCollector(RunOptions options)
 
     public Dictionary<string, string> Skipped { get; } = new(StringComparer.Ordinal);
 
-    public static void CheckLocalNames(IEnumerable<string> roots)
+    public static void Check(RunResultOptions options, IEnumerable<string> roots)
     {
-        if (roots.Distinct().GroupBy(GetLocalName).FirstOrDefault(static group => group.Count() > 1) is { } clash)
+        ArgumentOutOfRangeException.ThrowIfNegative(options.MaxCollectedBytes);
+        if (options.OutputDirectory is not null && roots.Distinct().GroupBy(GetLocalName).FirstOrDefault(static group => group.Count() > 1) is { } clash)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -28,6 +29,7 @@ internal sealed class FileCollector(RunOptions options)
 
     public async Task CollectAsync(string root, IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken)
     {
+        LocalTree? tree = options.OutputDirectory is { } directory ? new LocalTree(Path.Join(directory, GetLocalName(root))) : null;
         try
         {
             await foreach (TaskFile file in files)
@@ -43,7 +45,7 @@ internal sealed class FileCollector(RunOptions options)
 
                 _entries++;
                 _bytes += file.Length;
-                if (await StoreAsync(root, path, file, cancellationToken) is { } reason)
+                if (await (tree?.SaveAsync(file, cancellationToken) ?? StoreAsync(path, file, cancellationToken)) is { } reason)
                 {
                     Skipped[path] = reason;
                 }
@@ -53,9 +55,9 @@ internal sealed class FileCollector(RunOptions options)
         {
             Skipped[root] = e.Message;
         }
-        catch (PathTooLongException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            Skipped[root] = "collection stopped at a path that is too long for the local disk";
+            Skipped[root] = $"it can't be saved: {e.Message}";
         }
     }
 
@@ -71,13 +73,8 @@ internal sealed class FileCollector(RunOptions options)
             _ => null,
         };
 
-    private async Task<string?> StoreAsync(string root, string path, TaskFile file, CancellationToken cancellationToken)
+    private async Task<string?> StoreAsync(string path, TaskFile file, CancellationToken cancellationToken)
     {
-        if (options.OutputDirectory is { } directory)
-        {
-            return await LocalFiles.SaveAsync(file, Path.Join(directory, GetLocalName(root)), cancellationToken);
-        }
-
         if (file.Kind == TaskFileKind.File)
         {
             byte[] content = new byte[file.Length];

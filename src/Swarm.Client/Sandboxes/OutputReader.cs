@@ -1,91 +1,151 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
+using System.Runtime.CompilerServices;
+using System.Text;
 using Google.Protobuf;
 using Swarm.Api.Ext;
-using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Rpc.Internal;
+using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 
 namespace Swarm.Client;
 
-/// <summary>Reads a program's captured output from its node. Each attempt resumes where the last one stopped. Not thread-safe.</summary>
-internal sealed class OutputReader(ApiCalls calls, string taskId, string commandId, Stream? outputCopy, Stream? errorCopy)
+/// <summary>Reads a program's captured output and result from its node, and resumes after interruptions. Not thread-safe.</summary>
+/// <param name="commandId">The command, or empty for a run.</param>
+/// <param name="maxBytes">The limit for each stream, which a node that runs hostile code is not trusted to keep.</param>
+internal sealed class OutputReader(SandboxSession session, string commandId, long maxBytes)
 {
-    private readonly ArrayBufferWriter<byte> _output = new();
-    private readonly ArrayBufferWriter<byte> _error = new();
+    private readonly long[] _offsets = [0, 0];
     private TaskExit? _exit;
 
-    public bool HasStarted => _exit?.Outcome != TaskExit.Types.Outcome.FailedToStart;
+    /// <summary>Gets or sets a stream that is already delivering the output. The reader closes it.</summary>
+    public TaskChannel? Channel { get; set; }
 
-    public async Task ReadAsync(CancellationToken cancellationToken)
+    public async IAsyncEnumerable<OutputChunk> ReadChunksAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var position = new OutputPosition
+        Decoder[] decoders = [Encoding.UTF8.GetDecoder(), Encoding.UTF8.GetDecoder()];
+        char[] text = new char[Encoding.UTF8.GetMaxCharCount(TaskChannel.MaxDataBytes)];
+        await foreach ((int stream, ByteString data) in ReadAsync(cancellationToken))
         {
-            CommandId = commandId,
-            OutputOffset = _output.WrittenCount,
-            ErrorOffset = _error.WrittenCount,
-        };
-        await using TaskChannel channel = await calls.OpenAsync(
-            new TaskRequest { TaskId = taskId, ReadOutput = position },
-            cancellationToken
-        );
-        while (_exit is null)
-        {
-            TaskFrame frame = await channel.ReadAsync(cancellationToken)
-                ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the node closed the output stream early");
-            await AppendAsync(frame.Data, _output, outputCopy, cancellationToken);
-            await AppendAsync(frame.ErrorData, _error, errorCopy, cancellationToken);
-            _exit = frame.Exit;
+            int length = decoders[stream].GetChars(data.Span, text, flush: false);
+            yield return new OutputChunk(stream == 1, data.Memory, new string(text, 0, length));
         }
     }
 
-    /// <summary>Records that the node can no longer deliver the rest of the result.</summary>
-    public void Interrupt(RunOutcome outcome, string message)
+    public async Task<RunResult> ReadResultAsync(Stream? outputCopy, Stream? errorCopy, CancellationToken cancellationToken)
     {
-        bool isTruncated = outcome != RunOutcome.FailedToStart;
-        _exit = new TaskExit
+        ArrayBufferWriter<byte>[] buffers = [new(), new()];
+        await foreach ((int stream, ByteString data) in ReadAsync(cancellationToken))
         {
-            Outcome = (TaskExit.Types.Outcome)outcome,
-            ExitCode = -1,
-            Message = message,
-            OutputTruncated = isTruncated,
-            ErrorTruncated = isTruncated,
-        };
-    }
+            buffers[stream].Write(data.Span);
+            if ((stream == 0 ? outputCopy : errorCopy) is { } copy)
+            {
+                await copy.WriteAsync(data.Memory, cancellationToken);
+                await copy.FlushAsync(cancellationToken);
+            }
+        }
 
-    /// <summary>Replaces the node's explanation of the exit, keeping the rest of the result.</summary>
-    public void SetMessage(string message) => _exit!.Message = message;
-
-    public RunResult ToResult(FileCollector? files = null) =>
-        new()
+        return new RunResult
         {
             Outcome = (RunOutcome)_exit!.Outcome,
             ExitCode = _exit.ExitCode,
             Message = _exit.Message,
             Duration = _exit.Duration?.ToTimeSpan() ?? TimeSpan.Zero,
-            StandardOutput = new RunOutput { Bytes = _output.WrittenMemory, IsTruncated = _exit.OutputTruncated },
-            StandardError = new RunOutput { Bytes = _error.WrittenMemory, IsTruncated = _exit.ErrorTruncated },
-            Files = files?.Files ?? [],
-            SkippedFiles = files?.Skipped ?? [],
+            CpuTime = _exit.CpuTime?.ToTimeSpan(),
+            PeakMemoryBytes = _exit.PeakMemoryBytes > 0 ? _exit.PeakMemoryBytes : null,
+            StandardOutput = new RunOutput { Bytes = buffers[0].WrittenMemory, IsTruncated = _exit.OutputTruncated },
+            StandardError = new RunOutput { Bytes = buffers[1].WrittenMemory, IsTruncated = _exit.ErrorTruncated },
         };
+    }
 
-    private static async Task AppendAsync(
-        ByteString data,
-        ArrayBufferWriter<byte> buffer,
-        Stream? copy,
-        CancellationToken cancellationToken
-    )
+    private async IAsyncEnumerable<(int Stream, ByteString Data)> ReadAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (data.IsEmpty)
+        try
         {
-            return;
+            while (await NextAsync(cancellationToken) is { } frame)
+            {
+                (int stream, ByteString data) = frame.ErrorData.IsEmpty ? (0, frame.Data) : (1, frame.ErrorData);
+                _offsets[stream] += data.Length;
+                yield return _offsets[stream] <= maxBytes && data.Length is > 0 and <= TaskChannel.MaxDataBytes
+                    ? (stream, data)
+                    : throw new SwarmException(SwarmErrorCode.Internal, $"node {session.Info.NodeId} sent more output than the limit allows");
+            }
+        }
+        finally
+        {
+            Channel?.Abort();
+        }
+    }
+
+    // Returns null once there is a result.
+    private async Task<TaskFrame?> NextAsync(CancellationToken cancellationToken)
+    {
+        TaskFrame? frame = null;
+        try
+        {
+            await session.WaitForNodeAsync(progress: null, cancellationToken);
+            await session.OnNodeAsync(ReadFrameAsync, cancellationToken);
+            _exit = frame!.Exit;
+            if (_exit?.Outcome == Outcome.Canceled)
+            {
+                await ExplainCancellationAsync(_exit, cancellationToken);
+            }
+        }
+        catch (SandboxStoppedException e)
+        {
+            Interrupt(e.Outcome, e.Message);
+        }
+        catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
+        {
+            Interrupt(RunOutcome.NodeLost, "the command's sandbox was lost");
         }
 
-        buffer.Write(data.Span);
-        if (copy is not null)
+        return _exit is null ? frame : null;
+
+        async Task ReadFrameAsync()
         {
-            await copy.WriteAsync(data.Memory, cancellationToken);
-            await copy.FlushAsync(cancellationToken);
+            try
+            {
+                var position = new OutputPosition { CommandId = commandId, OutputOffset = _offsets[0], ErrorOffset = _offsets[1] };
+                Channel ??= await session.OpenAsync(new TaskRequest { ReadOutput = position }, cancellationToken);
+                frame = await Channel.ReadAsync(cancellationToken)
+                    ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the node closed the output stream early");
+            }
+            catch (SwarmException)
+            {
+                Channel?.Abort();
+                Channel = null;
+                throw;
+            }
         }
+    }
+
+    // The node only knows that it was told to stop the task. The managers know why, or that it was declared lost.
+    private async Task ExplainCancellationAsync(TaskExit exit, CancellationToken cancellationToken)
+    {
+        if (commandId.Length == 0)
+        {
+            await session.WaitForExitAsync(cancellationToken);
+            exit.Message = session.Info.Exit is { Outcome: Outcome.Canceled } known ? known.Message : exit.Message;
+        }
+        else
+        {
+            await session.TryRefreshAsync(cancellationToken);
+        }
+
+        session.ThrowIfGone();
+    }
+
+    private void Interrupt(RunOutcome outcome, string message)
+    {
+        bool isTruncated = outcome != RunOutcome.FailedToStart;
+        _exit = new TaskExit
+        {
+            Outcome = (Outcome)outcome,
+            ExitCode = -1,
+            Message = message,
+            OutputTruncated = isTruncated,
+            ErrorTruncated = isTruncated,
+        };
     }
 }

@@ -1,30 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Client;
 
-/// <summary>Options for <see cref="SwarmClient.RunAsync(SandboxBuilder, RunOptions, CancellationToken)"/>.</summary>
-public sealed class RunOptions
+/// <summary>Options for <see cref="SwarmClient.RunAsync(RunBuilder, RunOptions, CancellationToken)"/>.</summary>
+public sealed class RunOptions : RunResultOptions
 {
     /// <summary>
     /// Gets or sets an ID of 1 to 256 characters. All calls with the same ID share one run. Runs and sandboxes use the same set of IDs.
     /// Default: null, which starts a new run.
     /// </summary>
     public string? Id { get; set; }
-
-    /// <summary>Gets or sets a stream that receives a copy of the standard output as it arrives. It is left open. Default: none.</summary>
-    public Stream? StandardOutput { get; set; }
-
-    /// <summary>Gets or sets a stream that receives a copy of the standard error as it arrives. It is left open. Default: none.</summary>
-    public Stream? StandardError { get; set; }
-
-    /// <summary>Gets or sets a receiver for messages about scheduling and image pulls. Default: none.</summary>
-    public IProgress<string>? Progress { get; set; }
-
-    /// <summary>
-    /// Gets or sets a local directory for collected files. Each collected path is saved under its last segment. Default: null, which returns
-    /// them in <see cref="RunResult.Files"/>.
-    /// </summary>
-    public string? OutputDirectory { get; set; }
-
-    /// <summary>Gets or sets the limit for the total size of collected files, in bytes. Default: 64 MiB.</summary>
-    public long MaxCollectedBytes { get; set; } = 64 << 20;
 }

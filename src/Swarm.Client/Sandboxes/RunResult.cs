@@ -6,6 +6,9 @@ namespace Swarm.Client;
 /// <summary>The result of a run, or of a command in a sandbox. Immutable.</summary>
 public sealed class RunResult
 {
+    private IReadOnlyDictionary<string, byte[]> _files = ReadOnlyDictionary<string, byte[]>.Empty;
+    private IReadOnlyDictionary<string, string> _skipped = ReadOnlyDictionary<string, string>.Empty;
+
     /// <summary>Gets why the program is no longer running.</summary>
     public RunOutcome Outcome { get; init; }
 
@@ -21,19 +24,36 @@ public sealed class RunResult
     /// <summary>Gets how long the program ran, excluding scheduling, image pulls and file transfers.</summary>
     public TimeSpan Duration { get; init; }
 
+    /// <summary>Gets the CPU time of the program and its descendants, or null if it wasn't measured. Only containers measure it.</summary>
+    public TimeSpan? CpuTime { get; init; }
+
+    /// <summary>Gets the peak resident memory of the largest process, in bytes, or null if it wasn't measured.</summary>
+    public long? PeakMemoryBytes { get; init; }
+
     /// <summary>Gets the standard output.</summary>
     public RunOutput StandardOutput { get; init; } = new();
 
     /// <summary>Gets the standard error.</summary>
     public RunOutput StandardError { get; init; } = new();
 
-    /// <summary>Gets the collected files by their path in the task. Empty if <see cref="RunOptions.OutputDirectory"/> is set.</summary>
-    public IReadOnlyDictionary<string, byte[]> Files { get; init; } = ReadOnlyDictionary<string, byte[]>.Empty;
+    /// <summary>Gets the collected files by their path in the task. Empty if <see cref="RunResultOptions.OutputDirectory"/> is set.</summary>
+    public IReadOnlyDictionary<string, byte[]> Files
+    {
+        get => _files;
+        init => _files = value;
+    }
 
     /// <summary>Gets the paths that were not collected, each with its reason.</summary>
-    public IReadOnlyDictionary<string, string> SkippedFiles { get; init; } = ReadOnlyDictionary<string, string>.Empty;
+    public IReadOnlyDictionary<string, string> SkippedFiles
+    {
+        get => _skipped;
+        init => _skipped = value;
+    }
 
     /// <summary>Summarizes the outcome, for logs.</summary>
     /// <returns>One line, without the output.</returns>
     public override string ToString() => Outcome == RunOutcome.Exited ? $"Exited with code {ExitCode}" : $"{Outcome}: {Message}";
+
+    // Only before the result is returned.
+    internal void SetFiles(IReadOnlyDictionary<string, byte[]> files, IReadOnlyDictionary<string, string> skipped) => (_files, _skipped) = (files, skipped);
 }

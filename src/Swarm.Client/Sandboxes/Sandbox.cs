@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using System.Net;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -16,8 +17,10 @@ namespace Swarm.Client;
 /// A handle always refers to the same instance, even if its ID is reused later. Calls wait through elections and node restarts. They throw
 /// <see cref="SandboxStoppedException"/> if the sandbox is gone, and <see cref="SwarmException"/> for other failures.
 /// </remarks>
-public partial class Sandbox
+public class Sandbox
 {
+    private const int MaxCommandLineLength = 256;
+
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected Sandbox() { }
 
@@ -25,7 +28,7 @@ public partial class Sandbox
     {
         Client = client;
         Session = session;
-        Renewer = new IdleRenewer(session);
+        Files = new SandboxFiles(client, session);
     }
 
     /// <summary>Gets the ID that your application chose.</summary>
@@ -37,33 +40,63 @@ public partial class Sandbox
     /// <summary>Gets the last known state. <see cref="RefreshAsync"/> updates it.</summary>
     public virtual SandboxState State => (SandboxState)Info.State;
 
-    /// <summary>Gets the last known details, such as the labels, the node and the expiration time. Do not modify them.</summary>
-    public virtual SandboxInfo Info => Session.Info;
+    /// <summary>Gets the explanation for any state other than <see cref="SandboxState.Running"/>.</summary>
+    public virtual string Message => Info.Message;
+
+    /// <summary>Gets why it stopped, or null if it hasn't.</summary>
+    public virtual RunOutcome? Outcome => (RunOutcome?)Info.Exit?.Outcome;
+
+    /// <summary>Gets the main program's exit code, or null if it has none.</summary>
+    public virtual int? ExitCode => Info.Exit is { ExitCode: >= 0 } exit ? exit.ExitCode : null;
+
+    /// <summary>Gets the ID of its node, or an empty string until it is placed.</summary>
+    public virtual string NodeId => Info.NodeId;
+
+    /// <summary>Gets the container image or process executable.</summary>
+    public virtual string Program => Info.Image;
+
+    /// <summary>Gets the pool that it was claimed from, or null.</summary>
+    public virtual string? Pool => Info.Pool.Length > 0 ? Info.Pool : null;
+
+    /// <summary>Gets whether this is a run, which only <see cref="SandboxListOptions.IncludeRuns"/> and a lookup by ID return.</summary>
+    public virtual bool IsRun => Info.IsRun;
+
+    /// <summary>Gets the labels.</summary>
+    public virtual IReadOnlyDictionary<string, string> Labels => Info.Labels.AsReadOnly();
+
+    /// <summary>Gets when it was created or claimed.</summary>
+    public virtual DateTimeOffset CreatedAt => Info.CreatedAt.ToDateTimeOffset();
+
+    /// <summary>Gets when it will be removed at the latest, as last known. Null for a run that hasn't finished.</summary>
+    public virtual DateTimeOffset? ExpiresAt => Info.ExpiresAt?.ToDateTimeOffset();
+
+    /// <summary>Gets how long it may be unused, or null if there is no limit.</summary>
+    public virtual TimeSpan? IdleTimeout => Info.IdleTimeout?.ToTimeSpan();
+
+    /// <summary>Gets its files.</summary>
+    public virtual SandboxFiles Files => field ?? throw TestDoubles.NotOverridden();
+
+    private SandboxInfo Info => Session.Info;
 
     private SwarmClient Client => field ?? throw TestDoubles.NotOverridden();
 
     private SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
 
-    private IdleRenewer Renewer => field ?? throw TestDoubles.NotOverridden();
-
     /// <summary>Describes a container with no network, no capabilities, no new privileges, and memory and process limits.</summary>
     /// <param name="image">The image, which is pulled if the node does not have it.</param>
     /// <returns>A builder.</returns>
-    public static SandboxBuilder Image(string image) =>
-        new SandboxBuilder()
-            .Configure(task => task.Image(image))
-            .Container(static c => c.DropCapability("ALL").Security("no-new-privileges").Pull(PullPolicy.Missing));
+    public static ContainerSandboxBuilder Image(string image) => WorkloadBuilder.ForImage(new ContainerSandboxBuilder(), image);
 
     /// <summary>Describes a process on a node with the process executor. A process is not a security boundary.</summary>
     /// <param name="program">A path, or a name to look up in the node's <c>PATH</c>.</param>
     /// <param name="arguments">Its arguments. No shell is involved.</param>
     /// <returns>A builder.</returns>
     public static SandboxBuilder Process(string program, params string[] arguments) =>
-        new SandboxBuilder().Configure(task => task.Process(p => p.Command(program, arguments).StopGracePeriod(TimeSpan.Zero)));
+        WorkloadBuilder.ForProcess(new SandboxBuilder(), program, arguments);
 
-    /// <summary>Updates <see cref="State"/> and <see cref="Info"/>.</summary>
+    /// <summary>Updates <see cref="State"/> and the other properties.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A task that completes when both properties are up to date.</returns>
+    /// <returns>A task that completes when the properties are up to date.</returns>
     public virtual Task RefreshAsync(CancellationToken cancellationToken = default) => Session.RefreshAsync(0, cancellationToken);
 
     /// <summary>Waits until the sandbox is running and has passed its readiness check.</summary>
@@ -89,55 +122,74 @@ public partial class Sandbox
             ExecCoreAsync(command, options, span, cancellationToken)
         );
 
-    private async Task<RunResult> ExecCoreAsync(
+    /// <summary>Starts a command at most once, and returns while it runs. Its standard input stays open until you close it.</summary>
+    /// <param name="command">The program and its arguments. No shell is involved.</param>
+    /// <param name="options">The ID, a terminal and other options.</param>
+    /// <param name="cancellationToken">Cancels the call. A command without an ID is then killed.</param>
+    /// <exception cref="SwarmException">The program can't be started (FailedPrecondition).</exception>
+    /// <remarks>A command keeps its sandbox from being idle only while someone is waiting for it or reading its output.</remarks>
+    public virtual async Task<SandboxCommand> StartAsync(
         IReadOnlyList<string> command,
-        CommandOptions? options,
-        Activity? span,
-        CancellationToken cancellationToken
+        StartCommandOptions? options = null,
+        CancellationToken cancellationToken = default
     )
     {
-        span?.SetTag(SandboxTelemetry.TaskIdTag, TaskId);
-        ArgumentNullException.ThrowIfNull(command);
-        options ??= new CommandOptions();
+        options ??= new StartCommandOptions();
         CommandStart start = CreateCommand(command, options);
-        var output = new OutputReader(Session.Calls, TaskId, start.Id, options.StandardOutput, options.StandardError);
-        using IDisposable use = KeepAlive();
-        bool hasStarted = false;
-        try
-        {
-            await Session.OnRunningTaskAsync(
-                () => SendAsync(new() { StartCommand = start }, options.Input, cancellationToken),
-                cancellationToken
-            );
-            hasStarted = true;
-            await Session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
+        start.OpenInput = true;
+        start.Program.TerminalSize = options.Terminal is { } size ? SandboxCommand.ToSize(size, nameof(options)) : null;
+        return await UseCommandAsync(start, options, default, ConfirmAsync, cancellationToken);
 
-            // A node that reconnects too late is told to stop the sandbox and reports a cancellation. Only the managers know it was
-            // declared lost.
-            if (output.ToResult().Outcome == RunOutcome.Canceled && await Session.TryRefreshAsync(cancellationToken))
+        async Task<SandboxCommand> ConfirmAsync(TaskChannel channel)
+        {
+            try
             {
-                Session.ThrowIfGone();
+                if (await channel.ReadAsync(cancellationToken) is { Exit: { } exit })
+                {
+                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, exit.Message);
+                }
             }
-        }
-        catch (SandboxStoppedException e) when (hasStarted)
-        {
-            output.Interrupt(e.Outcome, e.Message);
-        }
-        catch (Exception e) when (options.Id is null && e is not SandboxStoppedException)
-        {
-            await Session.BestEffortAsync(token => CancelCommandAsync(start.Id, token));
-            throw;
-        }
+            catch (SwarmException e) when (SandboxSession.IsInterruption(e))
+            {
+                // The node has already confirmed the command.
+            }
 
-        return output.ToResult();
+            string line = UntrustedText.Truncate(string.Join(' ', command), MaxCommandLineLength);
+            return new SandboxCommand(Session, new CommandStatus { Id = start.Id, CommandLine = line, MaxOutputBytes = start.MaxOutputBytes });
+        }
     }
 
-    /// <summary>Kills a command and its child processes. Does nothing if it is not running.</summary>
-    /// <param name="id">The command's <see cref="CommandOptions.Id"/>.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>A task that completes when the node has canceled the command.</returns>
-    public virtual Task CancelCommandAsync(string id, CancellationToken cancellationToken = default) =>
-        Session.OnNodeAsync(() => SendAsync(new() { CancelCommand = id }, default, cancellationToken), cancellationToken);
+    /// <summary>Lists the running commands, and up to 256 that have finished.</summary>
+    public virtual async Task<IReadOnlyList<SandboxCommand>> ListCommandsAsync(CancellationToken cancellationToken = default)
+    {
+        const int maxCommands = 1000;
+        var commands = new List<SandboxCommand>();
+        await Session.WaitForNodeAsync(progress: null, cancellationToken);
+        await Session.OnNodeAsync(ListAsync, cancellationToken);
+        return commands;
+
+        async Task ListAsync()
+        {
+            commands.Clear();
+            await using TaskChannel channel = await Session.OpenAsync(new TaskRequest { ListCommands = true }, cancellationToken);
+            while (commands.Count < maxCommands && await channel.ReadAsync(cancellationToken) is { Command: { } status })
+            {
+                commands.Add(new SandboxCommand(Session, status));
+            }
+        }
+    }
+
+    /// <summary>Finds a command that any host has started, so that you can reattach to it.</summary>
+    /// <returns>The command, or null if there is none or its result was discarded.</returns>
+    public virtual async Task<SandboxCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default) =>
+        (await ListCommandsAsync(cancellationToken)).FirstOrDefault(command => command.Id == id);
+
+    /// <summary>Gets the sandbox's IP address on each overlay network that it has joined, by network name.</summary>
+    /// <remarks>Most sandboxes have no network. <see cref="ConnectAsync"/> doesn't need one.</remarks>
+    public virtual async Task<IReadOnlyDictionary<string, IPAddress>> GetAddressesAsync(CancellationToken cancellationToken = default) =>
+        (await Client.Tasks.GetAsync(TaskId, cancellationToken))
+            .Networks.Where(static attachment => attachment.Addresses.Count > 0)
+            .ToDictionary(static attachment => attachment.Network.Spec.Annotations.Name, static attachment => IPAddress.Parse(attachment.Addresses[0].Split('/')[0]));
 
     /// <summary>Connects to a TCP port in the sandbox, from any host. The sandbox is not idle until you dispose the connection.</summary>
     /// <param name="port">The port, from 1 to 65,535.</param>
@@ -153,19 +205,19 @@ public partial class Sandbox
         return new ActiveConnection(connection!, KeepAlive());
     }
 
-    /// <summary>Reads the output of the sandbox's main program.</summary>
-    /// <param name="options">Which lines to read, and whether to follow. Default: all lines so far.</param>
+    /// <summary>Reads the output of the sandbox's main program. A container keeps the latest 1 MiB.</summary>
+    /// <param name="follow">Whether to keep waiting for new lines.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>The lines, oldest first.</returns>
-    public virtual IAsyncEnumerable<LogMessage> ReadLogsAsync(
-        LogSubscriptionOptions? options = null,
-        CancellationToken cancellationToken = default
-    ) => Client.Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, options, cancellationToken);
+    public virtual IAsyncEnumerable<SandboxLogLine> ReadLogsAsync(bool follow = false, CancellationToken cancellationToken = default) =>
+        Client
+            .Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, new LogSubscriptionOptions { Follow = follow }, cancellationToken)
+            .Select(static line => new SandboxLogLine(line.Timestamp?.ToDateTimeOffset() ?? default, line.Stream == LogStream.Stderr, line.Data.ToStringUtf8()));
 
     /// <summary>Measures CPU and memory use, which takes a few seconds.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The current usage.</returns>
-    public virtual async Task<TaskUsage> GetUsageAsync(CancellationToken cancellationToken = default)
+    public virtual async Task<SandboxUsage> GetUsageAsync(CancellationToken cancellationToken = default)
     {
         const int MaxReports = 5;
         int reports = 0;
@@ -174,7 +226,8 @@ public partial class Sandbox
         {
             if (report.Tasks.Count > 0)
             {
-                return report.Tasks[0];
+                TaskUsage usage = report.Tasks[0];
+                return new SandboxUsage(usage.NanoCpus / 1e9, usage.CpuTime?.ToTimeSpan() ?? default, usage.MemoryBytes);
             }
 
             if (++reports == MaxReports)
@@ -188,7 +241,7 @@ public partial class Sandbox
 
     /// <summary>Suspends the idle timeout while you use the sandbox in some other way. The maximum lifetime still applies.</summary>
     /// <returns>An object to dispose when you are done.</returns>
-    public virtual IDisposable KeepAlive() => Renewer.Acquire();
+    public virtual IDisposable KeepAlive() => Session.KeepAlive();
 
     /// <summary>Extends the maximum lifetime. It is never shortened.</summary>
     /// <param name="lifetime">The minimum remaining lifetime, from now. At most 30 days.</param>
@@ -196,7 +249,7 @@ public partial class Sandbox
     /// <returns>A task that completes when the change is committed.</returns>
     public virtual async Task ExtendAsync(TimeSpan lifetime, CancellationToken cancellationToken = default)
     {
-        await Session.RenewAsync(SandboxBuilder.CheckDuration(lifetime).ToDuration(), cancellationToken);
+        await Session.RenewAsync(WorkloadBuilder.CheckDuration(lifetime).ToDuration(), cancellationToken);
         Session.ThrowIfGone();
     }
 
@@ -205,44 +258,79 @@ public partial class Sandbox
     /// <returns>A task that completes when the removal is committed. The node cleans up in the background.</returns>
     public virtual Task RemoveAsync(CancellationToken cancellationToken = default) => Session.RemoveAsync(cancellationToken);
 
-    private CommandStart CreateCommand(IReadOnlyList<string> command, CommandOptions options)
-    {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Input.Length, TaskSettings.MaxInputBytes);
-        if (
-            options.Id is ""
-            || options.Environment.Keys.Any(static name => name.Length == 0 || name.Contains('=', StringComparison.Ordinal))
-        )
-        {
-            throw new ArgumentException(
-                "The ID and environment variable names must not be empty, and names must not contain '='.",
-                nameof(options)
-            );
-        }
+    internal static IEnumerable<string> ToVariables(IDictionary<string, string> environment) =>
+        environment.Keys.Any(static name => name.Length == 0 || name.Contains('=', StringComparison.Ordinal))
+            ? throw new ArgumentException("Environment variable names must not be empty or contain '='.", nameof(environment))
+            : environment.Select(static variable => $"{variable.Key}={variable.Value}");
 
+    private CommandStart CreateCommand(IReadOnlyList<string> command, CommandSettings options)
+    {
+        ArgumentNullException.ThrowIfNull(command);
         return new CommandStart
         {
-            Id = options.Id ?? SystemIdGenerator.Instance.NewId(),
+            Id = options.Id is "" ? throw new ArgumentException("The ID must not be empty.", nameof(options)) : options.Id ?? SystemIdGenerator.Instance.NewId(),
             Program = new ExecStart
             {
                 TaskId = TaskId,
                 Command = { command },
-                Env = { options.Environment.Select(static variable => $"{variable.Key}={variable.Value}") },
+                Env = { Info.Variables, ToVariables(options.Environment) },
                 Dir = options.Directory ?? "",
                 User = options.User ?? "",
             },
-            Timeout = SandboxBuilder.CheckDuration(options.Timeout).ToDuration(),
-            MaxOutputBytes = SandboxBuilder.CheckMaxOutput(options.MaxOutputBytes),
-            InputHash = ByteString.CopyFrom(SHA256.HashData(options.Input.Span)),
+            Timeout = WorkloadBuilder.CheckDuration(options.Timeout).ToDuration(),
+            MaxOutputBytes = WorkloadBuilder.CheckMaxOutput(options.MaxOutputBytes),
         };
     }
 
-    private async Task SendAsync(TaskRequest request, ReadOnlyMemory<byte> input, CancellationToken cancellationToken)
+    private Task<RunResult> ExecCoreAsync(IReadOnlyList<string> command, CommandOptions? given, Activity? span, CancellationToken cancellationToken)
     {
-        request.TaskId = TaskId;
-        await using TaskChannel channel = await Session.Calls.OpenAsync(request, cancellationToken);
-        while (await channel.ReadAsync(cancellationToken) is { Accepted: true })
+        span?.SetTag(SandboxTelemetry.TaskIdTag, TaskId);
+        CommandOptions options = given ?? new CommandOptions();
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Input.Length, TaskSettings.MaxInputBytes);
+        CommandStart start = CreateCommand(command, options);
+        start.InputHash = options.Input.IsEmpty ? ByteString.Empty : ByteString.CopyFrom(SHA256.HashData(options.Input.Span));
+        start.Follow = true;
+        return UseCommandAsync(start, options, options.Input, ReadAsync, cancellationToken);
+
+        Task<RunResult> ReadAsync(TaskChannel channel) =>
+            new OutputReader(Session, start.Id, start.MaxOutputBytes) { Channel = channel }.ReadResultAsync(options.StandardOutput, options.StandardError, cancellationToken);
+    }
+
+    // Starts a command, and passes on its stream once the node has confirmed it.
+    private async Task<T> UseCommandAsync<T>(
+        CommandStart start,
+        CommandSettings options,
+        ReadOnlyMemory<byte> input,
+        Func<TaskChannel, Task<T>> use,
+        CancellationToken cancellationToken
+    )
+    {
+        using IDisposable activity = KeepAlive();
+        TaskChannel? channel = null;
+        try
         {
-            await channel.SendInputAsync(input, cancellationToken);
+            await Session.OnRunningTaskAsync(SendAsync, cancellationToken);
+            return await use(channel!);
+        }
+        catch (Exception e) when (options.Id is null && e is not SandboxStoppedException)
+        {
+            // Nobody else knows this command's ID.
+            await Session.BestEffortAsync(token => Session.CancelCommandAsync(start.Id, token));
+            throw;
+        }
+        finally
+        {
+            channel?.Abort();
+        }
+
+        async Task SendAsync()
+        {
+            channel?.Abort();
+            channel = await Session.OpenAsync(new TaskRequest { StartCommand = start }, cancellationToken);
+            while (await channel.ReadAsync(cancellationToken) is { Accepted: true })
+            {
+                await channel.SendInputAsync(input, cancellationToken);
+            }
         }
     }
 

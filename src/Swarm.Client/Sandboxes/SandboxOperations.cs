@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using System.Text;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
@@ -42,9 +44,17 @@ public class SandboxOperations
     public virtual async Task<Sandbox> GetOrCreateAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        SandboxSpec spec = await BuildAsync(sandbox, isRun: false, cancellationToken);
-        spec.InputHash = await sandbox.Inputs.HashAsync(cancellationToken);
-        return await OpenAsync(new CreateSandboxRequest { Id = id, Spec = spec }, sandbox.Inputs, cancellationToken);
+        return ToHandle(await OpenAsync(await CreateRequestAsync(id, sandbox, cancellationToken), sandbox.Inputs, cancellationToken));
+    }
+
+    /// <summary>Creates a sandbox with a new ID, and waits until it is ready. Use it with <c>await using</c>.</summary>
+    /// <param name="sandbox">What to run.</param>
+    /// <param name="cancellationToken">Cancels the wait, and removes the sandbox.</param>
+    /// <exception cref="SandboxStoppedException">The sandbox failed to start.</exception>
+    public virtual async Task<TemporarySandbox> CreateAsync(SandboxBuilder sandbox, CancellationToken cancellationToken = default)
+    {
+        CreateSandboxRequest request = await CreateRequestAsync(SystemIdGenerator.Instance.NewId(), sandbox, cancellationToken);
+        return new TemporarySandbox(_client, await OpenAsync(request, sandbox.Inputs, cancellationToken, isTemporary: true));
     }
 
     /// <summary>
@@ -52,34 +62,33 @@ public class SandboxOperations
     /// </summary>
     /// <param name="pool">The pool's name.</param>
     /// <param name="id">From 1 to 256 characters, without control characters.</param>
+    /// <param name="options">Labels and variables to add.</param>
     /// <param name="cancellationToken">Cancels the wait. The sandbox remains until it expires.</param>
     /// <returns>The ready sandbox, which no other ID has used.</returns>
     /// <exception cref="SandboxStoppedException">
     /// The sandbox exited, was lost or failed to start. After a failed start, the next call tries again.
     /// </exception>
     /// <exception cref="SwarmException">There is no such pool (NotFound), or the ID is in use elsewhere (AlreadyExists).</exception>
-    public virtual Task<Sandbox> ClaimAsync(string pool, string id, CancellationToken cancellationToken = default)
+    public virtual async Task<Sandbox> ClaimAsync(string pool, string id, ClaimOptions? options = null, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
-        return OpenAsync(new CreateSandboxRequest { Id = id, Pool = pool }, SandboxInput.None, cancellationToken);
+        options ??= new ClaimOptions();
+        var request = new CreateSandboxRequest
+        {
+            Id = id,
+            Pool = pool,
+            Labels = { options.Labels },
+            Variables = { Sandbox.ToVariables(options.Environment) },
+        };
+        return ToHandle(await OpenAsync(request, SandboxInput.None, cancellationToken));
     }
 
     /// <summary>Finds a sandbox or a run in any state. This does not count as activity.</summary>
     /// <param name="id">The exact ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The sandbox, or null if there is none.</returns>
-    public virtual async Task<Sandbox?> FindAsync(string id, CancellationToken cancellationToken = default)
-    {
-        try
-        {
-            var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
-            return ToHandle(await CallAsync(_calls.Sandboxes.GetSandboxAsync(request, cancellationToken: cancellationToken)));
-        }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public virtual async Task<Sandbox?> FindAsync(string id, CancellationToken cancellationToken = default) =>
+        await FindSessionAsync(id, cancellationToken) is { } session ? ToHandle(session) : null;
 
     /// <summary>Lists sandboxes in any state, except for unclaimed pool instances. This does not count as activity.</summary>
     /// <param name="options">The filters. Default: all sandboxes, and no runs.</param>
@@ -105,7 +114,7 @@ public class SandboxOperations
             );
             foreach (SandboxInfo info in page.Sandboxes)
             {
-                yield return ToHandle(info);
+                yield return ToHandle(new SandboxSession(_calls, info));
             }
 
             token = page.NextPageToken;
@@ -120,12 +129,13 @@ public class SandboxOperations
         (await CallAsync(_calls.Sandboxes.RemoveSandboxAsync(new() { Id = id }, cancellationToken: cancellationToken))).Existed;
 
     /// <summary>Creates or updates a warm pool, which fills in the background. Claimed sandboxes are never affected.</summary>
+    /// <remarks>Unclaimed instances are replaced if the spec has changed, or if the nodes now have another image under its name.</remarks>
     /// <param name="name">From 1 to 256 characters, without control characters.</param>
     /// <param name="sandbox">What each instance runs. It cannot have input files.</param>
     /// <param name="size">How many unclaimed instances to keep, from 0 to 10,000.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <returns>The pool's status.</returns>
-    public virtual async Task<SandboxPoolInfo> SetPoolAsync(
+    public virtual async Task<SandboxPool> SetPoolAsync(
         string name,
         SandboxBuilder sandbox,
         int size,
@@ -133,20 +143,23 @@ public class SandboxOperations
     )
     {
         ArgumentOutOfRangeException.ThrowIfNegative(size);
+        ArgumentNullException.ThrowIfNull(sandbox);
+        SandboxSpec spec = await ResolveAsync(sandbox.Build(), cancellationToken);
         var request = new SetSandboxPoolRequest
         {
             Name = name,
-            Spec = await BuildAsync(sandbox, isRun: false, cancellationToken),
+            Spec = spec,
             Size = (uint)size,
+            ImageVersion = spec.Task.Container is { } container ? await GetImageVersionAsync(container.Image, cancellationToken) : "",
         };
-        return await CallAsync(_calls.Sandboxes.SetPoolAsync(request, cancellationToken: cancellationToken));
+        return ToPool(await CallAsync(_calls.Sandboxes.SetPoolAsync(request, cancellationToken: cancellationToken)));
     }
 
     /// <summary>Lists the warm pools, with their ready instances and any startup problem.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The pools, by name.</returns>
-    public virtual async Task<IReadOnlyList<SandboxPoolInfo>> ListPoolsAsync(CancellationToken cancellationToken = default) =>
-        (await CallAsync(_calls.Sandboxes.ListPoolsAsync(new(), cancellationToken: cancellationToken))).Pools;
+    public virtual async Task<IReadOnlyList<SandboxPool>> ListPoolsAsync(CancellationToken cancellationToken = default) =>
+        [.. (await CallAsync(_calls.Sandboxes.ListPoolsAsync(new(), cancellationToken: cancellationToken))).Pools.Select(ToPool)];
 
     /// <summary>Removes a warm pool and its unclaimed instances.</summary>
     /// <param name="name">The pool's name.</param>
@@ -155,146 +168,99 @@ public class SandboxOperations
     public virtual async Task<bool> RemovePoolAsync(string name, CancellationToken cancellationToken = default) =>
         (await CallAsync(_calls.Sandboxes.RemovePoolAsync(new() { Name = name }, cancellationToken: cancellationToken))).Existed;
 
-    internal Task<RunResult> RunAsync(SandboxBuilder run, RunOptions options, CancellationToken cancellationToken) =>
-        _calls.RejectIfOverloaded(CreateMethod) is { } overloaded
-            ? Task.FromException<RunResult>(overloaded)
-            : SandboxTelemetry.MeasureAsync(SandboxTelemetry.Run, _calls.Time, span => RunCoreAsync(run, options, span, cancellationToken));
+    internal TimeProvider Time => _calls.Time;
 
-    private async Task<RunResult> RunCoreAsync(SandboxBuilder run, RunOptions options, Activity? span, CancellationToken cancellationToken)
+    internal SwarmException? RejectIfOverloaded() => _calls.RejectIfOverloaded(CreateMethod);
+
+    internal async Task<SandboxSession?> FindSessionAsync(string id, CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(options);
-        ArgumentOutOfRangeException.ThrowIfNegative(options.MaxCollectedBytes);
-        SandboxSpec spec = await BuildAsync(run, isRun: true, cancellationToken);
-        if (options.OutputDirectory is not null)
-        {
-            FileCollector.CheckLocalNames(run.CollectedPaths);
-        }
-
-        if (options.Id is not null)
-        {
-            ArgumentException.ThrowIfNullOrEmpty(options.Id);
-            spec.InputHash = await run.Inputs.HashAsync(cancellationToken);
-        }
-
-        SandboxSession session = await (
-            options.Id is null
-                ? CreateWithoutIdAsync(spec, cancellationToken)
-                : CreateAsync(new CreateSandboxRequest { Id = options.Id, Spec = spec }, cancellationToken)
-        );
-        span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
         try
         {
-            // The result must not expire while this caller is still reading it.
-            TimeSpan period = spec.Lifetime.ToTimeSpan() / 3;
-            await using ITimer renewal = _calls.Time.CreateTimer(
-                state => _ = session.BestEffortAsync(token => session.RenewAsync(spec.Lifetime, token)),
-                null,
-                period,
-                period
-            );
-            return await AttachAsync(session, run, options, cancellationToken);
+            var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
+            return new SandboxSession(_calls, await CallAsync(_calls.Sandboxes.GetSandboxAsync(request, cancellationToken: cancellationToken)));
         }
-        finally
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {
-            if (options.Id is null)
-            {
-                await session.BestEffortAsync(session.RemoveAsync);
-            }
+            return null;
         }
     }
 
-    private static Task<T> CallAsync<T>(Grpc.Core.AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, Unsupported);
-
-    private async Task<RunResult> AttachAsync(
-        SandboxSession session,
-        SandboxBuilder run,
-        RunOptions options,
-        CancellationToken cancellationToken
-    )
+    internal async Task<SandboxSpec> ResolveAsync(SandboxSpec spec, CancellationToken cancellationToken)
     {
-        string taskId = session.Info.TaskId;
-        var output = new OutputReader(_calls, taskId, commandId: "", options.StandardOutput, options.StandardError);
-        FileCollector? files = null;
-        try
-        {
-            await session.StartAsync(run.Inputs, options.Progress, cancellationToken);
-            await session.OnNodeAsync(() => output.ReadAsync(cancellationToken), cancellationToken);
-
-            // The node only knows that it was told to stop the task. The managers know why.
-            if (output.ToResult().Outcome == RunOutcome.Canceled)
-            {
-                await session.WaitForExitAsync(cancellationToken);
-                session.ThrowIfGone();
-                if (session.Info.Exit is { Outcome: TaskExit.Types.Outcome.Canceled } exit)
-                {
-                    output.SetMessage(exit.Message);
-                }
-            }
-
-            if (output.HasStarted)
-            {
-                await session.OnNodeAsync(CollectAsync, cancellationToken);
-            }
-        }
-        catch (SandboxStoppedException e)
-        {
-            output.Interrupt(e.Outcome, e.Message);
-        }
-
-        return output.ToResult(files);
-
-        async Task CollectAsync()
-        {
-            files = new FileCollector(options);
-            foreach (string path in run.CollectedPaths)
-            {
-                await files.CollectAsync(path, _client.Tasks.ReadFilesAsync(taskId, path, cancellationToken), cancellationToken);
-            }
-        }
+        spec.Task = (await new ReferenceResolver(_calls).ResolveAsync(new ServiceSpec { Task = spec.Task }, cancellationToken)).Task;
+        return spec;
     }
 
-    private Task<Sandbox> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken) =>
-        SandboxTelemetry.MeasureAsync(request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create, _calls.Time, span =>
-            OpenCoreAsync(request, input, span, cancellationToken)
-        );
-
-    private async Task<Sandbox> OpenCoreAsync(
-        CreateSandboxRequest request,
-        SandboxInput input,
-        Activity? span,
-        CancellationToken cancellationToken
-    )
-    {
-        SandboxSession session = await CreateAsync(request, cancellationToken);
-        span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
-        try
-        {
-            if (input.Sources.Count > 0)
-            {
-                await session.StartAsync(input, progress: null, cancellationToken);
-            }
-
-            await session.WaitUntilReadyAsync(cancellationToken);
-            return new Sandbox(_client, session);
-        }
-        catch (SandboxStoppedException e) when (e.Outcome == RunOutcome.FailedToStart)
-        {
-            // The sandbox was never used, so it is safe to remove. Freeing its ID lets the caller retry after a temporary capacity
-            // shortage.
-            await session.BestEffortAsync(session.RemoveAsync);
-            throw;
-        }
-    }
-
-    // Only the response identifies the run, so wait briefly for it after cancellation. Otherwise the run could not be removed.
-    private async Task<SandboxSession> CreateWithoutIdAsync(SandboxSpec spec, CancellationToken cancellationToken)
+    /// <summary>Creates a run or sandbox. After cancellation, it still waits briefly for the response.</summary>
+    internal async Task<SandboxSession> CreateAnywayAsync(CreateSandboxRequest request, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var delayed = new CancellationTokenSource(Timeout.InfiniteTimeSpan, _calls.Time);
         using CancellationTokenRegistration registration = cancellationToken.Register(() =>
             delayed.CancelAfter(SandboxSession.BestEffortTimeout)
         );
-        return await CreateAsync(new CreateSandboxRequest { Spec = spec }, delayed.Token);
+        return await CreateAsync(request, delayed.Token);
+    }
+
+    private static Task<T> CallAsync<T>(Grpc.Core.AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, Unsupported);
+
+    private static SandboxPool ToPool(SandboxPoolInfo pool) => new(pool.Name, pool.Image, (int)pool.Size, (int)pool.Ready, pool.Message);
+
+    private async Task<CreateSandboxRequest> CreateRequestAsync(string id, SandboxBuilder sandbox, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(sandbox);
+        SandboxSpec spec = await ResolveAsync(sandbox.Build(), cancellationToken);
+        spec.InputHash = await sandbox.Inputs.HashAsync(cancellationToken);
+        return new CreateSandboxRequest { Id = id, Spec = spec };
+    }
+
+    // A node that doesn't answer in time can only cause an unnecessary refill.
+    private async Task<string> GetImageVersionAsync(string image, CancellationToken cancellationToken)
+    {
+        var ids = new SortedSet<string>(StringComparer.Ordinal);
+        using var timeout = new CancellationTokenSource(SandboxSession.BestEffortTimeout, _calls.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
+        try
+        {
+            await foreach (NodeImagesResult node in _client.Images.ListAsync(image, nodeIds: null, either.Token))
+            {
+                ids.UnionWith(node.Images.Select(static found => found.Id));
+            }
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            Activity.Current?.AddException(e);
+        }
+
+        return ids.Count == 0 ? "" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(ids))));
+    }
+
+    private Task<SandboxSession> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken, bool isTemporary = false)
+    {
+        return SandboxTelemetry.MeasureAsync(request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create, _calls.Time, OpenCoreAsync);
+
+        async Task<SandboxSession> OpenCoreAsync(Activity? span)
+        {
+            SandboxSession session = await (isTemporary ? CreateAnywayAsync(request, cancellationToken) : CreateAsync(request, cancellationToken));
+            span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
+            try
+            {
+                if (input.Sources.Count > 0)
+                {
+                    await session.StartAsync(input, progress: null, cancellationToken);
+                }
+
+                await session.WaitUntilReadyAsync(cancellationToken);
+                return session;
+            }
+            catch (Exception e) when (isTemporary || e is SandboxStoppedException { Outcome: RunOutcome.FailedToStart })
+            {
+                // The sandbox was never used, so it is safe to remove. Freeing its ID lets the caller retry after a temporary capacity
+                // shortage.
+                await session.BestEffortAsync(session.RemoveAsync);
+                throw;
+            }
+        }
     }
 
     private async Task<SandboxSession> CreateAsync(CreateSandboxRequest request, CancellationToken cancellationToken)
@@ -321,13 +287,5 @@ public class SandboxOperations
         }
     }
 
-    private async Task<SandboxSpec> BuildAsync(SandboxBuilder sandbox, bool isRun, CancellationToken cancellationToken)
-    {
-        ArgumentNullException.ThrowIfNull(sandbox);
-        SandboxSpec spec = sandbox.Build(isRun);
-        spec.Task = (await new ReferenceResolver(_calls).ResolveAsync(new ServiceSpec { Task = spec.Task }, cancellationToken)).Task;
-        return spec;
-    }
-
-    private Sandbox ToHandle(SandboxInfo info) => new(_client, new SandboxSession(_calls, info));
+    private Sandbox ToHandle(SandboxSession session) => new(_client, session);
 }

@@ -25,12 +25,37 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     private readonly SandboxReference _reference = new() { Id = created.Id, TaskId = created.TaskId };
     private readonly Lock _gate = new();
     private volatile SandboxInfo _info = created;
+    private IdleRenewer? _renewer;
 
     public ApiCalls Calls => calls;
 
     public SandboxInfo Info => _info;
 
     private string Name => $"{(Info.IsRun ? "run" : "sandbox")} '{Info.Id}'";
+
+    private IdleRenewer Renewer => LazyInitializer.EnsureInitialized(ref _renewer, () => new IdleRenewer(this));
+
+    /// <summary>Suspends the idle timeout until the result is disposed.</summary>
+    public IDisposable KeepAlive() => Renewer.Acquire();
+
+    public Task<TaskChannel> OpenAsync(TaskRequest request, CancellationToken cancellationToken)
+    {
+        request.TaskId = Info.TaskId;
+        return calls.OpenAsync(request, cancellationToken);
+    }
+
+    /// <summary>Performs an operation that has no frames.</summary>
+    public async Task CallAsync(TaskRequest request, CancellationToken cancellationToken)
+    {
+        await using TaskChannel channel = await OpenAsync(request, cancellationToken);
+        await channel.ReadAsync(cancellationToken);
+    }
+
+    public Task CancelCommandAsync(string id, CancellationToken cancellationToken) =>
+        OnNodeAsync(() => CallAsync(new TaskRequest { CancelCommand = id }, cancellationToken), cancellationToken);
+
+    public Task CancelRunAsync(CancellationToken cancellationToken) =>
+        UpdateAsync(calls.Sandboxes.CancelRunAsync(_reference, cancellationToken: cancellationToken));
 
     public Task RefreshAsync(ulong afterVersion, CancellationToken cancellationToken) =>
         UpdateAsync(
@@ -62,8 +87,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
     }
 
-    /// <summary>Waits for a node, and delivers the input unless another caller already has.</summary>
-    public async Task StartAsync(SandboxInput input, IProgress<string>? progress, CancellationToken cancellationToken)
+    public async Task WaitForNodeAsync(IProgress<string>? progress, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         while (Info.State == State.Pending)
@@ -71,7 +95,12 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
             progress?.Report($"Waiting for a node: {Info.Message}");
             await RefreshAsync(Info.Version, cancellationToken);
         }
+    }
 
+    /// <summary>Waits for a node, and delivers the input unless another caller already has.</summary>
+    public async Task StartAsync(SandboxInput input, IProgress<string>? progress, CancellationToken cancellationToken)
+    {
+        await WaitForNodeAsync(progress, cancellationToken);
         if (Info.State is State.Starting or State.Unreachable)
         {
             await OnNodeAsync(SendAsync, cancellationToken);
@@ -79,10 +108,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
 
         async Task SendAsync()
         {
-            await using TaskChannel channel = await calls.OpenAsync(
-                new TaskRequest { TaskId = Info.TaskId, Start = true },
-                cancellationToken
-            );
+            await using TaskChannel channel = await OpenAsync(new TaskRequest { Start = true }, cancellationToken);
             while (await channel.ReadAsync(cancellationToken) is { } frame)
             {
                 if (frame.Accepted)

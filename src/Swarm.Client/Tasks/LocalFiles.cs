@@ -9,8 +9,7 @@ internal static class LocalFiles
 {
     public const string LinkReason = "it is a link or a special file, or is unreadable or nested too deeply";
 
-    private const UnixFileMode OwnerAccess = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-    private const UnixFileMode ExecutableMode = (UnixFileMode)0b111_101_101;
+    public const UnixFileMode ExecutableMode = (UnixFileMode)0b111_101_101;
 
     public static void CheckTaskPath(string path, [CallerArgumentExpression(nameof(path))] string? name = null)
     {
@@ -73,65 +72,4 @@ internal static class LocalFiles
             TaskFileKind.Other => LinkReason,
             _ => null,
         };
-
-    /// <summary>Saves a downloaded file under a root directory. Returns the reason it was skipped, or null on success.</summary>
-    public static async Task<string?> SaveAsync(TaskFile file, string root, CancellationToken cancellationToken)
-    {
-        if (FindSkipReason(file) is { } reason)
-        {
-            return reason;
-        }
-
-        string target = Path.GetFullPath(root);
-        if (new FileInfo(Path.TrimEndingDirectorySeparator(target)).LinkTarget is not null)
-        {
-            return "its local path is a symbolic link";
-        }
-
-        foreach (string name in file.Path.Split('/', StringSplitOptions.RemoveEmptyEntries))
-        {
-            // Backslashes, trailing dots and device names have special meaning on Windows.
-            target = Path.Join(target, name);
-            if (
-                name.IndexOfAny(Path.GetInvalidFileNameChars()) >= 0
-                || Path.GetFullPath(target) != target
-                || new FileInfo(target).LinkTarget is not null
-            )
-            {
-                return "its local path is invalid, or passes through a symbolic link";
-            }
-        }
-
-        string directory = file.Kind == TaskFileKind.Directory ? target : Path.GetDirectoryName(target)!;
-        Directory.CreateDirectory(directory);
-        if (file.Kind == TaskFileKind.File)
-        {
-            await WriteAsync(file, Path.Join(directory, $".{Path.GetRandomFileName()}"), target, cancellationToken);
-        }
-
-        return null;
-    }
-
-    private static async Task WriteAsync(TaskFile file, string temporary, string target, CancellationToken cancellationToken)
-    {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = (file.Mode & ExecutableMode) | OwnerAccess;
-        }
-
-        try
-        {
-            await using (var output = new FileStream(temporary, options))
-            {
-                await file.Content.CopyToAsync(output, cancellationToken);
-            }
-
-            File.Move(temporary, target, overwrite: true);
-        }
-        finally
-        {
-            File.Delete(temporary);
-        }
-    }
 }

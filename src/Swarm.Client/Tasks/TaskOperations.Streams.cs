@@ -18,8 +18,10 @@ public partial class TaskOperations
     {
         ArgumentNullException.ThrowIfNull(files);
         await using TaskChannel channel = await Calls.OpenAsync(new TaskRequest { TaskId = id, Upload = true }, cancellationToken);
-        await channel.ReadAsync(cancellationToken);
+
+        // Sending before the node has accepted saves a round trip.
         await channel.SendFilesAsync(files.ToAsyncEnumerable(), cancellationToken);
+        await channel.ReadAsync(cancellationToken);
         await channel.ReadAsync(cancellationToken);
     }
 
@@ -29,14 +31,13 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer.</param>
     /// <returns>The item at <paramref name="path"/>, and then its descendants. Their paths never contain <c>..</c>.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    public virtual async IAsyncEnumerable<TaskFile> ReadFilesAsync(
-        string id,
-        string path,
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
-    )
+    public virtual IAsyncEnumerable<TaskFile> ReadFilesAsync(string id, string path, CancellationToken cancellationToken = default) =>
+        ReceiveFilesAsync(new TaskRequest { TaskId = id, Download = path }, path, cancellationToken);
+
+    internal async IAsyncEnumerable<TaskFile> ReceiveFilesAsync(TaskRequest request, string path, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         LocalFiles.CheckTaskPath(path);
-        await using TaskChannel channel = await Calls.OpenAsync(new TaskRequest { TaskId = id, Download = path }, cancellationToken);
+        await using TaskChannel channel = await Calls.OpenAsync(request, cancellationToken);
         await foreach (TaskFile file in channel.ReadFilesAsync(cancellationToken))
         {
             yield return LocalFiles.IsBelowRoot(file.Path)
@@ -61,31 +62,16 @@ public partial class TaskOperations
         return WriteFilesAsync(id, LocalFiles.Read(localPath, path), cancellationToken);
     }
 
-    /// <summary>Copies a file or directory of any size from a task to the local disk.</summary>
+    /// <summary>Copies a file or directory from a task to the local disk.</summary>
     /// <param name="id">The task's full ID.</param>
     /// <param name="path">The file or directory in the task.</param>
     /// <param name="localPath">Its local path. Nothing is written outside it.</param>
+    /// <param name="maxBytes">The limit for the total size, in which each item counts as at least 4 KiB. Default: 1 GiB.</param>
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
     /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    public virtual async Task<IReadOnlyDictionary<string, string>> CopyFromAsync(
-        string id,
-        string path,
-        string localPath,
-        CancellationToken cancellationToken = default
-    )
-    {
-        var skipped = new SortedDictionary<string, string>(StringComparer.Ordinal);
-        await foreach (TaskFile file in ReadFilesAsync(id, path, cancellationToken))
-        {
-            if (await LocalFiles.SaveAsync(file, localPath, cancellationToken) is { } reason)
-            {
-                skipped[LocalFiles.Join(path, file.Path)] = reason;
-            }
-        }
-
-        return skipped;
-    }
+    public virtual Task<IReadOnlyDictionary<string, string>> CopyFromAsync(string id, string path, string localPath, long maxBytes = LocalTree.DefaultMaxBytes, CancellationToken cancellationToken = default) =>
+        new LocalTree(localPath).SaveAllAsync(path, ReadFilesAsync(id, path, cancellationToken), maxBytes, cancellationToken);
 
     /// <summary>Connects to a TCP port of a running task, on any node. The port does not have to be published.</summary>
     /// <param name="id">The task's full ID.</param>

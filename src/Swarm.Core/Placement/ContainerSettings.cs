@@ -9,10 +9,16 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ContainerSettings
 {
+    /// <summary>The directories that a run or a sandbox keeps in memory, one per line. Its root file system is then read-only.</summary>
+    public const string InMemoryLabel = "swarm.ext.v1.in-memory";
+
     internal const string RuntimeLabel = "swarm.ext.v1.runtime";
     internal const string PrivilegedLabel = "swarm.ext.v1.privileged";
     internal const string DevicesLabel = "swarm.ext.v1.devices";
     internal const string DiskLimitLabel = "swarm.ext.v1.disk-limit";
+
+    /// <summary>Gets the directories of <see cref="InMemoryLabel"/>, or null if it is not set.</summary>
+    public static string[]? GetMemoryDirectories(ContainerSpec container) => Find(container, InMemoryLabel)?.Split('\n');
 
     /// <summary>Gets the container runtime, or null for the engine's default.</summary>
     public static string? GetRuntime(ContainerSpec container)

@@ -22,6 +22,12 @@ public static class TaskSettings
     /// <summary>A TCP port that must accept a connection before the task is RUNNING.</summary>
     public const string ReadyPortLabel = "swarm.ext.v1.ready-port";
 
+    /// <summary>How long a container outlives its node. Managers set it from a sandbox's lifetime.</summary>
+    public const string LeaseLabel = "swarm.ext.v1.lease";
+
+    /// <summary>If present, a run's standard input stays open until a client closes it.</summary>
+    public const string OpenInputLabel = "swarm.ext.v1.open-input";
+
     /// <summary>The maximum output limit: 1 GiB.</summary>
     public const long MaxOutputBytes = 1L << 30;
 
@@ -54,11 +60,25 @@ public static class TaskSettings
     /// <summary>Gets a task's timeout, if it has a valid one.</summary>
     public static TimeSpan? GetTimeout(ClusterTask task) => ParseTimeout(Get(task, TimeoutLabel));
 
+    /// <summary>Gets how long a task's container outlives its node, if that is limited.</summary>
+    public static TimeSpan? GetLease(ClusterTask task) => ParseTimeout(Get(task, LeaseLabel));
+
+    /// <summary>Gets whether a container stops with its main program. A sandbox that merely inherits its image's command doesn't.</summary>
+    public static bool DependsOnProgram(ClusterTask task) =>
+        task.Spec.Container.Command.Count + task.Spec.Container.Args.Count > 0
+        || GetLease(task) is null
+        || (GetMaxOutput(task) ?? GetReadyPort(task)) is not null;
+
+    /// <summary>Gets whether a run's standard input stays open.</summary>
+    public static bool HasOpenInput(ClusterTask task) => Get(task, OpenInputLabel) is not null;
+
     /// <summary>Validates the labels of a service or a standalone task.</summary>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value, or requires a standalone task.</exception>
     public static void Validate(Annotations? annotations, bool isStandalone)
     {
         Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
+        Check(LeaseLabel, isStandalone, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h");
+        Check(OpenInputLabel, isStandalone, static text => text == "true", "true");
         Check(HoldLabel, isStandalone, static text => text == "true", "true");
         Check(
             MaxOutputLabel,

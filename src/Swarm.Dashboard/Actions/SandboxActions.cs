@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
@@ -23,19 +22,18 @@ internal sealed class SandboxActions(SandboxOperations sandboxes)
 
     private static WorkPlan Remove(Sandbox sandbox)
     {
-        SandboxInfo info = sandbox.Info;
-        string name = $"{(info.IsRun ? "run" : "sandbox")} {Quote(info.Id)}";
-        string effect = info.Exit is null ? "Kills it and deletes its files and output." : "Deletes its files and output.";
-        string warning = info.IsRun
+        string name = $"{(sandbox.IsRun ? "run" : "sandbox")} {Quote(sandbox.Id)}";
+        string effect = sandbox.Outcome is null ? "Kills it and deletes its files and output." : "Deletes its files and output.";
+        string warning = sandbox.IsRun
             ? "This frees its ID, so a caller that retries will run the program again."
             : "This frees its ID, so the application can create a new, empty sandbox in its place.";
 
         // With the task ID as the version, a confirmation cannot remove a later sandbox that reuses the ID.
-        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect], [warning], [], info.TaskId);
+        var preview = new ActionPreview($"Remove {name}?", "Remove", [effect], [warning], [], sandbox.TaskId);
         return new WorkPlan(preview, sandbox.RemoveAsync, $"Removed {name}.");
     }
 
-    private WorkPlan RemovePool(SandboxPoolInfo pool)
+    private WorkPlan RemovePool(SandboxPool pool)
     {
         var preview = new ActionPreview(
             $"Remove pool {Quote(pool.Name)}?",

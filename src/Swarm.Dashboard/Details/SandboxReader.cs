@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
-using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 
 namespace Swarm.Dashboard.Details;
 
@@ -37,7 +35,7 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
         int total = 0;
         await foreach (Sandbox sandbox in sandboxes.ListAsync(new() { IncludeRuns = true }, cancel))
         {
-            SandboxRow row = CreateRow(sandbox.Info);
+            SandboxRow row = CreateRow(sandbox);
             if (!Array.TrueForAll(words, word => Matches(row, word)))
             {
                 continue;
@@ -69,32 +67,32 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
             || Array.Exists(texts, text => text.Contains(word, StringComparison.OrdinalIgnoreCase));
     }
 
-    private static PoolRow CreatePoolRow(SandboxPoolInfo pool) =>
-        new(pool.Name, pool.Image, pool.Size, pool.Ready, RowText.OrNull(pool.Message));
+    private static PoolRow CreatePoolRow(SandboxPool pool) =>
+        new(pool.Name, pool.Image, (uint)pool.Size, (uint)pool.Ready, RowText.OrNull(pool.Message));
 
-    private static SandboxRow CreateRow(SandboxInfo info)
+    private static SandboxRow CreateRow(Sandbox sandbox)
     {
-        string[] labels = [.. info.Labels.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal)];
-        return new SandboxRow(info.Id, info.TaskId, info.IsRun ? "run" : "sandbox", DescribeState(info), info.Image, labels)
+        string[] labels = [.. sandbox.Labels.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal)];
+        return new SandboxRow(sandbox.Id, sandbox.TaskId, sandbox.IsRun ? "run" : "sandbox", DescribeState(sandbox), sandbox.Program, labels)
         {
-            Reason = RowText.OrNull(info.Message),
-            Node = RowText.OrNull(info.NodeId),
-            Pool = RowText.OrNull(info.Pool),
-            CreatedAt = info.CreatedAt.ToTime(),
-            ExpiresAt = info.ExpiresAt.ToTime(),
-            IdleTimeoutSeconds = info.IdleTimeout?.Seconds ?? 0,
+            Reason = RowText.OrNull(sandbox.Message),
+            Node = RowText.OrNull(sandbox.NodeId),
+            Pool = sandbox.Pool,
+            CreatedAt = sandbox.CreatedAt,
+            ExpiresAt = sandbox.ExpiresAt,
+            IdleTimeoutSeconds = (long)(sandbox.IdleTimeout?.TotalSeconds ?? 0),
         };
     }
 
-    private static string DescribeState(SandboxInfo info) =>
-        info.Exit switch
+    private static string DescribeState(Sandbox sandbox) =>
+        sandbox.Outcome switch
         {
-            { Outcome: Outcome.Exited, ExitCode: 0 } => "exited",
-            { Outcome: Outcome.Exited } => "failed",
-            { Outcome: Outcome.TimedOut } => "timed out",
-            { Outcome: Outcome.OutOfMemory } => "out of memory",
-            { Outcome: Outcome.FailedToStart } => "failed to start",
-            { Outcome: Outcome.Canceled } => "canceled",
-            _ => RowText.Of(info.State),
+            RunOutcome.Exited when sandbox.ExitCode == 0 => "exited",
+            RunOutcome.Exited => "failed",
+            RunOutcome.TimedOut => "timed out",
+            RunOutcome.OutOfMemory => "out of memory",
+            RunOutcome.FailedToStart => "failed to start",
+            RunOutcome.Canceled => "canceled",
+            _ => RowText.Of(sandbox.State),
         };
 }

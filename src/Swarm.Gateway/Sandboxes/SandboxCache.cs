@@ -59,10 +59,10 @@ internal sealed class SandboxCache(
     private static Sandbox RequireRunning(Sandbox sandbox) =>
         sandbox.State switch
         {
-            SandboxState.Stopped or SandboxState.Lost => throw new SandboxStoppedException($"it has stopped: {sandbox.Info.Message}"),
+            SandboxState.Stopped or SandboxState.Lost => throw new SandboxStoppedException($"it has stopped: {sandbox.Message}"),
             SandboxState.Pending or SandboxState.Starting => throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"it is still starting: {sandbox.Info.Message}"
+                $"it is still starting: {sandbox.Message}"
             ),
             _ => sandbox,
         };

@@ -204,7 +204,7 @@ internal sealed class SandboxProxy : IDisposable
         using var limit = new CancellationTokenSource(MaxExplanationWait, _time);
         try
         {
-            return await _sandboxes.FindAsync(id, limit.Token) is { } sandbox ? $"It is {sandbox.State}: {sandbox.Info.Message}" : "";
+            return await _sandboxes.FindAsync(id, limit.Token) is { } sandbox ? $"It is {sandbox.State}: {sandbox.Message}" : "";
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException)
         {

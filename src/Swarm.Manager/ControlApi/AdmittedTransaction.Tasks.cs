@@ -60,6 +60,8 @@ internal sealed partial class AdmittedTransaction
         serviceLabels.Labels.Remove(TaskSettings.HoldLabel);
         serviceLabels.Labels.Remove(TaskSettings.MaxOutputLabel);
         serviceLabels.Labels.Remove(TaskSettings.ReadyPortLabel);
+        serviceLabels.Labels.Remove(TaskSettings.LeaseLabel);
+        serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel);
         SpecValidator.Validate(spec.WithAnnotations(serviceLabels));
 
         SpecRequest request = ServiceReferences.ResolveNetworks(tx, new SpecRequest(SpecCause.Create, new Service(), spec));

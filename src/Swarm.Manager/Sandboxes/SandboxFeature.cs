@@ -25,6 +25,7 @@ internal sealed class SandboxFeature : ManagerFeature
             [Prefix + "GetSandbox"] = Readers,
             [Prefix + "ListSandboxes"] = Readers,
             [Prefix + "RenewSandbox"] = AllowedCallers.Client,
+            [Prefix + "CancelRun"] = AllowedCallers.Client,
             [Prefix + "RemoveSandbox"] = AllowedCallers.Client,
             [Prefix + "SetPool"] = AllowedCallers.Client,
             [Prefix + "ListPools"] = Readers,

@@ -121,6 +121,10 @@ internal static class SandboxLifecycle
         }
     }
 
+    /// <summary>Ends a run that has no node yet.</summary>
+    public static void Cancel(SandboxRecord record, Timestamp now) =>
+        Terminate(record, Outcome.Canceled, "it was canceled before it started", now);
+
     /// <summary>Records activity and extends the lifetime. Returns whether the change is worth a write.</summary>
     public static bool Renew(SandboxRecord record, Duration? lifetime, Timestamp now)
     {
@@ -150,7 +154,7 @@ internal static class SandboxLifecycle
 
     // A finished run still depends on its node, which has the output. Every other exit is final.
     private static bool HasOutput(SandboxInfo info, TaskExit exit) =>
-        info.IsRun && exit.Outcome is not (Outcome.FailedToStart or Outcome.NodeLost);
+        info.IsRun && info.NodeId.Length > 0 && exit.Outcome is not (Outcome.FailedToStart or Outcome.NodeLost);
 
     private static TaskExit? FindExit(SandboxRecord record, ClusterTask task, Node? node)
     {

@@ -6,6 +6,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
+using Swarm.Core;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -48,8 +50,24 @@ internal static class SandboxRecords
             ServiceAnnotations = new Annotations { Name = spec.IsRun ? "run" : "sandbox", Labels = { spec.Labels } },
             DesiredState = spec.IsRun ? TaskState.Complete : TaskState.Running,
         };
+
+        // A finished run must wait for a node that is restarting.
+        bool waitsForNode = spec.IsRun && spec.LostAfter.ToTimeSpan() > spec.Lifetime.ToTimeSpan();
+        task.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format((waitsForNode ? spec.LostAfter : spec.Lifetime).ToTimeSpan());
         tx.Create(task);
         return task.Id;
+    }
+
+    /// <summary>Tells the node if a lifetime now exceeds the time for which the container would outlive it.</summary>
+    public static void ExtendLease(IStoreTransaction tx, SandboxRecord record)
+    {
+        TimeSpan lifetime = record.Limits.Lifetime.ToTimeSpan();
+        if (tx.Get<ClusterTask>(record.Info.TaskId) is { } task && TaskSettings.GetLease(task) < lifetime)
+        {
+            ClusterTask extended = task.Clone();
+            extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(lifetime);
+            tx.Update(extended);
+        }
     }
 
     public static void StopTask(IStoreTransaction tx, SandboxRecord record, TaskState desired)

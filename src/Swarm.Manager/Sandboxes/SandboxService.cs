@@ -152,6 +152,30 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         }
     }
 
+    public override async Task<SandboxInfo> CancelRun(SandboxReference request, ServerCallContext context)
+    {
+        await manager.SubmitAsync("sandbox.cancel", CancelIfRunning, context.CancellationToken);
+        return Require(await manager.ReadAsync(context.CancellationToken), request);
+
+        void CancelIfRunning(IStoreTransaction tx)
+        {
+            if (Find(tx, request.Id) is not { Info: { IsRun: true, Exit: null } } record || !Matches(record, request))
+            {
+                return;
+            }
+
+            if (tx.Get<ClusterTask>(record.Info.TaskId) is { NodeId.Length: > 0 })
+            {
+                SandboxRecords.StopTask(tx, record, Api.TaskState.Shutdown);
+                return;
+            }
+
+            SandboxLifecycle.Cancel(record, tx.Now);
+            SandboxRecords.Save(tx, SandboxRecords.GetKey(request.Id), record);
+            SandboxRecords.StopTask(tx, record, Api.TaskState.Remove);
+        }
+    }
+
     public override async Task<SandboxPoolInfo> SetPool(SetSandboxPoolRequest request, ServerCallContext context)
     {
         SandboxSpecs.Validate(request);
@@ -206,6 +230,7 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         if (SandboxLifecycle.Renew(record, lifetime, tx.Now))
         {
             SandboxRecords.Save(tx, SandboxRecords.GetKey(record.Info.Id), record);
+            SandboxRecords.ExtendLease(tx, record);
         }
     }
 
@@ -285,8 +310,12 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         info.Id = request.Id.Length > 0 ? request.Id : info.TaskId;
         info.CreatedAt = tx.Now;
         info.IdleTimeout = spec.IdleTimeout;
+        info.Labels.MergeFrom(request.Labels);
+        info.Variables.Add(request.Variables);
+        record.SpecBytes += request.Spec is null ? request.CalculateSize() : 0;
         record.LifetimeSince = spec.IsRun ? null : tx.Now;
         SandboxRecords.Save(tx, SandboxRecords.GetKey(info.Id), record);
+        SandboxRecords.ExtendLease(tx, record);
         return new SandboxReference { Id = info.Id, TaskId = info.TaskId };
     }
 

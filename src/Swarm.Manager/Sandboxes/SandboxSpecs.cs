@@ -15,6 +15,7 @@ internal static class SandboxSpecs
     private const int MaxNameLength = 256;
     private const int MaxSpecBytes = 256 << 10;
     private const int MaxLabelBytes = 4 << 10;
+    private const int MaxClaimBytes = 16 << 10;
     private const int MaxPoolSize = 10_000;
     private const int MaxDays = 30;
 
@@ -28,10 +29,14 @@ internal static class SandboxSpecs
         if (request.SourceCase == CreateSandboxRequest.SourceOneofCase.Pool)
         {
             ValidateName(request.Pool, "pool name");
+            Require(request.CalculateSize() <= MaxClaimBytes, $"a claim's labels and variables cannot exceed {MaxClaimBytes} bytes");
+            Require(!request.Labels.Any(IsSetting), "the label prefix 'swarm.ext.v1.' is reserved. Choose another name");
         }
         else
         {
             Validate(request.Spec);
+            Require(request.Labels.Count + request.Variables.Count == 0, "only a claim can add labels and variables");
+            Require(request.Id.Length > 0 || request.Spec.Labels.ContainsKey(TaskSettings.HoldLabel), "a run without an ID must be held");
         }
     }
 
@@ -39,6 +44,7 @@ internal static class SandboxSpecs
     {
         ValidateName(request.Name, "pool name");
         Validate(request.Spec);
+        Require(request.ImageVersion.Length <= MaxNameLength, $"the image version cannot exceed {MaxNameLength} characters");
         Require(request.Size <= MaxPoolSize, $"the pool size is {request.Size}, but the maximum is {MaxPoolSize}");
         Require(!request.Spec.IsRun, "a pool cannot contain runs. Claim a sandbox and call ExecAsync instead");
         Require(
@@ -60,7 +66,7 @@ internal static class SandboxSpecs
     /// Hashes the settings that pool instances are created with. Durations are excluded because they apply only once an instance is
     /// claimed.
     /// </summary>
-    public static string Hash(SetSandboxPoolRequest pool) => Hash(pool.Name, pool.Spec, pool.Spec.Labels);
+    public static string Hash(SetSandboxPoolRequest pool) => Hash(pool.Name + pool.ImageVersion, pool.Spec, pool.Spec.Labels);
 
     public static SandboxSpec GetLimits(SandboxSpec spec) =>
         new()
@@ -135,7 +141,7 @@ internal static class SandboxSpecs
             ValidateDuration(spec.IdleTimeout, "idle timeout");
         }
 
-        string[] required = spec.IsRun ? [TaskSettings.TimeoutLabel, TaskSettings.HoldLabel, TaskSettings.MaxOutputLabel] : [];
+        string[] required = spec.IsRun ? [TaskSettings.TimeoutLabel, TaskSettings.MaxOutputLabel] : [];
         foreach (string label in required)
         {
             Require(spec.Labels.ContainsKey(label), $"a run needs the label {label}");

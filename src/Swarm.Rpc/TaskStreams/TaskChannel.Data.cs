@@ -83,7 +83,7 @@ public sealed partial class TaskChannel
             };
             await SendAsync(new TaskFrame { File = header }, cancellationToken);
             buffer ??= new byte[MaxDataBytes];
-            long left = header.Length;
+            long left = Request.ListFiles is null ? header.Length : 0;
             while (left > 0)
             {
                 int count = await file.Content.ReadAsync(buffer.AsMemory(0, (int)Math.Min(left, buffer.Length)), cancellationToken);
@@ -123,7 +123,7 @@ public sealed partial class TaskChannel
                 throw Invalid($"cannot copy {Quote(header.Path)}: it must be a directory, or a regular file with a valid length");
             }
 
-            var content = new TaskFileContent(this, header.Length);
+            var content = new TaskFileContent(this, Request.ListFiles is null ? header.Length : 0);
             bool hasTime = header.ModifiedMs > 0 && header.ModifiedMs <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
             yield return new TaskFile(header.Path)
             {

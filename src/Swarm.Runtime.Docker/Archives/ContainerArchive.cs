@@ -18,7 +18,6 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
     private const int MaxPathLength = 4096;
     private const int MaxHardLinks = 10_000;
     private const int MaxDirectories = 100_000;
-    private const string DefaultSearchPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     // The engine silently omits entries beyond PATH_MAX. This leaves room for one name, and for the container's location on the host.
     private const int MaxDirectoryBytes = 3500;
@@ -96,43 +95,6 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
         {
             await using ArchiveDownload single = await OpenAsync($"{path}/{name}");
             yield return ToFile(name, await single.NextAsync() ?? throw Missing(name));
-        }
-    }
-
-    /// <summary>Returns the container's executable if it is known to be missing; otherwise, null.</summary>
-    public async Task<string?> FindMissingProgramAsync()
-    {
-        // The init binary and GPU tools are only mounted when the container starts.
-        if (
-            container.Path is not { Length: > 0 } program
-            || Path.GetFileName(program) is "docker-init" or "podman-init"
-            || container.HostConfig is { DeviceRequests.Count: > 0 } or { Runtime: "nvidia" }
-        )
-        {
-            return null;
-        }
-
-        string search = container.Config?.Env?.LastOrDefault(static e => e.StartsWith("PATH=", StringComparison.Ordinal))?.Split('=', 2)[1]
-            ?? DefaultSearchPath;
-        string[] directories = program.Contains('/', StringComparison.Ordinal) ? [""] : search.Split(':');
-        try
-        {
-            // Each lookup mounts the container's file system, so try the unlikely directories last.
-            foreach (string directory in directories.OrderBy(static d => d.EndsWith("sbin", StringComparison.Ordinal)))
-            {
-                string path = Resolve(directory.Length == 0 ? program : $"{directory}/{program}");
-                if (FindMount(path) is not null || await StatAsync(path) is not null)
-                {
-                    return null;
-                }
-            }
-
-            return program;
-        }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
-        {
-            // The engine cannot see this path, but the container might.
-            return null;
         }
     }
 

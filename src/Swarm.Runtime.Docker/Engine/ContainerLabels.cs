@@ -29,6 +29,9 @@ internal static class ContainerLabels
     /// <summary>Present if the secrets and configs are copied into the container instead of mounted.</summary>
     public const string CopiedFiles = "swarm.owner.copied-files";
 
+    /// <summary>On a run or a sandbox, how many seconds after it has stopped any node may remove it.</summary>
+    public const string Lease = "swarm.owner.lease";
+
     public const string Task = "com.docker.swarm.task";
     public const string TaskId = "com.docker.swarm.task.id";
     public const string TaskName = "com.docker.swarm.task.name";

@@ -4,11 +4,10 @@ using Docker.DotNet.Models;
 namespace Swarm.Runtime.Docker.Engine;
 
 /// <summary>What an OCI runtime lets the host see of its containers.</summary>
-/// <param name="UsesHostKernel">Whether the container's processes and sockets are known to be those of the host's kernel.</param>
 /// <param name="IsGVisor">Whether the runtime is gVisor.</param>
 /// <param name="HidesRoot">Whether the runtime caches or overlays the root file system, so that the engine's view of it is stale.</param>
 /// <param name="IgnoresLimits">Whether the runtime is configured to create no cgroups.</param>
-internal readonly record struct ContainerRuntime(bool UsesHostKernel, bool IsGVisor, bool HidesRoot, bool IgnoresLimits)
+internal readonly record struct ContainerRuntime(bool IsGVisor, bool HidesRoot, bool IgnoresLimits)
 {
     public static ContainerRuntime Of(HostConfig? host, SystemInfoResponse? engine)
     {
@@ -18,7 +17,6 @@ internal readonly record struct ContainerRuntime(bool UsesHostKernel, bool IsGVi
         string program = runtime?.Path is { Length: > 0 } path ? Path.GetFileName(path) : runtime?.Type ?? name;
         bool isShared = string.Join('=', runtime?.Args ?? []).Contains("-file-access=shared", StringComparison.Ordinal);
         return new ContainerRuntime(
-            UsesHostKernel: program is "runc" or "crun" or "io.containerd.runc.v2" or "nvidia-container-runtime",
             IsGVisor: program.Contains("runsc", StringComparison.Ordinal),
             HidesRoot: runtime is not null && program == "runsc" && !isShared,
             IgnoresLimits: runtime?.Args?.Any(static arg => arg.TrimStart('-') is "ignore-cgroups" or "ignore-cgroups=true") == true

@@ -23,12 +23,10 @@ internal sealed class ExecConnection(
     Stream connection,
     Stream stream,
     bool hasTerminal
-) : IDisposable
+) : Guest.IGuestStreams
 {
     public const int ChunkBytes = 32 * 1024;
-    public const string InputLost = "the node restarted or lost its Docker Engine, so the program may not have received all of its input";
 
-    private const int PipeBytes = 64 * 1024;
 
     private readonly MultiplexedStream _output = new(stream, multiplexed: !hasTerminal);
     private readonly byte[] _buffer = new byte[ChunkBytes];
@@ -72,19 +70,6 @@ internal sealed class ExecConnection(
             (_, token) => UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", hasTerminal, token),
             stop
         );
-
-    /// <summary>Waits for a write that fits in the program's pipe, and returns whether it succeeded. False for larger writes.</summary>
-    public static async Task<bool> IsBufferedAsync(Task<bool> sending, int length, TimeProvider time)
-    {
-        try
-        {
-            return length == 0 || (length <= PipeBytes && await sending.WaitAsync(TimeSpan.FromSeconds(1), time));
-        }
-        catch (TimeoutException)
-        {
-            return false;
-        }
-    }
 
     public static async Task<ExecChunk?> ReadChunkAsync(MultiplexedStream output, byte[] buffer, CancellationToken cancellationToken)
     {
@@ -175,23 +160,6 @@ internal sealed class ExecConnection(
         {
             cancellationToken.ThrowIfCancellationRequested();
             throw access.CreateUnreachableError(e);
-        }
-    }
-
-    /// <summary>Writes the whole input. If the program does not read it, this completes only when the connection closes.</summary>
-    /// <returns>False if the connection closed first.</returns>
-    public async Task<bool> SendInputAsync(ReadOnlyMemory<byte> input)
-    {
-        try
-        {
-            await WriteAsync(input, CancellationToken.None);
-            await CloseInputAsync();
-            return true;
-        }
-        catch (Exception e) when (EngineAccess.IsUnreachable(e))
-        {
-            // The process has exited or the engine is unreachable. The output reader will report the cause.
-            return false;
         }
     }
 

@@ -8,15 +8,12 @@ using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Exec;
 
-/// <summary>A container in which to run execs.</summary>
-internal sealed record ExecTarget(DockerServices Services, ContainerInspectResponse Container, BusyBox Tools)
-{
-    public bool UsesHostKernel => Services.Options.UseHostKernel && ContainerRuntime.Of(Container.HostConfig, Services.Info).UsesHostKernel;
-}
+/// <summary>A service's container, in which to run execs.</summary>
+internal sealed record ExecTarget(DockerServices Services, ContainerInspectResponse Container, string NodeId);
 
 /// <summary>
 /// The process behind an engine exec. The engine cannot signal it and leaves it running when the client disconnects, so it is tagged with a
-/// unique environment variable (the marker) that lets a script in the container find it and its children.
+/// unique environment variable (the marker) that lets the guest find it and its children.
 /// </summary>
 internal sealed class ExecProcess(ExecTarget target, string execId, string marker, string user)
 {
@@ -24,37 +21,24 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     private const string UnusedKeys = "ctrl-@,ctrl-@,ctrl-@";
 
     private const int MaxStopAttempts = 3;
+    private const string SigHup = "1";
+    private const string SigKill = "9";
 
     private static readonly TimeSpan MaxPollDelay = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan OutOfMemoryWindow = TimeSpan.FromSeconds(5);
-
-    // Uses only builtins. Shells ignore NUL characters in a line. The process group includes children that dropped the marker. Groups
-    // come first, because a shell whose child is killed before it would go on to its next command.
-    private static readonly string SignalScript = """
-        found=
-        for process in /proc/[0-9]*; do
-            while IFS= read -r line || [ -n "$line" ]; do
-                case $line in *"$1"*) found="$found ${process#/proc/}"; break ;; esac
-            done <"$process/environ"
-        done 2>/dev/null
-        for group in $3 $found; do kill -"$2" "-$group"; done 2>/dev/null
-        for process in $found; do kill -"$2" "$process"; done 2>/dev/null
-        """.ReplaceLineEndings("\n");
-
-    private readonly DateTimeOffset _knownSince = target.Services.Time.GetUtcNow();
 
     public string ExecId => execId;
 
-    /// <summary>Gets the string that <see cref="Parse"/> accepts.</summary>
-    public string Handle => $"{execId}:{marker}:{user}";
+    private DockerServices Services => target.Services;
 
-    public DockerServices Services => target.Services;
-
-    public double? CpuLimit => OutputThrottle.GetCpuLimit(target.Container.HostConfig);
-
-    public static ExecProcess? Parse(ExecTarget target, string handle) =>
-        handle.Split(':', 3) is [string id, string variable, string owner] ? new ExecProcess(target, id, variable, owner) : null;
+    /// <summary>Installs the guest in the container if necessary, and starts it.</summary>
+    public static async Task<ExecConnection> StartHelperAsync(ExecTarget target, string[] arguments, string user, CancellationToken stop)
+    {
+        await target.Services.Guest.InstallHelperAsync(target.Services, target.Container, target.NodeId, stop);
+        var start = new ExecStart { Command = { Swarm.Guest.GuestProtocol.Executable, arguments }, User = user, Dir = "/" };
+        ExecProcess helper = await CreateAsync(target, start, stop);
+        return await ExecConnection.OpenAsync(target.Services.Access, helper.ExecId, null, stop);
+    }
 
     /// <summary>Creates an exec, which <see cref="StartAsync"/> starts.</summary>
     /// <exception cref="DockerApiException">The engine rejected the exec.</exception>
@@ -111,54 +95,6 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         }
     }
 
-    /// <summary>
-    /// Waits for the process to start, which happens after the engine accepts the connection. Returns false if it fails to start.
-    /// </summary>
-    public async Task<bool> WaitForStartAsync(CancellationToken stop) => HasStarted(await PollUntilSettledAsync(stop));
-
-    /// <summary>Finds out whether the process has started, after its start request went unanswered.</summary>
-    public async Task<bool> ResolveStartAsync(CancellationToken stop) => HasStarted(await SettleAsync(stop));
-
-    /// <summary>
-    /// Kills the process if a delayed start request still arrives, since nothing would enforce its timeout. The engine cannot delete an
-    /// exec, so this lasts until the container stops. Failures are logged.
-    /// </summary>
-    public async Task KillIfStartedLateAsync()
-    {
-        using ContainerWatch watch = Services.Events.Watch(target.Container.ID);
-        try
-        {
-            while (await InspectAsync(CancellationToken.None) is { ExitCode: null } state)
-            {
-                await (state.Running ? KillAsync(CancellationToken.None) : watch.WaitAsync(CancellationToken.None));
-            }
-        }
-        catch (Exception e) when (e is DockerApiException or SwarmException or ObjectDisposedException or OperationCanceledException)
-        {
-            DockerLog.ExecNotStopped(Services.Logger, target.Container.ID, e.Message);
-        }
-    }
-
-    /// <summary>Waits for a read. A running program may be silent for any time, but the output of one that has exited must end.</summary>
-    /// <exception cref="SwarmException">Unavailable: the connection has stalled.</exception>
-    public async Task<ExecChunk?> WaitForOutputAsync(Task<ExecChunk?> read, CancellationToken stop)
-    {
-        while (true)
-        {
-            try
-            {
-                return await read.WaitAsync(Services.Options.CallTimeout, Services.Time, stop);
-            }
-            catch (TimeoutException)
-            {
-                if (await HasExitedAsync(stop))
-                {
-                    return await Services.Access.LimitAsync(read.WaitAsync, stop);
-                }
-            }
-        }
-    }
-
     /// <summary>Waits for the exit code. Polls, because the output can close just before the engine has it.</summary>
     /// <exception cref="TaskExitException">The engine has forgotten the process, which has therefore been killed.</exception>
     public async Task<int> WaitAsync(CancellationToken stop)
@@ -177,7 +113,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     /// Kills a process whose exec no longer exists, as after an engine restart with live restore.
     /// Returns false if the container has stopped.
     /// </summary>
-    public async Task<bool> KillForgottenAsync(CancellationToken stop)
+    private async Task<bool> KillForgottenAsync(CancellationToken stop)
     {
         try
         {
@@ -186,7 +122,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
                 return false;
             }
 
-            await SignalAsync("KILL", stop);
+            await SignalAsync(SigKill, stop);
             return true;
         }
         catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
@@ -195,42 +131,21 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         }
     }
 
-    /// <summary>Explains an exit code of 137, or returns null unless the container ran out of memory, stopped or was removed.</summary>
-    public async Task<TaskExitException?> ExplainKillAsync(CancellationToken stop)
-    {
-        // OOM events do not identify the process, so consider only recent ones.
-        DateTimeOffset now = Services.Time.GetUtcNow();
-        DateTimeOffset since = now - _knownSince < OutOfMemoryWindow ? _knownSince : now - OutOfMemoryWindow;
-        if (await EngineHistory.FindAsync(Services.Access, target.Container.ID, ["oom"], since, now, stop) is not null)
-        {
-            return new TaskExitException(ContainerExitStatus.Killed, "the sandbox ran out of memory") { IsOutOfMemory = true };
-        }
-
-        // A container stops a moment after its commands. The wait above has given it that time.
-        ContainerInspectResponse? state = await Services.InspectAsync(target.Container.ID, stop);
-        if (ContainerExitStatus.IsRemoved(state))
-        {
-            return new TaskExitException("the sandbox's container was removed");
-        }
-
-        return state is { State.Running: true } ? null : new TaskExitException("the sandbox stopped") { IsEvicted = true };
-    }
-
     /// <summary>Gives the process a moment to exit, and returns whether it did.</summary>
-    public async Task<bool> WaitBrieflyAsync(CancellationToken stop)
+    private async Task<bool> WaitBrieflyAsync(CancellationToken stop)
     {
         long begun = Services.Time.GetTimestamp();
         return await PollAsync(state => !state.Running || Services.Time.GetElapsedTime(begun) > GracePeriod, stop) is not { Running: true };
     }
 
     /// <summary>Sends SIGHUP to the process, then SIGKILL to whatever remains. Failures are logged.</summary>
-    public async Task StopAsync(bool linger = false)
+    public async Task StopAsync()
     {
         for (int attempt = 1; ; attempt++)
         {
             try
             {
-                await StopOnceAsync(linger, CancellationToken.None);
+                await StopOnceAsync(CancellationToken.None);
                 return;
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable && attempt < MaxStopAttempts)
@@ -246,54 +161,15 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         }
     }
 
-    public async Task KillAsync(CancellationToken stop)
+    private async Task StopOnceAsync(CancellationToken stop)
     {
-        if (await SettleAsync(stop) is not { Running: true } state)
+        if (await SettleAsync(stop) is { Running: true })
         {
-            return;
-        }
-
-        // Unlike the script, this also works when the container has used up its pid limit.
-        if (OperatingSystem.IsLinux() && target.UsesHostKernel && HostKernel.TryKill(target.Container.ID, state.Pid, marker))
-        {
-            return;
-        }
-
-        try
-        {
-            await SignalAsync("KILL", stop);
-        }
-        catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
-        {
-            // The container has just stopped.
-        }
-
-        await RequireExitAsync(stop);
-    }
-
-    private static bool HasStarted(ContainerExecInspectResponse? state) => state is not { Pid: 0, ExitCode: null or 126 or 127 or 128 };
-
-    private async Task<bool> HasExitedAsync(CancellationToken stop)
-    {
-        try
-        {
-            return await InspectAsync(stop) is not { Running: true };
-        }
-        catch (Exception e) when (e is SwarmException or DockerApiException)
-        {
-            return false;
-        }
-    }
-
-    private async Task StopOnceAsync(bool linger, CancellationToken stop)
-    {
-        if (await SettleAsync(stop) is { Running: true } && !(linger && await WaitBrieflyAsync(stop)))
-        {
-            await SignalAsync("HUP", stop);
+            await SignalAsync(SigHup, stop);
             _ = await WaitBrieflyAsync(stop);
 
             // Children can outlive the program.
-            await SignalAsync("KILL", stop);
+            await SignalAsync(SigKill, stop);
             await RequireExitAsync(stop);
         }
     }
@@ -343,41 +219,10 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
         }
     }
 
+    // The helper runs as the same user as the program, because other users may not read its environment.
     private async Task SignalAsync(string signal, CancellationToken stop)
     {
-        // On the engine's machine, the program can be found even if it has cleared its environment.
-        string groups = "";
-        bool isVisible = ContainerRuntime.Of(target.Container.HostConfig, Services.Info).UsesHostKernel;
-        if (isVisible && await InspectAsync(stop) is { Running: true } state && OperatingSystem.IsLinux())
-        {
-            groups = string.Join(' ', HostKernel.FindGroups(target.Container.ID, state.Pid));
-        }
-
-        if (!await TrySignalAsync(["/bin/sh"], signal, groups, stop))
-        {
-            await target.Tools.InstallAsync(target.Container, stop);
-            _ = await TrySignalAsync([BusyBox.Program, "sh"], signal, groups, stop);
-        }
+        using ExecConnection helper = await StartHelperAsync(target, ["kill", marker, signal], user, stop);
+        _ = await Services.Access.LimitAsync(helper.ReadAsync, stop);
     }
-
-    // Runs as the same user as the program, because other users may not read its environment.
-    private Task<bool> TrySignalAsync(string[] shell, string signal, string groups, CancellationToken stop) =>
-        Services.Access.CallAsync<bool>(
-            async (_, token) =>
-            {
-                string[] command = [.. shell, "-c", SignalScript, "swarm-kill", marker, signal, groups];
-                var start = new ExecStart
-                {
-                    Command = { command },
-                    User = user,
-                    Dir = "/",
-                };
-                ExecProcess script = await CreateAsync(target, start, token);
-                using ExecConnection connection = await ExecConnection.OpenAsync(Services.Access, script.ExecId, null, token);
-
-                // The script is silent, so any output is an error, such as a missing shell.
-                return await connection.ReadAsync(token) is null;
-            },
-            stop
-        );
 }

@@ -20,14 +20,15 @@ internal sealed class DiskEviction
     private bool _isSampling;
 
     /// <summary>Watches a container until the result is disposed. Returns null if the limit is disabled or enforced by quotas.</summary>
-    public IDisposable? Watch(DockerServices services, string containerId, Func<string, Task> evict)
+    /// <param name="measureInside">Measures the space that the files really take.</param>
+    public IDisposable? Watch(DockerServices services, string containerId, Func<Task<long>> measureInside, Func<string, Task> evict)
     {
         if (services.Options.SandboxDiskLimitBytes == 0 || services.Capabilities.EnforcesDiskLimits)
         {
             return null;
         }
 
-        var layer = new Layer(this, containerId, () => GetSizeAsync(services, containerId), evict);
+        var layer = new Layer(this, containerId, () => GetSizeAsync(services, containerId, measureInside), evict);
         lock (_lock)
         {
             _layers.Add(layer);
@@ -115,7 +116,7 @@ internal sealed class DiskEviction
             layer.Bytes = 0;
             try
             {
-                await layer.Evict($"evicted: {cause}");
+                await layer.Evict(cause);
             }
             catch (Exception e)
             {
@@ -124,7 +125,7 @@ internal sealed class DiskEviction
         }
     }
 
-    private static async Task<long> GetSizeAsync(DockerServices services, string containerId)
+    private static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
     {
         var parameters = new ContainerInspectParameters { IncludeSize = true };
         ContainerInspectResponse? state = await services.Access.CallIfExistsAsync<ContainerInspectResponse>(
@@ -132,9 +133,21 @@ internal sealed class DiskEviction
             CancellationToken.None
         );
 
-        // A run that has just finished keeps its files, and a quota replaces the default limit.
+        // A quota replaces the default limit.
         bool applies = state is { State.Running: true } && state.HostConfig?.StorageOpt?.ContainsKey("size") != true;
-        return applies ? state?.SizeRw ?? 0 : 0;
+        long bytes = applies ? state?.SizeRw ?? 0 : 0;
+
+        // Except for the containerd image store, the engine adds up file lengths, including the holes of sparse files.
+        bool countsHoles = services.Info?.DriverStatus?.Any(static row => row is ["driver-type", ..]) != true;
+        try
+        {
+            bool matters = bytes > Math.Min(services.Options.SandboxDiskLimitBytes, MaxReserveBytes / 2);
+            return countsHoles && matters ? Math.Clamp(await measureInside(), 0, bytes) : bytes;
+        }
+        catch (Core.SwarmException)
+        {
+            return bytes;
+        }
     }
 
     private async Task RunAsync(DockerServices services)

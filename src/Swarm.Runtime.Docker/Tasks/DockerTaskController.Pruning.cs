@@ -13,15 +13,10 @@ internal sealed partial class DockerTaskController
     private const int MaxRestores = 3;
 
     private readonly bool _wasPrepared = task.Status?.State is Api.TaskState.Ready or Api.TaskState.Starting;
-    private volatile bool _hasInputFiles;
-    private volatile bool _hasLostFiles;
-    private volatile bool _isUploadIncomplete;
+    private volatile bool _hasUploadedFiles;
 
-    public bool HasLostFiles => _hasLostFiles;
-
-    // Uploaded files exist only in the container, and only the callers of a held task send them again.
-    private bool IsReplaceable =>
-        _container.IsReplaceable && (!_hasInputFiles || TaskSettings.IsHeld(_task)) && (_wasPrepared || _container.Id is not null);
+    // Uploaded files exist only in the container.
+    private bool IsReplaceable => _container.IsReplaceable && !_hasUploadedFiles && (_wasPrepared || _container.Id is not null);
 
     private static bool IsPermanent(Exception error) =>
         TaskOutcome.From(TaskOperation.Start, error).Kind is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
@@ -85,10 +80,8 @@ internal sealed partial class DockerTaskController
                     return;
                 }
 
-                // A failed start can leave the container bound to the old network's ID, so prefer a new container. However, one from
-                // before a node restart may hold uploaded files that nobody would send again.
-                bool mayHoldFiles = exists && IsStandalone && _image is null && !TaskSettings.IsHeld(_task);
-                if (IsReplaceable && !mayHoldFiles)
+                // A failed start can leave the container bound to the old network's ID, so prefer a new container.
+                if (IsReplaceable)
                 {
                     await ReplaceContainerAsync(found, stop);
                     isRestored = true;
@@ -115,7 +108,6 @@ internal sealed partial class DockerTaskController
 
     private async Task ReplaceContainerAsync(ContainerInspectResponse? remains, CancellationToken stop)
     {
-        _hasLostFiles = _hasInputFiles;
         if (remains is not null && !await services.RemoveAsync(remains.ID, stop))
         {
             await _container.WaitUntilAsync(static c => c is null, stop);
@@ -130,8 +122,6 @@ internal sealed partial class DockerTaskController
         {
             // An earlier attempt, whose response was lost, has created it.
         }
-
-        _isUploadIncomplete = false;
     }
 
     // A start whose response was lost may have run the program to its end. One that was itself lost leaves the container replaceable.

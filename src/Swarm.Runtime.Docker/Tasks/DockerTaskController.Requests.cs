@@ -21,7 +21,7 @@ internal sealed partial class DockerTaskController
             {
                 ContainerInspectResponse? container = await _container.FindAsync(stop);
                 exec = container?.State is { Running: true }
-                    ? await DockerExec.StartAsync(new ExecTarget(services, container, _tools), start, stop)
+                    ? await DockerExec.StartAsync(new ExecTarget(services, container, _task.NodeId), start, stop)
                     : throw Fatal("is not running");
             },
             cancellationToken

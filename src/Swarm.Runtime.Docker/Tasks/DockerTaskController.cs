@@ -26,7 +26,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         ITaskExecSource,
         ITaskUsageSource,
         ITaskProgressSource,
-        ITrackedInput,
         IContainerStatusSource,
         IMountedVolumesSource,
         IPortStatusSource
@@ -37,7 +36,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskContainer _container = new(task, services);
     private readonly ArchiveTransfers _transfers = new(services.Access, services.Time);
-    private readonly BusyBox _tools = new(services, task.NodeId);
     private ClusterTask _task = task;
     private bool _isClosed;
 
@@ -47,14 +45,32 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     private bool _hasStartedContainer;
     private bool _copiesFiles;
     private volatile ImageReference? _image;
-    private volatile string? _evictionReason;
 
-    // Set between creating a run's container and trying to start it, when there is no need to ask the engine for its state.
-    private volatile HostConfig? _justCreated;
+    // Set between creating a guest's container and trying to start it, when there is no need to ask the engine for its state.
+    private volatile bool _isJustCreated;
 
     public string? Progress => _container.Id is null && _image is { } image ? services.Puller.GetProgress(image) : null;
 
     public string? Volumes { get; private set; }
+
+    /// <summary>Gets the callback that makes the guest a new container's program, if this is a run's or a sandbox's container.</summary>
+    public Func<CreateContainerParameters, CancellationToken, Task>? AddGuestAsync { get; init; }
+
+    public string? Id => _container.Id;
+
+    private bool HasGuest => AddGuestAsync is not null;
+
+    public async Task<string?> FindIdAsync(CancellationToken stop) => await _container.FindIdAsync(stop) ? Id : null;
+
+    /// <summary>Disconnects the container from its networks.</summary>
+    public async Task DisconnectAsync(CancellationToken stop)
+    {
+        var parameters = new NetworkDisconnectParameters { Container = Id, Force = true };
+        foreach (string network in (await _container.FindAsync(stop))?.NetworkSettings?.Networks?.Keys.Except(["host", "none"]) ?? [])
+        {
+            await services.Access.CallAsync((client, token) => client.Networks.DisconnectNetworkAsync(network, parameters, token), stop);
+        }
+    }
 
     public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
@@ -103,8 +119,12 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     plan.Create.Labels![ContainerLabels.CopiedFiles] = "true";
                 }
 
-                ConfigureStreams(plan.Create, await services.Access.ConnectAsync(stop));
-                await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
+                if (!HasGuest)
+                {
+                    await MountHelperAsync(plan.Create.HostConfig!, stop);
+                    await services.LogLimit.AddAsync(plan.Create, _task.NodeId, services, stop);
+                }
+
                 await services.Capabilities.LimitDiskAsync(_task, plan, stop);
                 await services.CleanUpFormerContainersAsync(stop);
                 services.Files.Write(plan, _task);
@@ -117,38 +137,30 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     Podman.AllowLowPorts(plan.Create.HostConfig!);
                 }
 
+                await (AddGuestAsync?.Invoke(plan.Create, stop) ?? Task.CompletedTask);
                 await _container.CreateAsync(plan.Create, stop);
                 await services.Capabilities.RequireLimitsAsync(_task, _container.Id!, stop);
                 await ConnectAsync(joins, stop);
-                _justCreated = plan.Create.StdinOnce ? plan.Create.HostConfig : null;
+                _isJustCreated = HasGuest;
             },
             cancellationToken
         );
 
-    public async Task StartAsync(CancellationToken cancellationToken = default)
-    {
-        try
-        {
-            await StartOrRestoreAsync(cancellationToken);
-        }
-        catch (Exception e) when (e is TaskExitException or TaskControllerException { Kind: TaskControllerErrorKind.Fatal })
-        {
-            _attachment?.Abandon();
-            throw;
-        }
-    }
+    public Task StartAsync(CancellationToken cancellationToken = default) => StartOrRestoreAsync(cancellationToken);
 
     private Task StartContainerAsync(CancellationToken cancellationToken) =>
         CallAsync(
             async stop =>
             {
-                HostConfig? host = _justCreated;
-                _justCreated = null;
+                bool isJustCreated = _isJustCreated;
+                _isJustCreated = false;
                 bool started = false;
-                if (host is null)
+                if (!isJustCreated)
                 {
                     ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
-                    if (found is not null && await _container.RevokeStartAsync(stop))
+
+                    // A guest that starts twice runs nothing twice.
+                    if (found is not null && !HasGuest && await _container.RevokeStartAsync(stop))
                     {
                         found = null;
                     }
@@ -156,7 +168,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     if (found is null && await HasRunAndBeenPrunedAsync(stop))
                     {
                         // WaitAsync reports the exit code.
-                        _attachment?.Settle();
                         throw AlreadyStarted();
                     }
 
@@ -167,7 +178,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     }
 
                     started = ContainerExitStatus.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
-                    host = found.HostConfig;
                     _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
 
                     // The replacement of a pruned container may have been interrupted.
@@ -179,15 +189,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
                 if (!started)
                 {
-                    if (HasLostFiles)
-                    {
-                        throw new TaskControllerException(
-                            TaskControllerErrorKind.Temporary,
-                            "the container was replaced, so a caller must send the input files again"
-                        );
-                    }
-
-                    await KeepTmpVisibleAsync(host, stop);
                     if (services.Files.IsNeeded(_task))
                     {
                         ContainerPlan plan = await PlanAsync(stop);
@@ -195,21 +196,14 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                         await CopiedFiles.CopyAsync(services.Access, _container.Id!, plan.Files, _task.Spec.Container.ReadOnly, stop);
                     }
 
-                    if (IsStandalone && host is { Init: true })
-                    {
-                        await RequireProgramAsync(stop);
-                    }
-
                     // A network may have been removed since the container was created.
                     using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
                     await services.Egress.EnforceAsync(_task, dependencies, stop);
                     _hasStartedContainer = true;
-                    await _container.StartAsync(_attachment, stop);
+                    await _container.StartAsync(stop);
                 }
 
-                _attachment?.Settle();
-                await _input.BeginAsync(services, _container, stop);
-                if (_attachment is null || _task.Spec.Container.Healthcheck is not { Test: [Core.ContainerBuilder.NoTest] })
+                if (!HasGuest)
                 {
                     await WaitHealthyAsync(stop);
                 }
@@ -232,12 +226,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     return;
                 }
 
-                if (_input.IsLost)
-                {
-                    await _transfers.PreemptAsync(_container.KillAsync(stop));
-                }
-
-                using IDisposable? diskWatch = WatchDisk();
                 Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
                     c =>
                         c is null
@@ -248,15 +236,8 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     stop
                 );
                 ContainerInspectResponse? end = await StopIfUnreadableAsync(PaceOutputAsync(wait), stop);
-                ThrowIfEvicted();
                 if (end is not null && !ContainerExitStatus.WasStarted(end))
                 {
-                    // The agent will tell the caller that the run never started, so a delayed start request must find no container.
-                    if (IsStandalone && _container.IsStopped)
-                    {
-                        await _container.RemoveAsync(mayHaveData: false, stop);
-                    }
-
                     throw NeverStarted();
                 }
 
@@ -271,16 +252,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 }
 
                 _container.KeepStopped();
-                if (IsStandalone && end is not null && IsFromEarlierBoot(end))
+                if (HasGuest && end is not null && IsFromEarlierBoot(end))
                 {
                     // The exit code is the result of the reboot, not of the program.
                     throw TaskControllerException.Create(StatusReason.TaskExitedWithMachine);
-                }
-
-                _input.Close();
-                if (_input.IsLost)
-                {
-                    throw new TaskExitException(ExecConnection.InputLost);
                 }
 
                 if (end is null)
@@ -313,7 +288,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         CallAsync(
             async stop =>
             {
-                _attachment?.Abandon();
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
@@ -346,15 +320,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
-
-        // The other calls keep a standalone task's state current. Reading it again would be slower, and wait for any file transfer.
-        ContainerInspectResponse? known = IsStandalone && !_container.IsBeingRemoved ? _container.LastState : null;
-        if (known is null && _justCreated is not null && !_container.IsBeingRemoved)
-        {
-            return new ContainerStatus { ContainerId = _container.Id };
-        }
-
-        if ((known ?? await _container.FindAsync(cancellationToken)) is not { } container)
+        if (await _container.FindAsync(cancellationToken) is not { } container)
         {
             return _container.PrunedExitCode is { } code ? new ContainerStatus { ContainerId = _container.Id, ExitCode = code } : null;
         }
@@ -371,8 +337,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     public async Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
-        bool mayHavePorts = !IsStandalone || _task.Endpoint is { Ports.Count: > 0 };
-        return mayHavePorts && await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task) : null;
+        return await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task) : null;
     }
 
     public async ValueTask DisposeAsync()
@@ -381,8 +346,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         {
             _isClosed = true;
             await _closed.CancelAsync();
-            _attachment?.Detach();
-            _input.Close();
+            _relay?.Dispose();
             services.OnControllerClosed(_task.Id);
         }
     }
@@ -391,13 +355,10 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         CallAsync(
             async stop =>
             {
-                // Skip the engine call for a finished run, since it could interrupt file collection.
-                if (!(IsStandalone && _container.HasExited) && await _container.FindIdAsync(stop))
+                if (await _container.FindIdAsync(stop))
                 {
                     await _transfers.PreemptAsync(end(stop));
                 }
-
-                _attachment?.Abandon();
             },
             cancellationToken
         );
@@ -405,26 +366,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     // A program that handles SIGTERM may exit with 0, although its work is incomplete. A service's task would then never be restarted on
     // failure. As in Docker, it does count as complete after `docker stop`.
     private async Task<bool> WasInterruptedAsync(ContainerInspectResponse end, CancellationToken stop) =>
-        IsStandalone
-            ? _container.WasKilledExternally || await _container.WasEndedByEngineAsync(end, stop)
-            : end.State is { ExitCode: 0 } && !_container.IsStopped && await _container.WasEndedByEngineAsync(end, stop);
-
-    private IDisposable? WatchDisk() => IsStandalone ? services.Eviction.Watch(services, _container.Id!, EvictAsync) : null;
-
-    private void ThrowIfEvicted()
-    {
-        if (_evictionReason is { } reason)
-        {
-            throw new TaskExitException(reason) { IsEvicted = true };
-        }
-    }
-
-    // Only removing the container releases its space.
-    private Task EvictAsync(string reason)
-    {
-        _evictionReason = reason;
-        return _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData: false, _closed.Token));
-    }
+        end.State is { ExitCode: 0 } && !_container.IsStopped && await _container.WasEndedByEngineAsync(end, stop);
 
     private void RecordExit(ContainerInspectResponse? end) =>
         _hasExitedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < EarlyExitThreshold;
@@ -488,13 +430,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
 
     private async Task WaitHealthyAsync(CancellationToken stop)
     {
-        using IDisposable? diskWatch = WatchDisk();
         Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
             static c => c is null || ContainerExitStatus.HasExited(c) || !ContainerExitStatus.IsStartingHealth(c),
             stop
         );
         ContainerInspectResponse? now = await StopIfUnreadableAsync(PaceOutputAsync(wait), stop);
-        ThrowIfEvicted();
         if (now is null || ContainerExitStatus.HasExited(now))
         {
             // If a container without a health check has already exited, WaitAsync reports the result.

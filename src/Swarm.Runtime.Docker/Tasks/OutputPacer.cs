@@ -5,6 +5,7 @@ using Docker.DotNet.Models;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Docker;
 
@@ -17,8 +18,15 @@ namespace Swarm.Runtime.Docker;
 /// (moby/moby#41827). Meanwhile, it holds the container's lock. So a pause continues only while the engine promptly confirms that the
 /// container is running.
 /// </remarks>
-internal sealed class OutputPacer(DockerServices services, TaskContainer container, OutputThrottle throttle)
+internal sealed class OutputPacer(DockerServices services, TaskContainer container, double cpuLimit)
 {
+    private const double MaxCpus = 0.75;
+
+    // Estimated CPU time of the engine, its shim and this process. The engine makes a system call for each line that it logs.
+    private const double ChunkMicroseconds = 150;
+    private const double ByteMicroseconds = 0.048;
+    private const double LineMicroseconds = 8;
+
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromMilliseconds(300);
 
@@ -26,6 +34,7 @@ internal sealed class OutputPacer(DockerServices services, TaskContainer contain
     private static readonly TimeSpan AttachDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ReattachDelay = TimeSpan.FromSeconds(5);
 
+    private readonly OutputBudget _budget = new(Math.Min(cpuLimit, MaxCpus), services.Time);
     private Task<bool>? _check;
     private long _checkedAt;
 
@@ -35,29 +44,15 @@ internal sealed class OutputPacer(DockerServices services, TaskContainer contain
     /// </summary>
     public static bool IsNeeded(double? cpuLimit, DockerServices services) => cpuLimit < 1 && !services.Access.IsPodman;
 
-    /// <summary>Attaches to a container only to pace it, unless its run is attached. Completes when canceled, and never throws.</summary>
-    public static async Task RunAsync(
-        DockerServices services,
-        TaskContainer container,
-        RunAttachment? run,
-        double? cpuLimit,
-        bool hasTerminal,
-        CancellationToken stop
-    )
+    /// <summary>Attaches to a container only to pace it. Completes when canceled, and never throws.</summary>
+    public async Task RunAsync(bool hasTerminal, CancellationToken stop)
     {
-        var throttle = new OutputThrottle(maxBytes: 0, cpuLimit, isLogged: true, services.Time);
-        var pacer = new OutputPacer(services, container, throttle);
         bool hasWarned = false;
         for (TimeSpan delay = AttachDelay; !stop.IsCancellationRequested; delay = ReattachDelay)
         {
             try
             {
                 await Task.Delay(delay, services.Time, stop);
-                if (run is { IsAttached: true })
-                {
-                    continue;
-                }
-
                 using ExecConnection connection = await ExecConnection.AttachAsync(
                     services.Access,
                     container.Id!,
@@ -67,8 +62,9 @@ internal sealed class OutputPacer(DockerServices services, TaskContainer contain
                 );
                 while (await connection.ReadAsync(stop) is { } chunk)
                 {
-                    _ = throttle.Keep(chunk);
-                    await pacer.PauseAsync(stop);
+                    int lines = chunk.Data.Span.Count((byte)'\n');
+                    _budget.Charge(ChunkMicroseconds + (chunk.Data.Length * ByteMicroseconds) + (lines * LineMicroseconds));
+                    await PauseAsync(stop);
                 }
             }
             catch (OperationCanceledException)
@@ -88,15 +84,15 @@ internal sealed class OutputPacer(DockerServices services, TaskContainer contain
     }
 
     /// <summary>Waits until the throttle allows another read, or the program may have exited.</summary>
-    public async Task PauseAsync(CancellationToken stop)
+    private async Task PauseAsync(CancellationToken stop)
     {
-        TimeSpan delay = throttle.GetDelay();
+        TimeSpan delay = _budget.GetDelay();
         while (delay > TimeSpan.Zero && await IsRunningAsync(stop))
         {
             TimeSpan untilCheck = CheckInterval - services.Time.GetElapsedTime(_checkedAt);
             double milliseconds = Math.Clamp(untilCheck.TotalMilliseconds + 1, 1, delay.TotalMilliseconds);
             await Task.Delay(TimeSpan.FromMilliseconds(milliseconds), services.Time, stop);
-            delay = throttle.GetDelay();
+            delay = _budget.GetDelay();
         }
     }
 

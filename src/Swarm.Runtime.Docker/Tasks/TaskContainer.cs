@@ -33,7 +33,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     // The engine's outage count when the container was last known not to have exited, and when it was first known to have.
     private int? _outagesWhenAlive;
     private int? _outagesWhenExited;
-    private int? _outagesWhenStartWasSent;
 
     // When a create request failed without an answer. The container can still appear.
     private long? _unconfirmedSince;
@@ -245,12 +244,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             return false;
         }
 
-        // An engine that crashes during a start forgets it, even if the program ran. Runs and sandboxes must start at most once.
-        if (TaskSettings.IsStandalone(task) && _outagesWhenStartWasSent < services.Events.Outages)
-        {
-            throw new TaskExitException("the connection to the Docker Engine was lost during the start, so the program may have run");
-        }
-
         try
         {
             // Without force, the engine refuses if the start has arrived since the inspection. The next attempt then finds it running.
@@ -288,16 +281,14 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
     /// <summary>Starts the container. Call <see cref="RevokeStartAsync"/> first.</summary>
     /// <exception cref="TaskExitException">The container was removed.</exception>
-    public async Task StartAsync(RunAttachment? attachment, CancellationToken stop)
+    public async Task StartAsync(CancellationToken stop)
     {
         await services.Starts.WaitAsync(stop);
         try
         {
-            await (attachment?.ConnectAsync() ?? Task.CompletedTask);
             lock (_lock)
             {
                 _outagesWhenAlive = services.Events.Outages;
-                _outagesWhenStartWasSent = _outagesWhenAlive;
             }
 
             _mayHaveStarted = true;
@@ -309,18 +300,10 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.BadGateway or HttpStatusCode.GatewayTimeout)
         {
             // A proxy has given up waiting, but the engine may still act on the request.
-            attachment?.OnEngineLost();
             throw services.Access.CreateUnreachableError(e);
-        }
-        catch (SwarmException)
-        {
-            attachment?.OnEngineLost();
-            throw;
         }
         catch (DockerApiException e)
         {
-            attachment?.Disconnect();
-            _outagesWhenStartWasSent = null;
 
             // The inspection below can fail, so remember already what the status code proves.
             _isStartUnanswered = false;
@@ -335,8 +318,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             }
 
             string message = EngineAccess.GetMessage(e);
-            string? missing = TaskSettings.IsStandalone(task) ? EngineMessages.ExplainMissingProgram(message) : null;
-            throw new TaskControllerException(missing ?? $"{SwarmKitTexts.ContainerNotStarted}: {message}", e)
+            throw new TaskControllerException($"{SwarmKitTexts.ContainerNotStarted}: {message}", e)
             {
                 Reason = EngineMessages.IsProgramUnusable(message) ? StatusReason.CommandNotFound : StatusReason.None,
             };
@@ -452,11 +434,11 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Ensures that the container stays stopped after its task has finished.</summary>
     public void KeepStopped()
     {
-        services.FinishedTasks.Add(task.Id);
-
-        // Catch a restart that happened before the task was registered. A standalone task has no replacement to conflict with.
+        // A guest that is restarted runs nothing.
         if (!TaskSettings.IsStandalone(task))
         {
+            // The check catches a restart that happened before the task was registered.
+            services.FinishedTasks.Add(task.Id);
             services.FinishedTasks.Check(Id!, task.Id);
         }
     }
@@ -469,7 +451,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             _wasStartLost = true;
             _isStartUnanswered = false;
             _mayHaveStarted = false;
-            _outagesWhenStartWasSent = null;
         }
     }
 

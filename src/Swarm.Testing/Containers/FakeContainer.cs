@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Testing;
@@ -32,15 +33,16 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
             }
 
             Api.ContainerSpec spec = definition.Spec.Container;
-            var main = new FakeProcess(this, [.. spec.Command, .. spec.Args], variables, input, maxOutputBytes);
+            var main = new FakeProcess(this, [.. spec.Command, .. spec.Args], variables, input, maxOutputBytes, TaskSettings.HasOpenInput(definition));
             main.Stopping.Register(() => Stop(FakeProcess.KilledExitCode));
             _processes.Add(main);
-            main.Start(image.Program);
+            main.Start(TaskSettings.DependsOnProgram(definition) ? image.Program : OutliveProgramAsync);
         });
 
-    public FakeProcess StartCommand(Api.Ext.ExecStart start, ReadOnlyMemory<byte> input, long maxOutputBytes)
+    public FakeProcess StartCommand(Api.Ext.CommandStart start, ReadOnlyMemory<byte> input)
     {
-        var command = new FakeProcess(this, [.. start.Command], variables.Concat(start.Env), input, maxOutputBytes);
+        IEnumerable<string> environment = variables.Concat(start.Program.Env);
+        var command = new FakeProcess(this, [.. start.Program.Command], environment, input, start.MaxOutputBytes, start.OpenInput) { Id = start.Id };
         Monitor.Change(() =>
         {
             if (_processes is not [{ Exit: null }, ..])
@@ -70,5 +72,11 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
         {
             process.Stop(exitCode);
         }
+    }
+
+    private async Task<int> OutliveProgramAsync(FakeProcess main)
+    {
+        await image.Program(main);
+        return await main.RunUntilKilledAsync();
     }
 }

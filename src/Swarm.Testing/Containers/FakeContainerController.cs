@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -30,6 +29,10 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public TimeSpan? RunTime => Container?.MainProcess?.Exit?.RunTime;
 
+    public IProgramControl? Control => Container?.MainProcess?.Control;
+
+    public bool IsInteractive => true;
+
     public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
 
     private FakeContainer? Container => engine.Find(Definition.Id);
@@ -50,23 +53,16 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         return Task.FromResult(ReadMainOutputAsync(PreparedContainer, cancellationToken));
     }
 
-    public async Task<ITaskCommand> StartCommandAsync(
-        ExecStart start,
-        ReadOnlyMemory<byte> input,
-        long maxOutputBytes,
-        CancellationToken cancellationToken = default
-    )
+    public async Task<ITaskCommand> StartCommandAsync(CommandStart start, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default)
     {
         FakeProcess? process = null;
-        await CallEngineAsync(() => process = PreparedContainer.StartCommand(start, input, maxOutputBytes), cancellationToken);
+        await CallEngineAsync(() => process = PreparedContainer.StartCommand(start, input), cancellationToken);
         return new Command(process!, hasOutput: true);
     }
 
-    public Task<ITaskCommand?> FindCommandAsync(string id, CancellationToken cancellationToken = default)
+    public Task<ITaskCommand?> FindCommandAsync(string id, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default)
     {
-        FakeProcess? process = int.TryParse(id, CultureInfo.InvariantCulture, out int index)
-            ? Container?.Processes.ElementAtOrDefault(index)
-            : null;
+        FakeProcess? process = Container?.Processes.FirstOrDefault(candidate => candidate.Id == id);
         return Task.FromResult<ITaskCommand?>(
             process is null or { Exit.Code: TaskExitException.UnknownExitCode } ? null : new Command(process, !engine.LosesCommandOutput)
         );
@@ -104,6 +100,12 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             yield return file;
         }
     }
+
+    public Task MoveFileAsync(string path, string newPath, CancellationToken cancellationToken = default) =>
+        CallEngineAsync(() => FileSystem.Move(path, newPath), cancellationToken);
+
+    public Task DeleteFileAsync(string path, bool recursive, CancellationToken cancellationToken = default) =>
+        CallEngineAsync(() => FileSystem.Delete(path, recursive), cancellationToken);
 
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(
         LogSubscriptionOptions options,
@@ -197,9 +199,21 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         await Task.Delay(engine.Latency, engine.Time, CancellationToken.None);
     }
 
-    private sealed class Command(FakeProcess process, bool hasOutput) : ITaskCommand
+    private sealed class Command(FakeProcess process, bool hasOutput) : ITaskCommand, IProgramControl
     {
-        public string Id => Array.IndexOf(process.Container.Processes, process).ToString(CultureInfo.InvariantCulture);
+        public string Id => process.Id;
+
+        public TimeSpan? RunTime => process.Exit?.RunTime;
+
+        public Task WriteInputAsync(long writeId, long offset, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
+            process.Control.WriteInputAsync(writeId, offset, data, cancellationToken);
+
+        public Task CloseInputAsync(CancellationToken cancellationToken = default) => process.Control.CloseInputAsync(cancellationToken);
+
+        public Task SignalAsync(int signal, CancellationToken cancellationToken = default) =>
+            process.Control.SignalAsync(signal, cancellationToken);
+
+        public Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
         public async IAsyncEnumerable<ExecChunk> ReadOutputAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
         {
@@ -214,8 +228,11 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             }
         }
 
-        public async Task<int> WaitAsync(CancellationToken cancellationToken = default) =>
-            (await process.WaitAsync(cancellationToken)).Code;
+        public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
+        {
+            FakeExit exit = await process.WaitAsync(cancellationToken);
+            return exit.IsOutOfMemory ? throw new TaskExitException(exit.Code, "the sandbox ran out of memory") { IsOutOfMemory = true } : exit.Code;
+        }
 
         public Task KillAsync(CancellationToken cancellationToken = default)
         {

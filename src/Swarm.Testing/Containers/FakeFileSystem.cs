@@ -58,6 +58,36 @@ internal sealed class FakeFileSystem(string workingDirectory)
             : throw new SwarmException(SwarmErrorCode.NotFound, $"'{path}' does not exist in the container");
     }
 
+    public void Move(string path, string newPath)
+    {
+        string from = ResolveWithoutLinks(path);
+        string to = ResolveWithoutLinks(newPath);
+        foreach (TaskFile file in Read(path).ToList())
+        {
+            string suffix = file.Path.Length == 0 ? "" : $"/{file.Path}";
+            _metadata.TryRemove(from + suffix, out _);
+            _metadata[to + suffix] = file;
+            if (Contents.TryRemove(from + suffix, out byte[]? content))
+            {
+                Contents[to + suffix] = content;
+            }
+        }
+    }
+
+    public void Delete(string path, bool recursive)
+    {
+        string root = ResolveWithoutLinks(path);
+        List<string> paths = [.. Read(path).Select(file => file.Path.Length == 0 ? root : $"{root}/{file.Path}")];
+        if (paths.Count > 1 && !recursive)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot delete '{path}': directory not empty");
+        }
+
+        // The parent may have been only implied.
+        _metadata.TryAdd(root[..Math.Max(0, root.LastIndexOf('/'))], new TaskFile("") { Kind = TaskFileKind.Directory, Mode = DirectoryMode });
+        paths.ForEach(item => _ = Contents.TryRemove(item, out _) | _metadata.TryRemove(item, out _));
+    }
+
     private static IEnumerable<string> GetParents(string path) =>
         Enumerable.Range(0, path.Length).Where(at => path[at] == '/').Select(at => path[..at]);
 

@@ -26,7 +26,8 @@ public sealed class FakeProcess
         IReadOnlyList<string> command,
         IEnumerable<string> variables,
         ReadOnlyMemory<byte> input,
-        long maxOutputBytes
+        long maxOutputBytes,
+        bool hasOpenInput
     )
     {
         var environment = new SortedDictionary<string, string>(StringComparer.Ordinal);
@@ -42,6 +43,7 @@ public sealed class FakeProcess
         Command = command;
         Environment = environment;
         Input = input.ToArray();
+        Control = new FakeControl(this, input, hasOpenInput);
         Output = new FakeOutput(Time, maxOutputBytes);
         _mailbox = container.Engine.Mailboxes.Create("fake-process");
         _started = Time.GetTimestamp();
@@ -53,7 +55,7 @@ public sealed class FakeProcess
     /// <summary>Gets the environment variables.</summary>
     public IReadOnlyDictionary<string, string> Environment { get; }
 
-    /// <summary>Gets the whole standard input.</summary>
+    /// <summary>Gets the standard input that the process was started with. For open input, use <see cref="ReadInputAsync"/>.</summary>
     public ReadOnlyMemory<byte> Input { get; }
 
     /// <summary>Gets <see cref="Input"/> decoded as UTF-8.</summary>
@@ -70,9 +72,23 @@ public sealed class FakeProcess
 
     internal FakeContainer Container { get; }
 
+    internal string Id { get; init; } = "main";
+
+    internal FakeControl Control { get; }
+
     internal FakeOutput Output { get; }
 
     internal FakeExit? Exit { get; private set; }
+
+    /// <summary>Waits for more standard input.</summary>
+    /// <returns>The next bytes, or none once the input is closed or the process is killed.</returns>
+    public Task<ReadOnlyMemory<byte>> ReadInputAsync() => Control.ReadAsync();
+
+    /// <summary>Handles a signal. Without a handler, any signal ends the process with 128 plus the signal's number.</summary>
+    /// <param name="signal">A name such as <c>SIGINT</c>. SIGKILL can't be handled.</param>
+    /// <param name="handler">Called for each such signal.</param>
+    public void OnSignal(string signal, Action handler) =>
+        Control.Handlers[Core.Internal.Signals.GetNumber(signal) ?? throw new ArgumentException("Unknown signal.", nameof(signal))] = handler;
 
     /// <summary>Writes text to standard output, as UTF-8 and without adding a line break.</summary>
     public void Write(string text) => Write(Encoding.UTF8.GetBytes(text));

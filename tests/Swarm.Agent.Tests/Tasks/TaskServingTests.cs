@@ -91,31 +91,6 @@ public sealed class TaskServingTests
         Assert.Equal(("second", 1), (Read().Text, _starts));
     }
 
-    [Theory]
-    [InlineData(false, false)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public void Start_ExecutorLosesTheFiles_WaitsForTheCallerToSendThemAgain(bool crashes, bool isRejected)
-    {
-        _executor = new FileLosingExecutor(_executor) { RejectsSecondUpload = isRejected };
-        Restart();
-        Assign("echo", isRun: true);
-        TaskFile[] files = [new("/in")];
-        Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => Send(new() { Start = true }, "42", files)).Code);
-        if (crashes)
-        {
-            Restart();
-        }
-
-        _loop.RunFor(TimeSpan.FromSeconds(30));
-        Assert.Equal(0, _starts);
-
-        Send(new() { Start = true }, "42", files);
-
-        (string text, TaskExit exit) = Read();
-        Assert.Equal(isRejected ? ("", Outcome.FailedToStart, 0) : ("42", Outcome.Exited, 1), (text, exit.Outcome, _starts));
-    }
-
     [Fact]
     public void Command_QuotaIsUsedUp_IsFlagged()
     {

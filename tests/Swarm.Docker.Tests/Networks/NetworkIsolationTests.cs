@@ -22,9 +22,9 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    private static SandboxBuilder Box => Sandbox.Image(PrivateEngine.Image);
+    private static ContainerRunBuilder Box => RunBuilder.Image(PrivateEngine.Image);
 
-    private static SandboxBuilder Server => Box.Command("httpd", "-f", "-p", "8080").ReadyOnPort(8080);
+    private static ContainerSandboxBuilder Server => Sandbox.Image(PrivateEngine.Image).Command("httpd", "-f", "-p", "8080").ReadyOnPort(8080);
 
     public async ValueTask InitializeAsync()
     {
@@ -47,7 +47,7 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
 
         // The name resolves to 11.0.0.2, so it is missing only because the query never leaves.
         Assert.Equal("11.0.0.2 fd00::1", await RunAsync(Box.AllowEgress("11.0.0.2", "fd00::/64"), Probe(Everything)));
-        SandboxBuilder withDns = Box.AllowEgress("11.0.0.2", "10.1.0.1").Container(static c => c.Dns("10.1.0.1"));
+        ContainerRunBuilder withDns = Box.AllowEgress("11.0.0.2", "10.1.0.1").Container(static c => c.Dns("10.1.0.1"));
         Assert.Equal(Name, await RunAsync(withDns, Probe(Name)));
         await UntilCleanAsync();
     }
@@ -135,7 +135,7 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
         return await _lab.FindAsync(name);
     }
 
-    private async Task<string> RunAsync(SandboxBuilder box, string script)
+    private async Task<string> RunAsync(RunBuilder box, string script)
     {
         RunResult result = await _client.RunAsync(box.Command("sh", "-c", script), Cancel);
         Assert.True(result is { Outcome: RunOutcome.Exited, ExitCode: 0 }, result.Message);

@@ -114,7 +114,7 @@ public sealed class OperatorFirewallTests : IAsyncLifetime
 
     private async Task<string> StartSandboxAsync()
     {
-        SandboxBuilder server = Sandbox.Image(PrivateEngine.Image).Command("httpd", "-f", "-p", "8080").ReadyOnPort(8080);
+        ContainerSandboxBuilder server = Sandbox.Image(PrivateEngine.Image).Command("httpd", "-f", "-p", "8080").ReadyOnPort(8080);
         Sandbox sandbox = await _client.Sandboxes.GetOrCreateAsync("box", server.AllowInternet(), Cancel);
         return await _lab.FindAsync(sandbox.TaskId);
     }

@@ -76,7 +76,7 @@ public sealed class EngineFaultTests
         {
             ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
             await app.StartAsync();
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle"));
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
             foreach (ProxyFault fault in Enum.GetValues<ProxyFault>())
             {
                 _ = app.Proxy.Inject(ExecStart, fault);
@@ -101,7 +101,7 @@ public sealed class EngineFaultTests
         RunAsync(static async lab =>
         {
             ProxiedApplication app = await DropFirstAsync(lab, ExecStart);
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle"));
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
             (await sandbox.ExecAsync(["sleep", "7777"])).Expect(static r => r.Outcome == RunOutcome.NodeLost);
             string exec = app.Proxy.Forwarded.First(static request => request.Kind == "GET /exec/{id}/json").Path.Split('/')[2];
 
@@ -120,7 +120,7 @@ public sealed class EngineFaultTests
         RunAsync(async lab =>
         {
             ProxiedApplication app = await DropFirstAsync(lab, ContainerStart, podman);
-            SandboxBuilder run = lab.Shell("echo >>/shared/run; cat /in").File("/in", "data");
+            ContainerRunBuilder run = lab.Shell("echo >>/shared/run; cat /in").File("/in", "data");
 
             // With an ID, the container outlives the call.
             RunResult result = await app.Client.RunAsync(run, new RunOptions { Id = "run" });
@@ -147,7 +147,7 @@ public sealed class EngineFaultTests
 
                 return isHeld ? stopped.Task : Task.CompletedTask;
             };
-            SandboxBuilder run = lab.Shell("echo >>/shared/run; cat /in").File("/in", "data");
+            ContainerRunBuilder run = lab.Shell("echo >>/shared/run; cat /in").File("/in", "data");
             using var caller = new CancellationTokenSource();
             Task<RunResult> first = app.Client.RunAsync(run, new RunOptions { Id = "run" }, caller.Token);
             await starting.Task;
@@ -419,12 +419,12 @@ public sealed class EngineFaultTests
     {
         if (step == EgressStep)
         {
-            SandboxBuilder run = lab.Shell($"echo >>/shared/started-{app.Name}; printf done").AllowEgress("192.0.2.1/32");
+            ContainerRunBuilder run = lab.Shell($"echo >>/shared/started-{app.Name}; printf done").AllowEgress("192.0.2.1/32");
             (await app.Client.RunAsync(run)).ExpectExit(0, "done");
         }
         else if (step == UsageStep)
         {
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync(step, lab.Shell("exec idle"));
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync(step, lab.Box("exec idle"));
             try
             {
                 Assert.InRange((await sandbox.GetUsageAsync()).MemoryBytes, 1, long.MaxValue);

@@ -171,7 +171,7 @@ public sealed class EngineMaintenanceTests
         RunAsync(static async lab =>
         {
             ProxiedApplication app = await StartAsync(lab);
-            SandboxBuilder run = lab.Shell("echo >>/shared/run").File("/in", "data").StartTimeout(TimeSpan.FromSeconds(8));
+            ContainerRunBuilder run = lab.Shell("echo >>/shared/run").File("/in", "data").StartTimeout(TimeSpan.FromSeconds(8));
             using var caller = new CancellationTokenSource();
             app.Proxy.BeforeRequest = request =>
                 request.Kind == Start ? Task.WhenAll(caller.CancelAsync(), PruneAsync(app.Docker)) : Task.CompletedTask;
@@ -193,7 +193,7 @@ public sealed class EngineMaintenanceTests
             app.Proxy.BeforeRequest = request =>
                 request.Kind == Start && app.Proxy.Count(Start) < 3 ? PruneAsync(app.Docker) : Task.CompletedTask;
 
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle").File("/in", "data"));
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle").File("/in", "data"));
 
             (await sandbox.ExecAsync(["cat", "/in"])).ExpectExit(0, "data");
         });
@@ -252,7 +252,7 @@ public sealed class EngineMaintenanceTests
                 }
             };
 
-            (await app.Client.RunAsync(Sandbox.Image("pruned:1").Command("printf", "done"))).ExpectExit(0, "done");
+            (await app.Client.RunAsync(RunBuilder.Image("pruned:1").Command("printf", "done"))).ExpectExit(0, "done");
         });
 
     [Fact]
@@ -341,7 +341,7 @@ public sealed class EngineMaintenanceTests
         {
             PrivateEngine engine = await lab.StartEngineAsync(new() { LiveRestore = true });
             EmbeddedApplication app = await lab.StartApplicationAsync(engine);
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("exec idle"));
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
             Task<RunResult> command = sandbox.ExecAsync(["sh", "-c", "echo >>/shared/command; sleep 7777; true"]);
             Task<RunResult> run = app.Client.RunAsync(
                 lab.Shell("echo before; echo >>/shared/run; until [ -e /shared/go ]; do sleep 0.1; done; echo after; exit 7")

@@ -205,8 +205,8 @@ public sealed class PlacesTests
             echo $(df -k /scratch | awk 'END { print $2 }') $(touch /file || echo read-only)
             cat /proc/sys/net/ipv4/ip_unprivileged_port_start
             """;
-        SandboxBuilder run = lab.Shell(script)
-            .Limit(cpus: 0.5, memory: "64m", pids: 50)
+        ContainerRunBuilder run = lab.Shell(script)
+            .Limit(cpus: 0.5, memory: "64m").MaxProcesses(50)
             .Container(static c => c.ReadOnly().Mount("type=tmpfs,target=/scratch,tmpfs-size=1m"))
             // Given any ulimit, Podman 4 raises nproc to its maximum, which not every machine allows.
             .Container(static c => c.Ulimit("nofile", 99).Ulimit("nproc", 5000));
@@ -214,10 +214,10 @@ public sealed class PlacesTests
         RunResult result = await swarm.RunAsync(run);
         RunResult greedy = await swarm.RunAsync(lab.Shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1").Limit(memory: "32m"));
 
-        result.ExpectExit(0, "67108864 50 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n0\n");
+        result.ExpectExit(0, "67108864 53 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n0\n");
 
-        // Podman and Docker 20.10 do not always report the cause.
-        greedy.Expect(static r => r is { Outcome: RunOutcome.OutOfMemory } or { Outcome: RunOutcome.Exited, ExitCode: 137 });
+        
+        greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
     }
 
     private static async Task<bool> IsSecretOnDiskAsync(SwarmClient swarm, PrivateEngine engine)

@@ -40,7 +40,6 @@ internal sealed class ProxiedApplication : LabApplication
                     docker.CallTimeout = CallTimeout;
 
                     // Reach ports and kill commands through the engine, as an unprivileged application does.
-                    docker.UseHostKernel = false;
                 },
             };
         }

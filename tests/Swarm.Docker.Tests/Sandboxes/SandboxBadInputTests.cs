@@ -20,8 +20,8 @@ public sealed class SandboxBadInputTests
         WithBystanderAsync(
             static async (_, app) =>
             {
-                SandboxBuilder[] runs = [Sandbox.Image("127.0.0.1:1/no-such-thing"), Sandbox.Image(Image).Command("/no-such-thing")];
-                foreach (SandboxBuilder run in runs)
+                RunBuilder[] runs = [RunBuilder.Image("127.0.0.1:1/no-such-thing"), RunBuilder.Image(Image).Command("/no-such-thing")];
+                foreach (RunBuilder run in runs)
                 {
                     RunResult result = await app.Client.RunAsync(run);
                     result.Expect(static r => r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "no-such-thing"));
@@ -190,15 +190,15 @@ public sealed class SandboxBadInputTests
         WithBystanderAsync(
             static async (_, app) =>
             {
-                SandboxBuilder typo = Sandbox.Image(Image).Command("echo hi");
-                (await app.Client.RunAsync(typo)).Expect(static r => Has(r.Message, "the image has no program 'echo hi'. Pass"));
+                ContainerSandboxBuilder typo = Sandbox.Image(Image).Command("echo hi");
+                (await app.Client.RunAsync(RunBuilder.Image(Image).Command("echo hi"))).Expect(static r => r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "'echo hi'"));
                 var stopped = await Assert.ThrowsAsync<SandboxStoppedException>(() => app.Client.Sandboxes.GetOrCreateAsync("typo", typo));
                 Assert.Equal(RunOutcome.FailedToStart, stopped.Outcome);
                 await app.Client.Sandboxes.RemoveAsync("typo");
 
                 Sandbox sandbox = (await app.Client.Sandboxes.FindAsync("bystander"))!;
-                (await sandbox.ExecAsync(["/nope"])).Expect(static r => r.Message == "the image has no program '/nope'");
-                var error = await Assert.ThrowsAsync<Swarm.Core.SwarmException>(() => sandbox.UploadAsync("/etc", "text"));
+                (await sandbox.ExecAsync(["/nope"])).Expect(static r => r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "'/nope'"));
+                var error = await Assert.ThrowsAsync<Swarm.Core.SwarmException>(() => sandbox.Files.WriteAsync("/etc", "text"));
                 Assert.Contains("it is a directory", error.Message, StringComparison.Ordinal);
             }
         );
@@ -208,7 +208,7 @@ public sealed class SandboxBadInputTests
         WithBystanderAsync(
             static async (lab, app) =>
             {
-                SandboxBuilder spec = lab.Shell("until [ -e /stop ]; do sleep 0.1; done").Limit(memory: "32m");
+                ContainerSandboxBuilder spec = lab.Box("until [ -e /stop ]; do sleep 0.1; done").Limit(memory: "32m");
                 Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("small", spec);
 
                 RunResult greedy = await sandbox.ExecAsync(["dd", "if=/dev/zero", "of=/dev/null", "bs=256M", "count=1"]);
@@ -242,7 +242,7 @@ public sealed class SandboxBadInputTests
         RunAsync(async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync(await lab.StartEngineAsync(options));
-            SandboxBuilder server = lab.Shell($"nc -ll -p {EchoPort} -e cat").ReadyOnPort(EchoPort);
+            ContainerSandboxBuilder server = lab.Box($"nc -ll -p {EchoPort} -e cat").ReadyOnPort(EchoPort);
             Sandbox bystander = await app.Client.Sandboxes.GetOrCreateAsync("bystander", server);
             await using Stream connection = await bystander.ConnectAsync(EchoPort);
             const string Script = "echo >>/shared/waiting; until [ -e /shared/go ]; do sleep 0.1; done; printf unharmed";

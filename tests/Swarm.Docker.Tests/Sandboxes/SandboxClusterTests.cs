@@ -96,7 +96,7 @@ public sealed class SandboxClusterTests
             ApplicationProcess[] hosts = await StartHostsAsync(lab);
             int leader = await FindLeaderAsync(hosts);
             ApplicationProcess proxy = hosts[(leader + 1) % hosts.Length];
-            SandboxBuilder server = Sandbox
+            ContainerSandboxBuilder server = Sandbox
                 .Image(SandboxLab.Image)
                 .Command("/usr/bin/python3", "-c", WebSocketServer)
                 .Configure(task => task.Constraint($"node.hostname=={hosts[(leader + 2) % hosts.Length].Name}"))

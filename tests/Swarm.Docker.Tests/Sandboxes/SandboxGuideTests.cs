@@ -88,7 +88,7 @@ public sealed class SandboxGuideTests
             Assert.Null(await swarm.Sandboxes.FindAsync("alice"));
 
             await DocumentedCode.RunAsync(Document, "report-2027-01", client, ("report:1", SandboxLab.Image));
-            (await swarm.RunAsync(Sandbox.Image(SandboxLab.Image), new RunOptions { Id = "report-2027-01" })).ExpectExit(0);
+            (await swarm.RunAsync(RunBuilder.Image(SandboxLab.Image), new RunOptions { Id = "report-2027-01" })).ExpectExit(0);
             await swarm.Sandboxes.RemoveAsync("report-2027-01");
 
             await DocumentedCode.RunAsync(Document, "SetPoolAsync", client, PythonImage);

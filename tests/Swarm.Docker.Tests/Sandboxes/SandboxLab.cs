@@ -3,6 +3,7 @@ using Docker.DotNet;
 using Swarm.Client;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
+using Swarm.Runtime.Docker.Guest;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 
@@ -31,7 +32,7 @@ internal sealed class SandboxLab : IAsyncDisposable
     }
 
     /// <summary>Gets a TCP echo server that has no shell, tar or nc for the executor to use.</summary>
-    public static SandboxBuilder EchoServer =>
+    public static ContainerSandboxBuilder EchoServer =>
         Sandbox.Image(BareImage).Command(Binary, "nc", "-ll", "-p", $"{EchoPort}", "-e", Binary, "cat").ReadyOnPort(EchoPort);
 
     /// <summary>Gets the directory that scripts see as <c>/shared</c>.</summary>
@@ -74,7 +75,10 @@ internal sealed class SandboxLab : IAsyncDisposable
 
     public string PathOf(string name) => _home.At(name);
 
-    public SandboxBuilder Shell(string script) =>
+    public ContainerRunBuilder Shell(string script) =>
+        RunBuilder.Image(Image).Command("sh", "-c", script).Container(c => c.Bind(Shared, "/shared"));
+
+    public ContainerSandboxBuilder Box(string script) =>
         Sandbox.Image(Image).Command("sh", "-c", script).Container(c => c.Bind(Shared, "/shared"));
 
     /// <summary>Counts how often a script has executed <c>echo &gt;&gt;/shared/NAME</c>.</summary>
@@ -129,7 +133,11 @@ internal sealed class SandboxLab : IAsyncDisposable
                 where container.Names is not [$"/{ApplicationContainer}"]
                 select $"container {string.Join(',', container.Names ?? [])}: {container.Status}"
             );
-            lines.AddRange(volumes.Volumes?.Select(static v => $"volume {v.Name}") ?? []);
+            lines.AddRange(
+                from volume in volumes.Volumes ?? []
+                where !volume.Name.StartsWith(GuestInstaller.VolumePrefix, StringComparison.Ordinal)
+                select $"volume {volume.Name}"
+            );
         }
 
         return string.Join('\n', lines.Take(LabApplication.ReportLines));

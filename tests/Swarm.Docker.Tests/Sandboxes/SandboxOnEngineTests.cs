@@ -23,7 +23,7 @@ public sealed class SandboxOnEngineTests
             byte[] file = RandomBytes(100_000, seed: 2);
 
             RunResult result = await app.Client.RunAsync(
-                Sandbox.Image(BareImage).Command(Binary, "tee", "/data/copy").Input(input).File("/data/a/b", file).Collect("/data")
+                RunBuilder.Image(BareImage).Command(Binary, "tee", "/data/copy").Input(input).File("/data/a/b", file).Collect("/data")
             );
             await app.StopAsync();
 
@@ -56,8 +56,8 @@ public sealed class SandboxOnEngineTests
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync();
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("idle"));
-            await sandbox.UploadAsync("/notes", "kept");
+            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("idle"));
+            await sandbox.Files.WriteAsync("/notes", "kept");
             using var detach = new CancellationTokenSource();
             using var printed = new MemoryStream();
             string[] command = ["sh", "-c", Script("command")];
@@ -78,7 +78,7 @@ public sealed class SandboxOnEngineTests
             );
             await app.StartAsync();
 
-            Sandbox same = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Shell("idle"));
+            Sandbox same = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("idle"));
             Assert.Equal(sandbox.TaskId, same.TaskId);
             (await same.ExecAsync(["cat", "/notes"])).ExpectExit(0, "kept");
             lab.Mark("command.go");
@@ -134,7 +134,7 @@ public sealed class SandboxOnEngineTests
         {
             PrivateEngine engine = await lab.StartEngineAsync();
             EmbeddedApplication app = await lab.StartApplicationAsync(engine);
-            SandboxBuilder program = lab.Shell("printf before; echo >>/shared/run; sleep 200");
+            ContainerRunBuilder program = lab.Shell("printf before; echo >>/shared/run; sleep 200");
             using var detach = new CancellationTokenSource();
             Task<RunResult> run = app.Client.RunAsync(program, new RunOptions { Id = "run" }, detach.Token);
             await Eventually.TrueAsync(() => lab.CountMarks("run") > 0);
@@ -178,7 +178,7 @@ public sealed class SandboxOnEngineTests
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync(await lab.StartEngineAsync(new() { HasRuntimes = true }));
-            SandboxBuilder run = lab.Shell("dmesg | grep -q gVisor && cat /in - >/out").File("/in", "a").Input("b").Collect("/out");
+            ContainerRunBuilder run = lab.Shell("dmesg | grep -q gVisor && cat /in - >/out").File("/in", "a").Input("b").Collect("/out");
 
             RunResult result = await app.Client.RunAsync(run.Container(static c => c.Runtime("runsc")));
 
@@ -194,7 +194,7 @@ public sealed class SandboxOnEngineTests
             EmbeddedApplication first = await lab.StartApplicationAsync();
             Sandbox kept = await first.Client.Sandboxes.GetOrCreateAsync("alice", EchoServer.File("/owner", "first"));
             await using Stream connection = await kept.ConnectAsync(EchoPort);
-            SandboxBuilder run = lab.Shell("cat | tee /data/out").Collect("/data/out");
+            ContainerRunBuilder run = lab.Shell("cat | tee /data/out").Collect("/data/out");
             var options = new RunOptions { Id = "report" };
             (await first.Client.RunAsync(run.Input("first"), options)).ExpectExit(0, "first");
 
@@ -220,7 +220,7 @@ public sealed class SandboxOnEngineTests
         RunAsync(static async lab =>
         {
             SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
-            SandboxBuilder spec = lab.Shell("echo hello; echo >>/shared/starts; until [ -e /shared/go ]; do sleep 0.1; done; exit 3");
+            ContainerSandboxBuilder spec = lab.Box("echo hello; echo >>/shared/starts; until [ -e /shared/go ]; do sleep 0.1; done; exit 3");
             Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", spec);
             Assert.InRange((await sandbox.GetUsageAsync()).MemoryBytes, 1, 512 << 20);
 
@@ -229,7 +229,7 @@ public sealed class SandboxOnEngineTests
                 (await swarm.Sandboxes.FindAsync("alice"))?.State == SandboxState.Stopped
             );
 
-            Assert.Equal("hello\n", (await sandbox.ReadLogsAsync().SingleAsync()).Data.ToStringUtf8());
+            Assert.Equal("hello\n", (await sandbox.ReadLogsAsync().SingleAsync()).Text);
             await Assert.ThrowsAsync<SandboxStoppedException>(() => swarm.Sandboxes.GetOrCreateAsync("alice", spec));
             Assert.Equal(1, lab.CountMarks("starts"));
         });
@@ -243,8 +243,8 @@ public sealed class SandboxOnEngineTests
 
         byte[] bytes = [.. DetachKeys, .. RandomBytes(100_000)];
         using var downloaded = new MemoryStream();
-        await sandbox.UploadAsync("/work/file", new MemoryStream(bytes));
-        await sandbox.DownloadAsync("/work/file", downloaded);
+        await sandbox.Files.WriteAsync("/work/file", new MemoryStream(bytes));
+        await sandbox.Files.ReadAsync("/work/file", downloaded);
         Assert.Equal(bytes, downloaded.ToArray());
         RunResult both = await sandbox.ExecAsync([Binary, "cat", "/work/file", "-"], new() { Input = bytes });
         both.Expect(r => r.IsSuccess && r.StandardOutput.IsExactly([.. bytes, .. bytes]));

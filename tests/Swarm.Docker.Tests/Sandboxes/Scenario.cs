@@ -57,7 +57,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
 
     private async Task RunProgramAsync(string name)
     {
-        SandboxBuilder run = Program(name, "tee /data/copy; cp /app/in /data/file; printf problem >&2; exit 3");
+        ContainerRunBuilder run = Program(name, "tee /data/copy; cp /app/in /data/file; printf problem >&2; exit 3");
 
         RunResult result = await Client.RunAsync(run.Input(Bytes).File("/app/in", Bytes).Collect("/data"));
 
@@ -72,7 +72,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
         result.Expect(static r => r.Outcome == RunOutcome.TimedOut);
     }
 
-    private Task ExecAsync(string name) => UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
+    private Task ExecAsync(string name) => UseSandboxAsync(name, Server(name, "exec idle"), async sandbox =>
         {
             RunResult result = await sandbox.ExecAsync(Command(name, "cat; printf problem >&2; exit 3"), new() { Input = Bytes });
 
@@ -80,7 +80,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
             result.Expect(static r => r.StandardOutput.IsExactly(Bytes));
         });
 
-    private Task TimeOutCommandAsync(string name) => UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
+    private Task TimeOutCommandAsync(string name) => UseSandboxAsync(name, Server(name, "exec idle"), async sandbox =>
         {
             RunResult result = await sandbox.ExecAsync(Command(name, "sleep 7777; true"), new() { Timeout = TimeSpan.FromSeconds(1) });
 
@@ -89,18 +89,18 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
             processes.Expect(static r => r.IsSuccess && !r.StandardOutput.Text.Contains("sleep 7777", StringComparison.Ordinal));
         });
 
-    private Task CopyFilesAsync(string name) => UseSandboxAsync(name, Program(name, "exec idle"), static async sandbox =>
+    private Task CopyFilesAsync(string name) => UseSandboxAsync(name, Server(name, "exec idle"), static async sandbox =>
         {
             using var downloaded = new MemoryStream();
 
-            await sandbox.UploadAsync("/work/new/file", new MemoryStream(Bytes));
-            await sandbox.DownloadAsync("/work/new/file", downloaded);
+            await sandbox.Files.WriteAsync("/work/new/file", new MemoryStream(Bytes));
+            await sandbox.Files.ReadAsync("/work/new/file", downloaded);
 
             Assert.Equal(Bytes, downloaded.ToArray());
         });
 
     private Task ConnectAsync(string name) =>
-        UseSandboxAsync(name, Program(name, $"exec nc -ll -p {EchoPort} -e cat").ReadyOnPort(EchoPort), static async sandbox =>
+        UseSandboxAsync(name, Server(name, $"exec nc -ll -p {EchoPort} -e cat").ReadyOnPort(EchoPort), static async sandbox =>
         {
             await using TaskConnection connection = await sandbox.ConnectAsync(EchoPort);
             await connection.ExpectEchoAsync();
@@ -152,21 +152,21 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
 
     // A sandbox and a run outlive the application's process, and the next process picks them up. A service's task may be replaced.
     private Task RestartAsync(string name) =>
-        UseServiceAsync(Service(name, "exec idle"), service => UseSandboxAsync(name, Program(name, "exec idle"), async sandbox =>
+        UseServiceAsync(Service(name, "exec idle"), service => UseSandboxAsync(name, Server(name, "exec idle"), async sandbox =>
             {
                 var options = new RunOptions { Id = $"{name}-run" };
                 string script = $"echo before; until [ -e /shared/{name}.go ]; do sleep 0.1; done; echo after; exit 7";
-                SandboxBuilder run = Program(options.Id, script);
+                ContainerRunBuilder run = Program(options.Id, script);
                 try
                 {
-                    await sandbox.UploadAsync("/notes", "kept");
+                    await sandbox.Files.WriteAsync("/notes", "kept");
                     await StartAndDetachAsync(run, options);
 
                     await app.RestartAsync();
 
                     lab.Mark($"{name}.go");
                     (await Client.RunAsync(run, options)).ExpectExit(7, "before\nafter\n");
-                    Sandbox same = await Client.Sandboxes.GetOrCreateAsync(name, Program(name, "exec idle"));
+                    Sandbox same = await Client.Sandboxes.GetOrCreateAsync(name, Server(name, "exec idle"));
                     (await same.ExecAsync(Command(name, "cat /notes"))).ExpectExit(0, "kept");
                     await Client.Services.WaitAsync(service, Wait);
                 }
@@ -176,7 +176,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
                 }
             }));
 
-    private async Task StartAndDetachAsync(SandboxBuilder run, RunOptions options)
+    private async Task StartAndDetachAsync(RunBuilder run, RunOptions options)
     {
         using var detach = new CancellationTokenSource();
         using var printed = new MemoryStream();
@@ -191,8 +191,11 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
     }
 
-    private SandboxBuilder Program(string name, string script) =>
+    private ContainerRunBuilder Program(string name, string script) =>
         lab.Shell(Counted(name, script)).Limit(memory: "64m").StartTimeout(StartTimeout);
+
+    private ContainerSandboxBuilder Server(string name, string script) =>
+        lab.Box(Counted(name, script)).Limit(memory: "64m").StartTimeout(StartTimeout);
 
     // A replacement task is a different program, so each task has its own count.
     private ServiceBuilder Service(string name, string script) =>

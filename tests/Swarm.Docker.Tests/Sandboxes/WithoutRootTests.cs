@@ -48,7 +48,7 @@ public sealed class WithoutRootTests
         SandboxLab.RunAsync(static async lab =>
         {
             SwarmClient swarm = (await StartAsync(lab, await lab.StartEngineAsync(), ownsSocket: true)).Client;
-            await swarm.Sandboxes.SetPoolAsync("online", lab.Shell("idle").AllowInternet(), 1);
+            await swarm.Sandboxes.SetPoolAsync("online", lab.Box("idle").AllowInternet(), 1);
 
             Task<RunResult> run = swarm.RunAsync(lab.Shell("true").AllowInternet().PlacementTimeout(TimeSpan.FromHours(1)));
             Task claim = swarm.Sandboxes.ClaimAsync("online", "alice");
@@ -81,7 +81,7 @@ public sealed class WithoutRootTests
         {
             PrivateEngine engine = await lab.StartEngineAsync();
             ApplicationProcess app = await StartAsync(lab, engine, workedBefore);
-            SandboxBuilder patient = lab.Shell("true").PlacementTimeout(TimeSpan.FromHours(1)).StartTimeout(TimeSpan.FromHours(1));
+            ContainerRunBuilder patient = lab.Shell("true").PlacementTimeout(TimeSpan.FromHours(1)).StartTimeout(TimeSpan.FromHours(1));
             if (workedBefore)
             {
                 (await app.Client.RunAsync(patient)).ExpectExit(0);

@@ -21,7 +21,7 @@ public sealed class SandboxSite : IAsyncLifetime
     private TestCluster _cluster = null!;
     private Uri _backend = null!;
 
-    public static SandboxBuilder Web => Sandbox.Image("web");
+    public static ContainerSandboxBuilder Web => Sandbox.Image("web");
 
     public SwarmClient Client => _cluster.Client;
 

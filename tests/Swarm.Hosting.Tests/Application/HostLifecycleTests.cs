@@ -168,7 +168,7 @@ public sealed class HostLifecycleTests : IDisposable
         SwarmClient swarm = host.Services.GetRequiredService<SwarmClient>();
         CancellationToken stopping = lifetime.ApplicationStopping;
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => swarm.Nodes.ListAsync(cancellationToken: stopping));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => swarm.RunAsync(Sandbox.Image("any"), new RunOptions(), stopping));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => swarm.RunAsync(RunBuilder.Image("any"), new RunOptions(), stopping));
         await host.StopAsync();
         string placeholder = host.Services.GetRequiredService<NodeStateDirectory>().Path;
         await ((IAsyncDisposable)host).DisposeAsync();

@@ -25,7 +25,7 @@ public sealed class ReservedNodeTests : IDisposable
 {
     private const string Name = "untrusted";
 
-    private static readonly SandboxBuilder Hostile = Sandbox.Image("box").Configure(static task => task.OnReservedNodes(Name));
+    private static readonly ContainerSandboxBuilder Hostile = Sandbox.Image("box").OnReservedNodes(Name);
     private static readonly Marshaller<byte[]> Bytes = Marshallers.Create(static (byte[] value) => value, static value => value);
 
     private readonly ClaimWorld _world;
@@ -64,7 +64,7 @@ public sealed class ReservedNodeTests : IDisposable
 
         _world.RunFor(45);
 
-        Assert.Equal(reserved.Node.NodeId, lab.Info.NodeId);
+        Assert.Equal(reserved.Node.NodeId, lab.NodeId);
         Assert.Equal([first.Node.NodeId], Managers());
         Assert.Equal(HealthStatus.Degraded, first.Health.Status);
         Assert.Contains("reserved nodes (1)", first.Health.Description, StringComparison.Ordinal);
@@ -181,7 +181,7 @@ public sealed class ReservedNodeTests : IDisposable
         Assert.Contains("swarmctl node demote", manager.Health.Description, StringComparison.Ordinal);
 
         Update(manager, static spec => spec.DesiredRole = NodeRole.Worker);
-        Assert.Equal(manager.Node.NodeId, _world.Await(lab).Info.NodeId);
+        Assert.Equal(manager.Node.NodeId, _world.Await(lab).NodeId);
         _world.Until(() => manager.Directory.ManagerFiles.Count == 0);
     }
 
@@ -190,7 +190,7 @@ public sealed class ReservedNodeTests : IDisposable
     {
         _world.Start(hosts: 1);
         SimulatedMachine node = Add(JoinWith(Tokens.Worker));
-        Sandbox trusted = Open(Sandbox.Image("box").Configure(static task => task.Constraint("node.role==worker")));
+        Sandbox trusted = Open(Sandbox.Image("box").Constraint("node.role==worker"));
         _world.Call(0, static c => c.Node.Client.Services.CreateAsync(ServiceBuilder.Global("web").Container(static c => c.Image("box"))));
         EnqueueWork("before");
         _world.Until(() => _world.Tenants.Any(run => run.Host == node) && node.Directory.Tasks.Tasks.Count == 2);
@@ -204,7 +204,7 @@ public sealed class ReservedNodeTests : IDisposable
         Assert.Equal(before, CountWork(node));
         Assert.DoesNotContain(_world.Tenants, run => run.IsRunning && run.Host == node);
         Assert.DoesNotContain(node.Directory.Tasks.Tasks, static stored => stored.Task.ServiceId.Length > 0);
-        Assert.DoesNotContain(_world.State.TasksByNode(trusted.Info.NodeId), static task => task.HoldsResources());
+        Assert.DoesNotContain(_world.State.TasksByNode(trusted.NodeId), static task => task.HoldsResources());
     }
 
     [Fact]

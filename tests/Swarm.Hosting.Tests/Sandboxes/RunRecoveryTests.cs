@@ -10,7 +10,7 @@ namespace Swarm.Hosting.Tests.Sandboxes;
 /// <summary>Retries, cancellation, and failures of a run's caller, leader and node.</summary>
 public sealed class RunRecoveryTests
 {
-    private static readonly SandboxBuilder Sleep = Box.Command("sleep", "20");
+    private static readonly ContainerRunBuilder Sleep = BoxRun.Command("sleep", "20");
 
     [Fact]
     public void SameId_FromSeveralHosts_StartsOnce_EvenIfTheLeaderDies()
@@ -31,7 +31,7 @@ public sealed class RunRecoveryTests
     public void SameId_DifferentSpecOrInput_AlreadyExists()
     {
         using var world = Create();
-        SandboxBuilder cat = Box.Command("cat").Input("1");
+        ContainerRunBuilder cat = BoxRun.Command("cat").Input("1");
         world.Run(cat.File("/a", "1"), "a");
 
         RunAssert.Fails(SwarmErrorCode.AlreadyExists, () => world.Run(cat.File("/a", "2"), "a"));
@@ -96,7 +96,7 @@ public sealed class RunRecoveryTests
     {
         using var world = Create();
         byte[] file = RandomBytes(4 << 20);
-        SandboxBuilder cat = Box.Command("cat", "/a").File("/a", file).StartTimeout(Seconds(60)).KeepResult(Seconds(10));
+        ContainerRunBuilder cat = BoxRun.Command("cat", "/a").File("/a", file).StartTimeout(Seconds(60)).KeepResult(Seconds(10));
         _ = world.Begin(c => c.RunAsync(cat, new RunOptions { Id = "a" }));
         world.Until(() => world.Worker.Engine.Containers.Any(static c => c.FileSystem.Contents.ContainsKey("/a")));
 
@@ -120,7 +120,7 @@ public sealed class RunRecoveryTests
     public void Timeout_IsEnforcedWithoutAManager(bool restartsNode)
     {
         using var world = Create();
-        SandboxBuilder slow = Sleep.Timeout(Seconds(10));
+        ContainerRunBuilder slow = Sleep.Timeout(Seconds(10));
         _ = world.Launch(c => c.RunAsync(slow, new RunOptions { Id = "a" }));
         world.CutPower(world.Machines[0]);
         world.RunFor(4);
@@ -172,7 +172,7 @@ public sealed class RunRecoveryTests
             return exitCode;
         });
         world.Worker.Engine.Latency = Seconds(0.5);
-        Task<RunResult> run = world.Begin(c => c.RunAsync(Box.Command(program).StartTimeout(Seconds(10))));
+        Task<RunResult> run = world.Begin(c => c.RunAsync(BoxRun.Command(program).StartTimeout(Seconds(10))));
         world.Until(() => world.Started.Count > 0);
 
         // The engine stays unresponsive until the node has received the order to stop.
@@ -235,7 +235,7 @@ public sealed class RunRecoveryTests
     public void NodeLoss_IsNotACancellation_AndNothingRunsAgain(string cause, double minSeconds, double maxSeconds)
     {
         using var world = Create();
-        SandboxBuilder slow = Box.Command("sleep", "500");
+        ContainerRunBuilder slow = BoxRun.Command("sleep", "500");
         Sandbox lab = world.Open(Box);
         Task<RunResult> command = world.Launch(_ => lab.ExecAsync(["sleep", "500"]));
         Task<RunResult> run = world.Launch(c => c.RunAsync(slow, new RunOptions { Id = "a" }));

@@ -27,7 +27,7 @@ public sealed class RunResultTests
             return 42;
         });
 
-        RunResult result = world.Run(Box.Command(program).Directory("/app").File("data", file).Input(input).Collect("/app/out"));
+        RunResult result = world.Run(BoxRun.Command(program).Directory("/app").File("data", file).Input(input).Collect("/app/out"));
 
         Assert.Equal((RunOutcome.Exited, 42, Seconds(2)), (result.Outcome, result.ExitCode, result.Duration));
         Assert.Equal(input, result.StandardOutput.Bytes.ToArray());
@@ -43,7 +43,7 @@ public sealed class RunResultTests
         const string Text = "{{.Task.ID}} {{secret \"flag\"}} $HOME {{";
         using var world = Create();
 
-        RunResult result = world.Run(Box.Command("cat", $"/{Text}").File($"/{Text}", Text).Env("ANSWER", Text));
+        RunResult result = world.Run(BoxRun.Command("cat", $"/{Text}").File($"/{Text}", Text).Env("ANSWER", Text));
 
         RunAssert.Is(RunOutcome.Exited, result, Text);
         FakeProcess process = Assert.Single(world.Started);
@@ -65,7 +65,7 @@ public sealed class RunResultTests
 
         for (int i = 0; i < 3; i++)
         {
-            RunAssert.Is(RunOutcome.Exited, world.Run(Box.Command("cat").Input("42")), "42");
+            RunAssert.Is(RunOutcome.Exited, world.Run(BoxRun.Command("cat").Input("42")), "42");
         }
 
         Assert.Equal(TimeSpan.Zero, world.Loop.Now - start);
@@ -75,14 +75,14 @@ public sealed class RunResultTests
     public void OutOfMemory_DiffersFromExitCode137()
     {
         using var world = Create();
-        SandboxBuilder hungry = world.Script(static process =>
+        ContainerRunBuilder hungry = world.Script(static process =>
         {
             process.Write("allocating");
             process.RunOutOfMemory();
         });
 
         RunAssert.Is(RunOutcome.OutOfMemory, world.Run(hungry), "allocating");
-        RunAssert.Is(RunOutcome.Exited, world.Run(Box.Command(world.Install(static _ => Task.FromResult(137)))), "");
+        RunAssert.Is(RunOutcome.Exited, world.Run(BoxRun.Command(world.Install(static _ => Task.FromResult(137)))), "");
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class RunResultTests
     {
         using var world = Create();
 
-        RunResult result = world.Run(Sandbox.Image("missing:1").File("/a", "a").Collect("/out"));
+        RunResult result = world.Run(RunBuilder.Image("missing:1").File("/a", "a").Collect("/out"));
 
         RunAssert.Is(RunOutcome.FailedToStart, result, "");
         Assert.Contains("missing:1", result.Message, StringComparison.Ordinal);
@@ -102,8 +102,9 @@ public sealed class RunResultTests
     {
         using var world = Create();
         long memory = world.State.Get<Node>(world.Worker.Node.NodeId)!.Description.Resources.MemoryBytes;
-        SandboxBuilder large = Box.Limit(memory: $"{(memory >> 20) * 2 / 3}m");
-        Sandbox occupant = world.Open(large);
+        string size = $"{(memory >> 20) * 2 / 3}m";
+        ContainerRunBuilder large = BoxRun.Limit(memory: size);
+        Sandbox occupant = world.Open(Box.Limit(memory: size));
 
         Task<RunResult> refused = world.Begin(c => c.RunAsync(large.Command("cat"), new RunOptions { Id = "refused" }));
         Assert.InRange(world.Until(() => refused.IsCompleted), 60, 65);
@@ -128,7 +129,7 @@ public sealed class RunResultTests
         Assert.ThrowsAny<OperationCanceledException>(() =>
             world.Call(c =>
             {
-                Task<RunResult> pending = c.RunAsync(Box.Command("cat"), cancel.Token);
+                Task<RunResult> pending = c.RunAsync(BoxRun.Command("cat"), cancel.Token);
                 cancel.Cancel();
                 return pending;
             })
@@ -144,7 +145,7 @@ public sealed class RunResultTests
     {
         using var world = Create();
         using var slow = new SlowStream(world.Machines[0].Host.Time);
-        SandboxBuilder run = Box.Command("cat", "/a").File("/a", "text").Collect("/a").KeepResult(Seconds(3));
+        ContainerRunBuilder run = BoxRun.Command("cat", "/a").File("/a", "text").Collect("/a").KeepResult(Seconds(3));
 
         RunResult result = world.Call(c => c.RunAsync(run, new RunOptions { StandardOutput = slow }));
 
@@ -157,7 +158,7 @@ public sealed class RunResultTests
     {
         using var world = Create();
 
-        RunResult result = world.Run(Anywhere.Container(static c => c.Runtime("exotic")).PlacementTimeout(Seconds(5)));
+        RunResult result = world.Run(AnywhereRun.Container(static c => c.Runtime("exotic")).PlacementTimeout(Seconds(5)));
 
         RunAssert.Is(RunOutcome.FailedToStart, result, "");
         Assert.Contains("exotic", result.Message, StringComparison.Ordinal);
@@ -172,7 +173,7 @@ public sealed class RunResultTests
         world.Worker.Engine.Latency = Seconds(10);
 
         Task<RunResult> run = world.Begin(c =>
-            c.RunAsync(Box.Command("sleep", "1").Timeout(Seconds(2)), new RunOptions { Progress = progress })
+            c.RunAsync(BoxRun.Command("sleep", "1").Timeout(Seconds(2)), new RunOptions { Progress = progress })
         );
         world.RunFor(5);
         world.Worker.Engine.Latency = TimeSpan.Zero;
@@ -189,7 +190,7 @@ public sealed class RunResultTests
     {
         using var world = Create();
 
-        RunResult result = world.Run(Box.Command("cat").Input("12345").MaxOutput(limit));
+        RunResult result = world.Run(BoxRun.Command("cat").Input("12345").MaxOutput(limit));
 
         RunAssert.Is(RunOutcome.Exited, result, "12345"[..limit]);
         Assert.Equal((isTruncated, false), (result.StandardOutput.IsTruncated, result.StandardError.IsTruncated));
@@ -208,7 +209,7 @@ public sealed class RunResultTests
             }
         });
 
-        RunResult result = world.Run(Box.Command(yes).Timeout(Seconds(2)));
+        RunResult result = world.Run(BoxRun.Command(yes).Timeout(Seconds(2)));
 
         Assert.Equal(
             (RunOutcome.TimedOut, 16 << 20, true),
@@ -223,10 +224,10 @@ public sealed class RunResultTests
         using var world = Create();
         using var reader = new StalledStream();
         byte[] output = RandomBytes(4 << 20);
-        SandboxBuilder chatty = world.Script(process => process.Write(output)).Timeout(Seconds(5));
+        ContainerRunBuilder chatty = world.Script(process => process.Write(output)).Timeout(Seconds(5));
         Task<RunResult> stalled = world.Launch(c => c.RunAsync(chatty, new RunOptions { Id = "a", StandardOutput = reader }));
 
-        RunAssert.Slept(world.Run(Box.Command("sleep", "90")));
+        RunAssert.Slept(world.Run(BoxRun.Command("sleep", "90")));
         Assert.Equal(output, world.Run(chatty, "a").StandardOutput.Bytes.ToArray());
         Assert.False(stalled.IsCompleted);
         reader.Resume.SetResult();
@@ -239,7 +240,7 @@ public sealed class RunResultTests
     public void Collect_LinksMissingPathsEscapesAndLargeFiles_AreSkippedWithAReason()
     {
         using var world = Create();
-        SandboxBuilder hostile = world.Script(static process =>
+        ContainerRunBuilder hostile = world.Script(static process =>
         {
             process.Container.FileSystem.AddLink("/out/link");
             process.Files["/out/good"] = [1];
@@ -266,7 +267,7 @@ public sealed class RunResultTests
     public void Collect_TooManyFiles_StopsAt10000Entries()
     {
         using var world = Create();
-        SandboxBuilder many = world.Script(static process =>
+        ContainerRunBuilder many = world.Script(static process =>
         {
             for (int i = 0; i < 10_000; i++)
             {
@@ -287,11 +288,11 @@ public sealed class RunResultTests
         Sandbox lab = world.Open(Box);
         world.Worker.Engine.IsDiskFull = true;
 
-        RunResult result = world.Run(Box.Command("cat").File("/a", RandomBytes(1 << 20)));
+        RunResult result = world.Run(BoxRun.Command("cat").File("/a", RandomBytes(1 << 20)));
 
         RunAssert.Is(RunOutcome.FailedToStart, result, "");
         Assert.Contains("disk is full", result.Message, StringComparison.Ordinal);
-        RunAssert.Fails(SwarmErrorCode.ResourceExhausted, () => world.Call(() => lab.UploadAsync("/a", "a")));
+        RunAssert.Fails(SwarmErrorCode.ResourceExhausted, () => world.Call(() => lab.Files.WriteAsync("/a", "a")));
         Assert.Null(Assert.Single(world.Started).Exit);
     }
 
@@ -314,14 +315,12 @@ public sealed class RunResultTests
     {
         using var world = Create();
 
-        Assert.Throws<ArgumentException>(() => Box.Collect("/out/../etc"));
-        Assert.Throws<ArgumentException>(() => Box.Configure(static task => task.Publish(80, 80)));
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Run(Box.ReadyOnPort(80)));
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Run(Box, "line\nbreak"));
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Open(Box.Timeout(Seconds(1))));
+        Assert.Throws<ArgumentException>(() => BoxRun.Collect("/out/../etc"));
+        Assert.Throws<ArgumentException>(() => BoxRun.Configure(static task => task.Publish(80, 80)));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Run(BoxRun, "line\nbreak"));
         RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Open(Box, new string('a', 257)));
         RunAssert.Fails(SwarmErrorCode.InvalidArgument, () =>
-            world.Call(static c => c.RunAsync(Box.Collect("/a/out").Collect("/b/out/"), new RunOptions { OutputDirectory = "results" }))
+            world.Call(static c => c.RunAsync(BoxRun.Collect("/a/out").Collect("/b/out/"), new RunOptions { OutputDirectory = "results" }))
         );
 
         Assert.Empty(world.Started);
@@ -339,7 +338,7 @@ public sealed class RunResultTests
             c.Clusters.UpdateAsync(world.State.All<Cluster>().Single().Id, spec => spec.Annotations.Labels[WorkerClients.Label] = access)
         );
 
-        RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Run(Box.Command("cat"), host: world.Worker));
+        RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Run(BoxRun.Command("cat"), host: world.Worker));
         RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Call(static c => c.Sandboxes.RemoveAsync("alice"), world.Worker));
         RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Call(c => c.Tasks.ConnectAsync(lab.TaskId, EchoPort), world.Worker));
         RunAssert.Fails(SwarmErrorCode.PermissionDenied, () => world.Call(c => c.Tasks.CopyFromAsync(lab.TaskId, "/a", "a"), world.Worker));

@@ -9,7 +9,7 @@ namespace Swarm.Hosting.Tests.Sandboxes;
 /// <summary>How sandboxes are created, claimed, found and removed.</summary>
 public sealed class SandboxLifetimeTests
 {
-    private static readonly SandboxBuilder Idle = Box.ExpireWhenIdle(Seconds(16));
+    private static readonly ContainerSandboxBuilder Idle = Box.ExpireWhenIdle(Seconds(16));
 
     [Fact]
     public void IdsAndLabels_MatchExactly_AndAChangedSpecIsRejected()
@@ -17,14 +17,14 @@ public sealed class SandboxLifetimeTests
         using var world = Create();
         Sandbox alice = world.Open(Box.Label("course", "python"));
         world.Open(Box.Label("course", "python-2"), "Alice");
-        world.Run(Box.Command("cat").Label("course", "python"), "run");
+        world.Run(BoxRun.Command("cat").Label("course", "python"), "run");
 
         RunAssert.Fails(SwarmErrorCode.AlreadyExists, () => world.Open(Box.Env("VERSION", "2")));
         Assert.False(world.Call(static c => c.Sandboxes.RemoveAsync("alic")));
         Assert.Equal(alice.TaskId, world.Find()!.TaskId);
         Assert.Equal("alice", Assert.Single(world.List(new() { Labels = { ["course"] = "python" } })).Id);
         Assert.Equal(3, world.List(new() { IncludeRuns = true }).Count);
-        Assert.Equal(TimeSpan.FromHours(1), (alice.Info.ExpiresAt - alice.Info.CreatedAt).ToTimeSpan());
+        Assert.Equal(TimeSpan.FromHours(1), (alice.ExpiresAt - alice.CreatedAt));
     }
 
     [Fact]
@@ -33,14 +33,14 @@ public sealed class SandboxLifetimeTests
         using var world = Create();
         using var notes = new MemoryStream();
         Sandbox old = world.Open(Box);
-        world.Call(() => old.UploadAsync("/notes", "kept"));
+        world.Call(() => old.Files.WriteAsync("/notes", "kept"));
 
         world.Started[0].RunOutOfMemory();
 
         RunAssert.Stopped(RunOutcome.OutOfMemory, () => world.Call(_ => old.ExecAsync(["cat"])));
         world.RunFor(30);
         RunAssert.Stopped(RunOutcome.OutOfMemory, () => world.Open(Box));
-        world.Call(() => old.DownloadAsync("/notes", notes));
+        world.Call(() => old.Files.ReadAsync("/notes", notes));
         Assert.Equal("kept"u8.ToArray(), notes.ToArray());
 
         world.Call(() => old.RemoveAsync());
@@ -118,7 +118,7 @@ public sealed class SandboxLifetimeTests
                     RunAssert.Slept(await lab.ExecAsync(["sleep", "45"]));
                     break;
                 case "download":
-                    await foreach (TaskFile _ in lab.ReadFilesAsync("/a"))
+                    await foreach (SandboxFile _ in lab.Files.ListAsync("/").Take(1))
                     {
                         await Task.Delay(Seconds(45), time);
                     }
@@ -128,7 +128,7 @@ public sealed class SandboxLifetimeTests
                     for (int i = 0; i < 3; i++)
                     {
                         await Task.Delay(Seconds(15), time);
-                        await lab.UploadAsync("/a", "b");
+                        await lab.Files.WriteAsync("/a", "b");
                     }
 
                     break;
@@ -163,7 +163,7 @@ public sealed class SandboxLifetimeTests
         Assert.Equal(tasks[..5], tasks[5..]);
         Assert.Equal(5, tasks.Distinct().Count());
         Assert.Empty(warm.Except(tasks));
-        Assert.Equal(2u, Assert.Single(world.Call(static c => c.Sandboxes.ListPoolsAsync())).Ready);
+        Assert.Equal(2, Assert.Single(world.Call(static c => c.Sandboxes.ListPoolsAsync())).Ready);
         Assert.Equal(7, world.Started.Count);
     }
 
@@ -204,6 +204,6 @@ public sealed class SandboxLifetimeTests
     {
         world.Call(c => c.Sandboxes.SetPoolAsync("pool", sandbox, size));
         world.RunFor(5);
-        Assert.Equal((uint)size, Assert.Single(world.Call(static c => c.Sandboxes.ListPoolsAsync())).Ready);
+        Assert.Equal(size, Assert.Single(world.Call(static c => c.Sandboxes.ListPoolsAsync())).Ready);
     }
 }

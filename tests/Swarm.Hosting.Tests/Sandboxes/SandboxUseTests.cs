@@ -18,16 +18,16 @@ public sealed class SandboxUseTests
         Sandbox lab = world.Open(Box.File("/work/first", "initial"));
         world.Started[0].Container.FileSystem.AddLink("/link");
 
-        world.Call(() => lab.UploadAsync("/work/data", new MemoryStream(data) { Position = 1 }));
-        world.Call(() => lab.DownloadAsync("/work/data", downloaded));
-        world.Call(() => lab.UploadAsync("/work/first", "edited"));
+        world.Call(() => lab.Files.WriteAsync("/work/data", new MemoryStream(data) { Position = 1 }));
+        world.Call(() => lab.Files.ReadAsync("/work/data", downloaded));
+        world.Call(() => lab.Files.WriteAsync("/work/first", "edited"));
         world.Open(Box.File("/work/first", "initial"));
 
         Assert.Equal(data[1..], downloaded.ToArray());
         RunAssert.Is(RunOutcome.Exited, world.Call(_ => lab.ExecAsync(["cat", "/work/first"])), "edited");
-        RunAssert.Fails(SwarmErrorCode.NotFound, () => world.Call(() => lab.DownloadAsync("/missing", downloaded)));
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Call(() => lab.DownloadAsync("/work", downloaded)));
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Call(() => lab.DownloadAsync("/link", downloaded)));
+        RunAssert.Fails(SwarmErrorCode.NotFound, () => world.Call(() => lab.Files.ReadAsync("/missing", downloaded)));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Call(() => lab.Files.ReadAsync("/work", downloaded)));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Call(() => lab.Files.ReadAsync("/link", downloaded)));
     }
 
     [Fact]
@@ -103,7 +103,7 @@ public sealed class SandboxUseTests
         Assert.NotNull(world.Started[1].Exit);
 
         Task<RunResult> named = world.Launch(_ => lab.ExecAsync(["sleep", "99"], new() { Id = "a" }));
-        world.Call(() => lab.CancelCommandAsync("a"));
+        world.Call(async () => await (await lab.FindCommandAsync("a"))!.CancelAsync());
         RunAssert.Is(RunOutcome.Canceled, world.Await(named), "before");
 
         Task anonymous = world.Launch(_ => lab.ExecAsync(["sleep", "99"], cancellationToken: cancel.Token));
@@ -140,7 +140,7 @@ public sealed class SandboxUseTests
         using var world = Create(managers: 3);
         SandboxMachine leader = world.FindLeader()!;
         SandboxMachine caller = world.Machines.First(machine => machine != leader);
-        Sandbox lab = world.Open(Anywhere.Configure(task => task.Constraint($"node.hostname=={caller.Name}")), host: caller);
+        Sandbox lab = world.Open(Anywhere.Constraint($"node.hostname=={caller.Name}"), host: caller);
         TaskConnection connection = world.Call(_ => lab.ConnectAsync(EchoPort), caller);
         Task<RunResult> command = world.Launch(_ => lab.ExecAsync(["sleep", "30"]), caller);
 
@@ -159,7 +159,7 @@ public sealed class SandboxUseTests
         using var world = Create();
         world.Worker.Engine.LosesCommandOutput = losesOutput;
         Sandbox lab = world.Open(Box);
-        world.Call(() => lab.UploadAsync("/notes", "kept"));
+        world.Call(() => lab.Files.WriteAsync("/notes", "kept"));
         TaskConnection connection = world.Call(_ => lab.ConnectAsync(EchoPort));
         Task<RunResult> command = world.Launch(_ => lab.ExecAsync(["sleep", "90"]));
 
@@ -181,7 +181,7 @@ public sealed class SandboxUseTests
     public void WholeApplicationRestarts_ItFindsItsSandboxAndCommand()
     {
         using var world = Create();
-        SandboxBuilder local = Anywhere.Configure(static task => task.Constraint("node.role==manager"));
+        ContainerSandboxBuilder local = Anywhere.Constraint("node.role==manager");
         Sandbox before = world.Open(local);
         _ = world.Launch(_ => before.ExecAsync(["sleep", "60"], new() { Id = "a" }));
 
@@ -198,9 +198,9 @@ public sealed class SandboxUseTests
     internal static async Task<string> ReadLogsAsync(Sandbox sandbox)
     {
         string text = "";
-        await foreach (LogMessage message in sandbox.ReadLogsAsync())
+        await foreach (SandboxLogLine line in sandbox.ReadLogsAsync())
         {
-            text += message.Data.ToStringUtf8();
+            text += line.Text;
         }
 
         return text;

@@ -15,7 +15,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
     public const string Pool = "pool";
     public const int PoolSize = 2;
     public static readonly TimeSpan LostAfter = Seconds(60);
-    public static readonly SandboxBuilder Lab = Anywhere
+    public static readonly ContainerSandboxBuilder Lab = Anywhere
         .Label("kind", "lab")
         .ReadyOnPort(EchoPort)
         .LostAfter(LostAfter)
@@ -155,7 +155,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
     {
         if (operation.Session is not { } session)
         {
-            SandboxBuilder run = Anywhere.Command(operation.Program).Input(operation.Input).File("/in", operation.File).Collect("/out");
+            ContainerRunBuilder run = AnywhereRun.Command(operation.Program).Input(operation.Input).File("/in", operation.File).Collect("/out");
             return await client.RunAsync(
                 run.Timeout(Timeout).StartTimeout(StartTimeout).KeepResult(KeepResult).LostAfter(LostAfter),
                 new RunOptions { Id = operation.Id }

@@ -33,10 +33,14 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
     }
 
     /// <summary>Gets an image whose default command serves <see cref="EchoPort"/>. It also has <c>cat</c> and <c>sleep</c>.</summary>
-    public static SandboxBuilder Anywhere { get; } = Sandbox.Image("box");
+    public static ContainerSandboxBuilder Anywhere { get; } = Sandbox.Image("box");
 
     /// <summary>Gets the same image, pinned to the worker so that all data crosses the network.</summary>
-    public static SandboxBuilder Box { get; } = Anywhere.Configure(static task => task.Constraint("node.hostname==worker"));
+    public static ContainerSandboxBuilder Box { get; } = Anywhere.Constraint("node.hostname==worker");
+
+    public static ContainerRunBuilder AnywhereRun { get; } = RunBuilder.Image("box");
+
+    public static ContainerRunBuilder BoxRun { get; } = AnywhereRun.Constraint("node.hostname==worker");
 
     public SandboxMachine Worker => Machines[^1];
 
@@ -76,8 +80,8 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
         return $"{_programs.Count - 1}";
     }
 
-    public SandboxBuilder Script(Action<FakeProcess> program) =>
-        Box.Command(
+    public ContainerRunBuilder Script(Action<FakeProcess> program) =>
+        BoxRun.Command(
             Install(process =>
             {
                 program(process);
@@ -111,7 +115,7 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
 
     public void Call(Func<Task> call) => Await(Machines[0].Host.Create("caller").RunAsync(call));
 
-    public RunResult Run(SandboxBuilder run, string? id = null, SandboxMachine? host = null) =>
+    public RunResult Run(RunBuilder run, string? id = null, SandboxMachine? host = null) =>
         Call(c => c.RunAsync(run, new RunOptions { Id = id }), host);
 
     public Sandbox Open(SandboxBuilder sandbox, string id = "alice", SandboxMachine? host = null) =>

@@ -212,7 +212,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
 
     private string? FindPoolProblem()
     {
-        Api.Ext.SandboxPoolInfo pool = Call(static c => c.Sandboxes.ListPoolsAsync()).Single();
+        SandboxPool pool = Call(static c => c.Sandboxes.ListPoolsAsync()).Single();
         return pool.Ready == SandboxWorkload.PoolSize ? null : $"the pool has not refilled: {pool}";
     }
 

@@ -27,15 +27,19 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
     {
         closed.ThrowIfCancellationRequested();
         using CancellationTokenRegistration registration = closed.Register(() => mailbox.Post(Stop));
-        Task operation = (channel.Request.OperationCase, controller) switch
+        TaskRequest request = channel.Request;
+        Task operation = (request.OperationCase, controller) switch
         {
             (Kind.Exec, ITaskExecSource source) => ExecAsync(source),
             (Kind.Connect, ITaskConnectionSource source) => TunnelAsync(source),
             (Kind.Upload, ITaskFileSource source) => UploadAsync(source),
             (Kind.Download, ITaskFileSource source) => DownloadAsync(source),
+            (Kind.ListFiles, ITaskFileSource source) => ListAsync(source, request.ListFiles),
+            (Kind.MoveFile, ITaskFileSource source) => source.MoveFileAsync(request.MoveFile.Path, request.MoveFile.NewPath, Stopped),
+            (Kind.DeleteFile, ITaskFileSource source) => source.DeleteFileAsync(request.DeleteFile.Path, request.DeleteFile.Recursive, Stopped),
             (Kind.Exec, _) => throw Unsupported("execute commands"),
             (Kind.Connect, _) => throw Unsupported("accept connections from clients"),
-            (Kind.Upload or Kind.Download, _) => throw Unsupported("copy files"),
+            (Kind.Upload or Kind.Download or Kind.ListFiles or Kind.MoveFile or Kind.DeleteFile, _) => throw Unsupported("copy files"),
             _ => throw Unsupported("perform this operation. Upgrade the node"),
         };
         await operation;
@@ -50,6 +54,9 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
 
     private Task DownloadAsync(ITaskFileSource source) =>
         channel.SendFilesAsync(source.ReadFilesAsync(channel.Request.Download, Stopped), Stopped);
+
+    private Task ListAsync(ITaskFileSource source, FileListing listing) =>
+        channel.SendFilesAsync(source.ListFilesAsync(listing.Path, listing.Depth, Stopped), Stopped);
 
     private async Task UploadAsync(ITaskFileSource source)
     {

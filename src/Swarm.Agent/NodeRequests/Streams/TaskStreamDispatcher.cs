@@ -130,13 +130,13 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
             );
         }
 
-        if (kind is Kind.Start or Kind.StartCommand or Kind.ReadOutput or Kind.CancelCommand)
+        if (kind is Kind.Start or Kind.StartCommand or Kind.ReadOutput or Kind.CancelCommand or Kind.Control or Kind.ListCommands)
         {
             await task.ServeAsync(channel.Request, channel, closed);
             return;
         }
 
-        TaskState earliest = kind is Kind.Upload or Kind.Download ? TaskState.Ready : TaskState.Running;
+        TaskState earliest = kind is Kind.Upload or Kind.Download or Kind.ListFiles ? TaskState.Ready : TaskState.Running;
         if (task.Controller is not { } controller || task.Machine.Status.State < earliest || IsTooLate())
         {
             throw NotRunning(task);
@@ -152,7 +152,7 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
             throw NotRunning(task);
         }
 
-        bool IsTooLate() => kind != Kind.Download && task.Machine.Status.State.IsTerminal();
+        bool IsTooLate() => kind is not (Kind.Download or Kind.ListFiles) && task.Machine.Status.State.IsTerminal();
     }
 
     private async Task CancelWhenClosedAsync(Operation operation)

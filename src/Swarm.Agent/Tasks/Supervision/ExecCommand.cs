@@ -7,11 +7,13 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>Runs a command on an executor that only supports exec. It does not outlive the agent. Runs in the executor's mailbox.</summary>
-internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand
+internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand, IProgramControl
 {
     private const int KilledExitCode = 137;
 
     private readonly CancellationTokenSource _killed = new();
+    private (long Id, long Length) _lastWrite;
+    private Task _writing = Task.CompletedTask;
     private Task? _killing;
     private Exception? _inputError;
 
@@ -19,15 +21,15 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand
 
     public static async Task<ITaskCommand> StartAsync(
         ITaskExecSource source,
-        ExecStart start,
+        CommandStart start,
         ReadOnlyMemory<byte> input,
         CancellationToken cancellationToken
     )
     {
-        var command = new ExecCommand(await source.StartExecAsync(start, cancellationToken));
+        var command = new ExecCommand(await source.StartExecAsync(start.Program, cancellationToken));
 
         // The program may not read its input until its output is being read.
-        _ = command.WriteInputAsync(input);
+        _ = start.OpenInput ? Task.CompletedTask : command.DeliverAsync(input);
         return command;
     }
 
@@ -66,7 +68,35 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand
 
     public Task KillAsync(CancellationToken cancellationToken = default) => _killing ??= DisposeExecAsync();
 
+    public Task WriteInputAsync(long writeId, long offset, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
+    {
+        long written = _lastWrite.Id == writeId ? _lastWrite.Length : 0;
+        ReadOnlyMemory<byte> fresh = data[(int)Math.Clamp(written - offset, 0, data.Length)..];
+        _lastWrite = (writeId, Math.Max(written, offset + data.Length));
+        return EnqueueAsync(() => exec.WriteInputAsync(fresh, _killed.Token));
+    }
+
+    public Task CloseInputAsync(CancellationToken cancellationToken = default) => EnqueueAsync(() => exec.CloseInputAsync(_killed.Token));
+
+    public Task SignalAsync(int signal, CancellationToken cancellationToken = default) =>
+        throw new SwarmException(SwarmErrorCode.Unimplemented, "this task's executor cannot send signals. Kill the command instead");
+
+    public Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default) => exec.ResizeAsync(size, _killed.Token);
+
     public async ValueTask DisposeAsync() => await KillAsync(CancellationToken.None);
+
+    // An exec's writes must neither overlap nor be canceled.
+    private Task EnqueueAsync(Func<Task> write)
+    {
+        _writing = WriteAsync(_writing);
+        return _writing;
+
+        async Task WriteAsync(Task previous)
+        {
+            await previous;
+            await write();
+        }
+    }
 
     private async Task DisposeExecAsync()
     {
@@ -76,7 +106,7 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand
         }
     }
 
-    private async Task WriteInputAsync(ReadOnlyMemory<byte> input)
+    private async Task DeliverAsync(ReadOnlyMemory<byte> input)
     {
         try
         {

@@ -10,8 +10,7 @@ namespace Swarm.Agent.Tasks;
 
 /// <summary>
 /// Receives input for a task whose start is on hold, then lets it start. Callers upload one at a time and all send the same input, so each
-/// attempt overwrites any interrupted one. If the executor loses the files before the start, the callers send them again. Runs in the
-/// agent's mailbox.
+/// attempt overwrites any interrupted one. Runs in the agent's mailbox.
 /// </summary>
 internal sealed class InputDelivery(
     TaskScope scope,
@@ -31,18 +30,16 @@ internal sealed class InputDelivery(
     private TimeSpan _stallTimeout = TimeSpan.FromSeconds(15);
     private volatile TaskFile? _currentFile;
 
-    private bool NeedsInput => machine.NeedsInput || (program.NeedsUpload && IsWanted);
-
-    private bool IsWanted => !machine.MustStop && !machine.Status.State.IsTerminal();
+    private bool NeedsInput => machine.NeedsInput;
 
     public async Task ServeAsync(TaskChannel channel, CancellationToken closed)
     {
+        await ReportProgressAsync(channel, closed);
         if (!TaskSettings.IsHeld(machine.Task))
         {
             return;
         }
 
-        await ReportProgressAsync(channel, closed);
         _callers.Add(channel);
         try
         {
@@ -61,14 +58,7 @@ internal sealed class InputDelivery(
 
         // Until STARTING is durable, a crash would leave the task waiting for a caller that thinks it is done.
         await scope.UntilAsync(() => machine.SavedStatus.State >= TaskState.Starting || closed.IsCancellationRequested);
-
-        // The node keeps no copy of the files, which can have any size.
-        await scope.UntilAsync(() => !program.MayNeedUpload || !IsWanted || NeedsInput || closed.IsCancellationRequested);
         scope.ThrowIfClosed(closed);
-        if (NeedsInput)
-        {
-            throw new SwarmException(SwarmErrorCode.Unavailable, "the task lost its input files before it started. Send them again");
-        }
     }
 
     private async Task ReportProgressAsync(TaskChannel channel, CancellationToken closed)
@@ -97,10 +87,9 @@ internal sealed class InputDelivery(
     private async Task ReceiveAsync(TaskChannel channel, CancellationToken closed)
     {
         ReadOnlyMemory<byte> input = default;
-        bool hasFiles = false;
         bool isDisplaced = false;
         Task<Exception?> upload = scope.CallAsync(
-            async token => (input, hasFiles) = await ReadAsync(channel, token),
+            async token => input = await ReadAsync(channel, token),
             () => isDisplaced || !NeedsInput || closed.IsCancellationRequested
         );
         scope.Track(upload);
@@ -131,13 +120,9 @@ internal sealed class InputDelivery(
             throw new SwarmException(SwarmErrorCode.Unavailable, $"the upload was interrupted: {error.Message}", error);
         }
 
-        string? reason = error?.Message ?? await program.StoreInputAsync(input, hasFiles);
+        string? reason = error?.Message ?? await program.StoreInputAsync(input);
         string? problem = reason is null ? null : $"cannot write the task's input: {reason}";
-        if (program.NeedsUpload)
-        {
-            program.EndUpload(problem);
-        }
-        else if (problem is null)
+        if (problem is null)
         {
             update(static task => task.InputReceived());
         }
@@ -150,12 +135,11 @@ internal sealed class InputDelivery(
     private (TaskFile?, long) GetPosition() => _currentFile is { } file ? (file, file.Content.Position) : default;
 
     // Runs in the executor's mailbox.
-    private async Task<(ReadOnlyMemory<byte> Input, bool HasFiles)> ReadAsync(TaskChannel channel, CancellationToken cancellationToken)
+    private async Task<ReadOnlyMemory<byte>> ReadAsync(TaskChannel channel, CancellationToken cancellationToken)
     {
         await channel.SendAsync(new TaskFrame { Accepted = true }, cancellationToken);
         await using IAsyncEnumerator<TaskFile> files = channel.ReadFilesAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
-        bool hasFiles = await files.MoveNextAsync();
-        if (hasFiles)
+        if (await files.MoveNextAsync())
         {
             ITaskFileSource target = controller as ITaskFileSource ?? throw new TaskControllerException("its executor cannot copy files");
             _currentFile = files.Current;
@@ -166,7 +150,7 @@ internal sealed class InputDelivery(
             }
         }
 
-        return (await channel.ReadInputAsync(program.Output is null ? 0 : TaskSettings.MaxInputBytes, cancellationToken), hasFiles);
+        return await channel.ReadInputAsync(program.Output is null ? 0 : TaskSettings.MaxInputBytes, cancellationToken);
     }
 
     private async IAsyncEnumerable<TaskFile> TrackFilesAsync(IAsyncEnumerator<TaskFile> files)

@@ -24,8 +24,6 @@ internal sealed class MainProgram(
     TimeSpan retryDelay
 )
 {
-    private const string InputBlob = "main-in";
-
     // A start can include a health check that never passes, so it is limited to the timeout plus this allowance.
     private static readonly TimeSpan StartAllowance = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(30);
@@ -42,7 +40,6 @@ internal sealed class MainProgram(
     private bool _isAttached;
     private bool _isDetached;
     private Exception? _attachError;
-    private string? _uploadProblem;
 
     /// <summary>Persists the record with the current status.</summary>
     public required Func<Task> Save { get; init; }
@@ -58,11 +55,10 @@ internal sealed class MainProgram(
     /// <summary>Gets whether this is a run that may have started, although the executor never confirmed it.</summary>
     public bool IsUnconfirmed => Output is not null && _mayHaveRun && _watchdog is null && Exit is null;
 
-    /// <summary>Gets whether the start is waiting for a caller to send the input again, because the executor has lost its files.</summary>
-    public bool NeedsUpload { get; private set; }
+    /// <summary>Gets control over the program's input, once it is running.</summary>
+    public IProgramControl? Control => _watchdog is null ? null : (controller as ITaskAttachSource)?.Control;
 
-    /// <summary>Gets whether <see cref="NeedsUpload"/> can still become true.</summary>
-    public bool MayNeedUpload => record.HasFiles && controller is ITrackedInput && _watchdog is null && !IsOver;
+    public bool HasStarted => _watchdog is not null;
 
     private bool IsOver => Exit is not null || IsStopping || scope.IsStopped;
 
@@ -72,32 +68,18 @@ internal sealed class MainProgram(
         _mayHaveRun = state != TaskState.Rejected;
 
         // A power loss can wipe out both the input files and the executor's record of the start.
-        _hasLostInput = TaskSettings.IsHeld(task) && record.Started?.MayHaveRebooted(scope.Time) != false;
+        _hasLostInput = (TaskSettings.IsHeld(task) || Output is not null) && record.Started?.MayHaveRebooted(scope.Time) != false;
         record.Started ??= StartTime.Now(scope.Time);
         if (state == TaskState.Running)
         {
             Watch();
-            Capture(default);
+            Capture(input: null);
         }
     }
 
-    /// <summary>Keeps the input until the program starts. It needs no flush, because a reboot cancels the start.</summary>
+    /// <summary>Keeps the input until the program exits.</summary>
     /// <returns>An error message, or null on success.</returns>
-    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input, bool hasFiles)
-    {
-        record.HasFiles |= hasFiles;
-        bool isInline = input.Length <= StoredBytes.MaxInlineBytes;
-        record.Input = isInline ? new StoredBytes(0, ByteString.CopyFrom(input.Span)) : new StoredBytes(input.Length, ByteString.Empty);
-        return isInline || await blobs.WriteAsync(InputBlob, 0, input, flush: false) ? null : blobs.Problem;
-    }
-
-    /// <summary>Resumes a start that <see cref="NeedsUpload"/>, or fails it if there is a problem.</summary>
-    public void EndUpload(string? problem)
-    {
-        _uploadProblem = problem;
-        NeedsUpload = false;
-        scope.Notify();
-    }
+    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input) => await blobs.StoreInputAsync(record, input) ? null : blobs.Problem;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -173,7 +155,7 @@ internal sealed class MainProgram(
 
         if (_capturing.IsCompleted)
         {
-            Capture(default);
+            Capture(ReadOnlyMemory<byte>.Empty);
         }
 
         // Treating the kill as graceful makes the watchdog trust an exit code only if the executor also reports a run time.
@@ -191,7 +173,7 @@ internal sealed class MainProgram(
     /// <summary>Collects the remaining output, and completes the record. Returns false if the agent stopped first.</summary>
     public async Task<bool> FinishAsync(TaskExit exit)
     {
-        record.Input = StoredBytes.Empty;
+        scope.Track(blobs.DeleteInputAsync(record));
         await StopWatchingAsync();
         if (Output is null || record.Exit is not null)
         {
@@ -200,6 +182,8 @@ internal sealed class MainProgram(
 
         TimeSpan elapsed = _watchdog is null ? TimeSpan.Zero : record.Started!.GetElapsed(scope.Time);
         exit.Duration = Exit?.Duration ?? elapsed.ToDuration();
+        exit.CpuTime = Exit?.CpuTime;
+        exit.PeakMemoryBytes = Exit?.PeakMemoryBytes ?? 0;
         exit.Message = exit.Outcome == Outcome.Exited ? "" : exit.Message;
         long length = -1;
         while (_mayHaveRun && length != Output.Length)
@@ -225,17 +209,6 @@ internal sealed class MainProgram(
             throw new TaskExitException("the node rebooted or lost its state while the task was starting");
         }
 
-        if (!await scope.UntilAsync(() => !NeedsUpload || cancellationToken.IsCancellationRequested) || NeedsUpload)
-        {
-            throw new OperationCanceledException(cancellationToken);
-        }
-
-        if (_uploadProblem is not null)
-        {
-            _mayHaveRun = false;
-            throw new TaskControllerException(_uploadProblem);
-        }
-
         if (Output is not null)
         {
             await AttachAsync(cancellationToken);
@@ -251,8 +224,6 @@ internal sealed class MainProgram(
         if (TaskOutcome.From(TaskOperation.Start, error).Kind != TaskOutcomeKind.Succeeded)
         {
             _mayHaveRun |= isOverdue || ProgramWatchdog.IsTransient(error);
-            NeedsUpload = !isOverdue && ProgramWatchdog.IsTransient(error) && controller is ITrackedInput { HasLostFiles: true };
-            scope.Notify();
             Exit = isOverdue ? TaskExits.Create(Outcome.TimedOut, ProgramWatchdog.DescribeTimeout(record)) : null;
             throw Exit is null ? error! : new TaskExitException(Exit.Message);
         }
@@ -265,7 +236,6 @@ internal sealed class MainProgram(
         }
 
         _mayHaveRun = true;
-        record.Input = StoredBytes.Empty;
         Watch();
     }
 
@@ -275,10 +245,7 @@ internal sealed class MainProgram(
         _isDetached = true;
         scope.Notify();
         await _capturing;
-        byte[]? input =
-            record.Input.BlobLength == 0
-                ? record.Input.Tail.ToByteArray()
-                : await blobs.ReadAsync(InputBlob, 0, (int)record.Input.BlobLength);
+        byte[]? input = await blobs.ReadInputAsync(record);
         if (input is null)
         {
             throw new TaskControllerException("the node cannot read the task's standard input back from its disk");
@@ -292,7 +259,8 @@ internal sealed class MainProgram(
         }
     }
 
-    private void Capture(ReadOnlyMemory<byte> input)
+    // Without input, the stored input is used.
+    private void Capture(ReadOnlyMemory<byte>? input)
     {
         _isDetached = false;
         _isAttached = false;
@@ -301,8 +269,9 @@ internal sealed class MainProgram(
         scope.Track(_capturing);
     }
 
-    private async Task CaptureAsync(ProgramOutput output, ReadOnlyMemory<byte> input)
+    private async Task CaptureAsync(ProgramOutput output, ReadOnlyMemory<byte>? given)
     {
+        ReadOnlyMemory<byte> input = given ?? await blobs.ReadInputAsync(record);
         for (int attempt = 1; !_isDetached && !scope.IsStopped; attempt++)
         {
             bool wasOver = IsOver;
@@ -348,6 +317,7 @@ internal sealed class MainProgram(
             Wait = controller!.WaitAsync,
             Kill = KillAsync,
             GetRunTime = GetRunTime,
+            GetUsage = () => (controller as ITaskAttachSource)?.Usage,
             Save = Save,
             IsGraceful = isGraceful,
         };

@@ -34,8 +34,11 @@ internal sealed class OutputSpool(TaskScope scope, TaskBlobs blobs, string name,
     public void Rewind() => _position = 0;
 
     /// <summary>Adds a chunk. Only the disk applies backpressure; readers never do.</summary>
-    public Task AppendAsync(ReadOnlyMemory<byte> chunk)
+    /// <param name="offset">The chunk's position in the stream, or null if it follows the previous one.</param>
+    public Task AppendAsync(ReadOnlyMemory<byte> chunk, long? offset = null)
     {
+        _position = offset ?? _position;
+        IsTruncated |= _position > Length;
         ReadOnlySpan<byte> data = chunk.Span[(int)Math.Clamp(Length - _position, 0, chunk.Length)..];
         _position += chunk.Length;
         if (_isSealed || IsTruncated || scope.IsStopped)

@@ -58,7 +58,7 @@ internal sealed class ProgramOutput
         await foreach (ExecChunk chunk in chunks)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            await _scope.Mailbox.RunAsync(() => (chunk.Stream == LogStream.Stderr ? _error : _output).AppendAsync(chunk.Data));
+            await _scope.Mailbox.RunAsync(() => AppendAsync(chunk));
 
             // Yield explicitly, because the await above may have completed synchronously.
             await Task.Yield();
@@ -128,6 +128,12 @@ internal sealed class ProgramOutput
 
         bool HasData() => output < _output.Length || error < _error.Length;
     }
+
+    // A stopped spool discards its chunks. Reading on would make the executor discard them, too.
+    private Task AppendAsync(ExecChunk chunk) =>
+        _scope.IsStopped
+            ? Task.FromException(new OperationCanceledException())
+            : (chunk.Stream == LogStream.Stderr ? _error : _output).AppendAsync(chunk.Data, chunk.Offset);
 
     // Returns the reader's next offset.
     private async Task<long> SendAsync(OutputSpool spool, long offset, TaskChannel channel, CancellationToken closed)

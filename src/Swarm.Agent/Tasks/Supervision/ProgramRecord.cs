@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api.Ext;
-using Swarm.Runtime.Internal;
 using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
 
 namespace Swarm.Agent.Tasks;
@@ -28,13 +27,17 @@ internal sealed class ProgramRecord
 
     public TaskExit? Exit { get; set; }
 
-    /// <summary>The standard input, until the program has started.</summary>
+    /// <summary>The standard input, until the program has exited.</summary>
     public StoredBytes Input { get; set; } = StoredBytes.Empty;
 
-    public InputProgress InputProgress { get; set; }
+    /// <summary>Whether a command's standard input stays open for clients.</summary>
+    public bool HasOpenInput { get; init; }
 
-    /// <summary>Whether the input included files, which only the executor holds.</summary>
-    public bool HasFiles { get; set; }
+    /// <summary>A command's ID, as its caller chose it.</summary>
+    public string CommandId { get; init; } = "";
+
+    /// <summary>The start of a command's program and arguments, for listings.</summary>
+    public string CommandLine { get; init; } = "";
 
     public StoredBytes Output { get; set; } = StoredBytes.Empty;
 
@@ -56,8 +59,9 @@ internal sealed class ProgramRecord
             Input = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Output = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Error = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
-            InputProgress = (InputProgress)input.ReadEnum(),
-            HasFiles = !input.IsAtEnd && input.ReadBool(),
+            HasOpenInput = input.ReadBool(),
+            CommandId = input.ReadString(),
+            CommandLine = input.ReadString(),
         };
     }
 
@@ -92,8 +96,9 @@ internal sealed class ProgramRecord
             output.WriteBytes(bytes.Tail);
         }
 
-        output.WriteEnum((int)InputProgress);
-        output.WriteBool(HasFiles);
+        output.WriteBool(HasOpenInput);
+        output.WriteString(CommandId);
+        output.WriteString(CommandLine);
         output.Flush();
         return UnsafeByteOperations.UnsafeWrap(buffer.ToArray());
     }

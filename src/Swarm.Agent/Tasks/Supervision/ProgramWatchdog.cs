@@ -22,6 +22,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     private bool _hasExited;
     private bool _isAbandoned;
     private TimeSpan? _runTime;
+    private TaskResourceUsage? _usage;
 
     /// <summary>Waits like <see cref="ITaskController.WaitAsync"/>. Runs in the executor's mailbox.</summary>
     public required Func<CancellationToken, Task> Wait { get; init; }
@@ -31,6 +32,9 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
 
     /// <summary>Returns the run time after the program has exited. Runs in the executor's mailbox.</summary>
     public Func<TimeSpan?> GetRunTime { get; init; } = static () => null;
+
+    /// <summary>Returns the CPU time and peak memory after the program has exited. Runs in the executor's mailbox.</summary>
+    public Func<TaskResourceUsage?> GetUsage { get; init; } = static () => null;
 
     /// <summary>Persists the kill reason, so that the next agent does not mistake the kill for an ordinary exit.</summary>
     public required Func<Task> Save { get; init; }
@@ -110,6 +114,8 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
         }
 
         exit.Duration = (_runTime ?? record.Started!.GetElapsed(scope.Time)).ToDuration();
+        exit.CpuTime = _usage?.CpuTime.ToDuration();
+        exit.PeakMemoryBytes = _usage?.MemoryBytes ?? 0;
         return exit;
     }
 
@@ -130,6 +136,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
             await scope.CleanUpAsync(() =>
             {
                 _runTime = GetRunTime();
+                _usage = GetUsage();
                 return Task.CompletedTask;
             });
             _hasExited = true;

@@ -16,6 +16,7 @@ internal sealed class SandboxCommands
 {
     internal const int MaxResults = 256;
     private const int MaxRunning = 64;
+    private const int MaxCommandLineLength = 256;
     private const long MaxResultBytes = 256 << 20;
     private const int MaxEvictedIds = 10_000;
 
@@ -27,6 +28,7 @@ internal sealed class SandboxCommands
 
     // Finished commands are in order of completion.
     private readonly OrderedDictionary<string, ProgramOutput> _commands = [];
+    private readonly Dictionary<ProgramOutput, ITaskCommand> _handles = [];
     private readonly Queue<string> _evicted = new();
     private bool _isUnreadable;
     private int _starting;
@@ -70,33 +72,56 @@ internal sealed class SandboxCommands
         Running.ToList().ForEach(command => _scope.Track(ResumeAsync(command)));
     }
 
+    /// <summary>Starts a command unless it exists, and sends an End frame. Then follows it, or reports a failed start.</summary>
     public async Task StartAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
     {
         ProgramRecord record = CreateRecord(start);
-        if (!CanStart(start.Id, record))
+        ReadOnlyMemory<byte> input = default;
+        if (CanStart(start.Id, record) && !start.InputHash.IsEmpty)
         {
-            return;
+            await channel.SendAsync(new TaskFrame { Accepted = true }, closed);
+            input = await channel.ReadInputAsync(TaskSettings.MaxInputBytes, closed);
+            _scope.ThrowIfClosed(closed);
         }
-
-        await channel.SendAsync(new TaskFrame { Accepted = true }, closed);
-        ReadOnlyMemory<byte> input = await channel.ReadInputAsync(TaskSettings.MaxInputBytes, closed);
-        _scope.ThrowIfClosed(closed);
 
         // Callers with the same ID upload concurrently so that a stalled one cannot block the others. The first to finish starts the
         // command.
-        if (!CanStart(start.Id, record))
+        if (CanStart(start.Id, record))
         {
-            return;
+            _commands.Add(record.Key, new ProgramOutput(_scope, _blobs, record));
+            _scope.Track(LaunchAsync(_commands[record.Key], start, input));
         }
 
-        var command = new ProgramOutput(_scope, _blobs, record);
-        _commands.Add(record.Key, command);
-        Task<bool> saved = _journal.SaveAsync(record, flush: true);
-        _scope.Track(LaunchAsync(command, start.Program, input, saved));
-        await saved;
+        ProgramOutput command = _commands[record.Key];
+        await _scope.UntilAsync(() => _handles.ContainsKey(command) || command.Result is not null || closed.IsCancellationRequested);
+        _scope.ThrowIfClosed(closed);
+        await channel.SendAsync(new TaskFrame { End = true }, closed);
+        if (start.Follow || command.Result is { Outcome: Outcome.FailedToStart })
+        {
+            await command.ServeAsync(new OutputPosition(), channel, closed);
+        }
     }
 
-    public ProgramOutput Get(string id) => Find(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"command '{id}' was not found");
+    public ProgramOutput Get(string id) =>
+        Find(id)
+        ?? throw new SwarmException(SwarmErrorCode.NotFound, $"command '{id}' was not found")
+        {
+            // A power loss can take the record of a command along with its sandbox.
+            Reason = IsTaskRunning() ? null : TaskChannel.TaskStoppedReason,
+        };
+
+    public ITaskCommand? FindHandle(ProgramOutput command) => _handles.GetValueOrDefault(command);
+
+    public List<CommandStatus> List() =>
+        [
+            .. _commands.Values.Select(static command => new CommandStatus
+            {
+                Id = command.Record.CommandId,
+                CommandLine = command.Record.CommandLine,
+                MaxOutputBytes = command.Record.MaxOutput,
+                Exit = command.Result,
+            }),
+        ];
 
     public void Cancel(string id)
     {
@@ -125,10 +150,7 @@ internal sealed class SandboxCommands
     {
         double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
         LabelValues.Require(start.Id.Length is > 0 and <= 256, "a command ID must be 1 to 256 characters long");
-        LabelValues.Require(
-            start.Program is { Command.Count: > 0, TerminalSize: null },
-            "a command must specify a program and cannot use a terminal"
-        );
+        LabelValues.Require(start.Program is { Command.Count: > 0 }, "a command must specify a program");
         LabelValues.Require(
             seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds,
             "a command's timeout must be positive and at most 30 days"
@@ -137,10 +159,16 @@ internal sealed class SandboxCommands
             start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes,
             "a command's output limit must be between 0 and 1 GiB"
         );
+        CommandStart identity = start.Clone();
+        identity.Follow = false;
         return new ProgramRecord
         {
             Key = GetKey(start.Id),
-            Fingerprint = Hash(start.ToByteArray()),
+            Fingerprint = Hash(identity.ToByteArray()),
+            ExecutorId = GetKey(start.Id),
+            CommandId = start.Id,
+            CommandLine = UntrustedText.Truncate(string.Join(' ', start.Program.Command), MaxCommandLineLength),
+            HasOpenInput = start.OpenInput,
             Timeout = TimeSpan.FromMilliseconds(Math.Max(1, Math.Round(seconds * 1000))),
             MaxOutput = start.MaxOutputBytes,
         };
@@ -205,37 +233,47 @@ internal sealed class SandboxCommands
         return true;
     }
 
-    private async Task LaunchAsync(ProgramOutput command, ExecStart program, ReadOnlyMemory<byte> input, Task<bool> saved)
+    private async Task LaunchAsync(ProgramOutput command, CommandStart start, ReadOnlyMemory<byte> input)
     {
         ProgramRecord record = command.Record;
         ITaskCommand? handle = null;
         string executorId = "";
         _starting++;
-        Exception? error = await saved
+        record.Started = StartTime.Now(_scope.Time);
+
+        // This needs no flush, because a power loss also ends the sandbox.
+        Exception? error = await _blobs.StoreInputAsync(record, input) && await _journal.SaveAsync(record)
             ? await _scope.CallAsync(StartInExecutorAsync)
             : new TaskControllerException($"the node cannot record the command: {_blobs.Problem}");
         _starting--;
         _scope.Notify();
         if (handle is not null)
         {
-            record.ExecutorId = executorId;
             record.Started = StartTime.Now(_scope.Time);
-            _scope.Track(_journal.SaveAsync(record));
+            if (record.ExecutorId != executorId)
+            {
+                record.ExecutorId = executorId;
+                _scope.Track(_journal.SaveAsync(record));
+            }
+
             _scope.Track(WatchAsync(command, handle));
         }
         else if (!_scope.IsStopped)
         {
             // If the connection to the executor was lost, the program may or may not have started.
-            Outcome outcome = ProgramWatchdog.IsTransient(error) ? Outcome.NodeLost : Outcome.FailedToStart;
+            Outcome outcome = ProgramWatchdog.IsTransient(error) || error is TaskExitException ? Outcome.NodeLost : Outcome.FailedToStart;
             await FinishAsync(command, TaskExits.Create(outcome, error!.Message));
         }
 
         async Task StartInExecutorAsync(CancellationToken token)
         {
+            CommandStart request = start.Clone();
+            request.Id = record.Key;
+            bool isInteractive = start.OpenInput || start.Program.TerminalSize is not null;
             handle = _controller switch
             {
-                ITaskCommandSource source => await source.StartCommandAsync(program, input, record.MaxOutput, token),
-                ITaskExecSource source => await ExecCommand.StartAsync(source, program, input, token),
+                ITaskCommandSource source when source.IsInteractive || !isInteractive => await source.StartCommandAsync(request, input, token),
+                ITaskExecSource source => await ExecCommand.StartAsync(source, request, input, token),
                 _ => throw new TaskControllerException("the task's executor cannot run commands"),
             };
             executorId = handle.Id ?? "";
@@ -245,9 +283,10 @@ internal sealed class SandboxCommands
     private async Task ResumeAsync(ProgramOutput command)
     {
         ITaskCommand? handle = null;
-        while (_controller is ITaskCommandSource source && command.Record.ExecutorId is { Length: > 0 } id && !_scope.IsStopped)
+        byte[]? input = await _blobs.ReadInputAsync(command.Record);
+        while (input is not null && _controller is ITaskCommandSource source && command.Record.ExecutorId is { Length: > 0 } id && !_scope.IsStopped)
         {
-            if (!ProgramWatchdog.IsTransient(await _scope.CallAsync(async token => handle = await source.FindCommandAsync(id, token))))
+            if (!ProgramWatchdog.IsTransient(await _scope.CallAsync(async token => handle = await source.FindCommandAsync(id, input, token))))
             {
                 break;
             }
@@ -272,13 +311,19 @@ internal sealed class SandboxCommands
         {
             Wait = WaitAsync,
             Kill = handle.KillAsync,
+            GetRunTime = () => handle.RunTime,
+            GetUsage = () => handle.Usage,
             Save = () => _journal.SaveAsync(command.Record),
         };
+        _handles.Add(command, handle);
+        _scope.Notify();
         if (await watchdog.RunAsync(static () => false) is { } exit)
         {
             await FinishAsync(command, exit);
+            await _scope.CallAsync(handle.ReleaseAsync);
         }
 
+        _handles.Remove(command);
         await _scope.CleanUpAsync(async () => await handle.DisposeAsync());
 
         async Task WaitAsync(CancellationToken token)
@@ -306,6 +351,7 @@ internal sealed class SandboxCommands
 
     private async Task FinishAsync(ProgramOutput command, TaskExit exit)
     {
+        await _blobs.DeleteInputAsync(command.Record);
         await command.SealAsync(exit, mayHaveRun: exit.Outcome != Outcome.FailedToStart);
 
         // This needs no flush. If the record is lost, the command is reported as lost, and still never runs again.

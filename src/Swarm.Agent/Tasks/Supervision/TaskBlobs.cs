@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
 namespace Swarm.Agent.Tasks;
@@ -24,6 +25,24 @@ internal sealed class TaskBlobs(ITaskBlobStore store, string taskId, ILogger log
 
     public Task<bool> WriteAsync(string name, long offset, ReadOnlyMemory<byte> data, bool flush) =>
         TryAsync(() => store.WriteAsync(taskId, name, offset, data, flush));
+
+    /// <summary>Keeps a program's input for the next agent. It needs no flush, because a reboot ends the program.</summary>
+    public async Task<bool> StoreInputAsync(ProgramRecord record, ReadOnlyMemory<byte> input)
+    {
+        bool isInline = input.Length <= StoredBytes.MaxInlineBytes;
+        record.Input = isInline ? new StoredBytes(0, ByteString.CopyFrom(input.Span)) : new StoredBytes(input.Length, ByteString.Empty);
+        return isInline || await WriteAsync($"{record.Key}-in", 0, input, flush: false);
+    }
+
+    public async Task<byte[]?> ReadInputAsync(ProgramRecord record) =>
+        record.Input.BlobLength == 0 ? record.Input.Tail.ToByteArray() : await ReadAsync($"{record.Key}-in", 0, (int)record.Input.BlobLength);
+
+    public Task DeleteInputAsync(ProgramRecord record)
+    {
+        bool hasBlob = record.Input.BlobLength > 0;
+        record.Input = StoredBytes.Empty;
+        return hasBlob ? DeleteAsync($"{record.Key}-in") : Task.CompletedTask;
+    }
 
     public Task DeleteAsync(string? name) => TryAsync(() => store.DeleteAsync(taskId, name));
 

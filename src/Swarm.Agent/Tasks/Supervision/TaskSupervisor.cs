@@ -52,7 +52,6 @@ internal sealed class TaskSupervisor(
     {
         bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
         Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
-        (controller as ITrackedInput)?.TrackInput(_record.InputProgress, SaveInputProgressAsync, _record.HasFiles);
         _commands = new SandboxCommands(scope, blobs, controller, options)
         {
             IsTaskRunning = () => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false },
@@ -91,6 +90,16 @@ internal sealed class TaskSupervisor(
                 await scope.UntilAsync(() => machine.Status.State >= TaskState.Running || closed.IsCancellationRequested);
                 scope.ThrowIfClosed(closed);
                 await _commands!.StartAsync(request.StartCommand, channel, closed);
+                break;
+            case TaskRequest.OperationOneofCase.Control:
+                await ControlAsync(request.Control, channel, closed);
+                break;
+            case TaskRequest.OperationOneofCase.ListCommands:
+                foreach (CommandStatus command in _commands!.List())
+                {
+                    await channel.SendAsync(new TaskFrame { Command = command }, closed);
+                }
+
                 break;
             case TaskRequest.OperationOneofCase.CancelCommand:
                 _commands!.Cancel(request.CancelCommand);
@@ -214,15 +223,51 @@ internal sealed class TaskSupervisor(
         return true;
     }
 
-    private async Task<bool> SaveInputProgressAsync(InputProgress progress)
+    private async Task ControlAsync(ProgramControl request, TaskChannel channel, CancellationToken closed)
     {
-        bool isSaved = false;
-        await scope.Mailbox.RunAsync(async () =>
+        bool isMain = request.CommandId.Length == 0;
+        ProgramOutput program = GetOutput(request.CommandId);
+        bool hasOpenInput = isMain ? TaskSettings.HasOpenInput(machine.Task) : program.Record.HasOpenInput;
+        if (!hasOpenInput && (request.WriteId != 0 || request.CloseInput))
         {
-            _record.InputProgress = progress;
-            isSaved = !scope.IsStopped && !Program.IsStopping && await WriteAsync();
-        });
-        return isSaved;
+            string fix = isMain ? "Call OpenInput when you build the run" : "Start the command with StartAsync";
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the program's standard input is not open. {fix}");
+        }
+
+        await scope.UntilAsync(() => HasStarted() || program.Result is not null || closed.IsCancellationRequested);
+        scope.ThrowIfClosed(closed);
+        if (program.Result is not null)
+        {
+            return;
+        }
+
+        IProgramControl control = (isMain ? Program.Control : _commands!.FindHandle(program) as IProgramControl)
+            ?? throw new SwarmException(SwarmErrorCode.Unimplemented, "this task's executor cannot interact with this program");
+        Exception? error = await scope.CallAsync(PerformAsync, () => program.Result is not null || closed.IsCancellationRequested);
+        if (error is not (null or TaskExitException) && program.Result is null)
+        {
+            throw error;
+        }
+
+        bool HasStarted() => isMain ? Program.HasStarted : _commands!.FindHandle(program) is not null;
+
+        Task PerformAsync(CancellationToken token) =>
+            request.ActionCase switch
+            {
+                ProgramControl.ActionOneofCase.WriteId => WriteInputAsync(token),
+                ProgramControl.ActionOneofCase.CloseInput => control.CloseInputAsync(token),
+                ProgramControl.ActionOneofCase.Signal => control.SignalAsync(request.Signal, token),
+                ProgramControl.ActionOneofCase.TerminalSize => control.ResizeAsync(request.TerminalSize, token),
+                _ => throw new SwarmException(SwarmErrorCode.Unimplemented, "this node does not support the action. Upgrade the node"),
+            };
+
+        async Task WriteInputAsync(CancellationToken token)
+        {
+            for (long offset = 0; await channel.ReadAsync(token) is { End: false } frame; offset += frame.Data.Length)
+            {
+                await control.WriteInputAsync(request.WriteId, offset, frame.Data.Memory, token);
+            }
+        }
     }
 
     // Most runs pass through their early states within milliseconds, and each report would cost a Raft log entry.

@@ -45,6 +45,21 @@ internal static class TaskRequestRules
             case Kind.Download:
                 TaskChannel.CheckPath(request.Download);
                 break;
+            case Kind.ListFiles:
+                TaskChannel.CheckPath(request.ListFiles.Path);
+                Require(request.ListFiles.Depth >= 0, "the depth of a listing cannot be negative");
+                break;
+            case Kind.MoveFile:
+                TaskChannel.CheckPath(request.MoveFile.Path);
+                TaskChannel.CheckPath(request.MoveFile.NewPath);
+                break;
+            case Kind.DeleteFile:
+                TaskChannel.CheckPath(request.DeleteFile.Path);
+                break;
+            case Kind.Control:
+                Require(request.Control.CommandId.Length <= MaxIdLength, $"a command ID cannot exceed {MaxIdLength} characters");
+                Require(request.Control.TerminalSize is null or { Rows: <= MaxTerminalSize, Columns: <= MaxTerminalSize }, "the terminal is too large");
+                break;
             case Kind.Connect:
                 Require(request.Connect is > 0 and <= ushort.MaxValue, $"port {request.Connect} is not between 1 and 65535");
                 break;
@@ -62,7 +77,6 @@ internal static class TaskRequestRules
     {
         CheckId(command.Id, "command");
         CheckProgram(command.Program ?? new ExecStart());
-        Require(command.Program?.TerminalSize is null, "a command cannot have a terminal. Use exec instead");
         Require(command.Timeout is null or { Seconds: >= 0, Nanos: >= 0 }, "a command's timeout cannot be negative");
         Require(command.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes, "a command's output limit must be between 0 and 1 GiB");
         Require(command.InputHash.Length <= MaxHashBytes, $"a command's input hash cannot exceed {MaxHashBytes} bytes");

@@ -281,7 +281,7 @@ internal static class StreamCases
         }
 
         await ExpectExitAsync(bench, command);
-        ITaskCommand? unknown = await Get<ITaskCommandSource>(subject).FindCommandAsync("unknown", bench.Cancellation);
+        ITaskCommand? unknown = await Get<ITaskCommandSource>(subject).FindCommandAsync("unknown", default, bench.Cancellation);
         CaseContext.Require(unknown is null, "a command that was never started was found");
     }
 
@@ -335,13 +335,14 @@ internal static class StreamCases
     private static Task<ITaskCommand> StartCommandAsync(CaseContext bench, TaskUnderTest subject, ConformanceWork work, byte[] input)
     {
         var start = new ExecStart { TaskId = subject.Task.Id, Command = { bench.Target.BuildCommand(work) } };
-        return Get<ITaskCommandSource>(subject).StartCommandAsync(start, input, MaxOutput, bench.Cancellation);
+        var command = new CommandStart { Id = SystemIdGenerator.Instance.NewId(), Program = start, MaxOutputBytes = MaxOutput };
+        return Get<ITaskCommandSource>(subject).StartCommandAsync(command, input, bench.Cancellation);
     }
 
     private static async Task<ITaskCommand> FindAfterCrashAsync(CaseContext bench, TaskUnderTest subject, string id)
     {
         await bench.CrashAsync();
-        return await Get<ITaskCommandSource>(subject).FindCommandAsync(id, bench.Cancellation)
+        return await Get<ITaskCommandSource>(subject).FindCommandAsync(id, default, bench.Cancellation)
             ?? throw new ConformanceException($"the new controller did not find the command '{id}'");
     }
 

@@ -165,7 +165,7 @@ public sealed class FloodTests
         using var world = SandboxWorld.Create(managers: 3);
         SandboxMachine leader = world.FindLeader()!;
         SandboxMachine follower = world.Machines.First(machine => machine != leader);
-        SandboxBuilder run = world.Script(static _ => { });
+        ContainerRunBuilder run = world.Script(static _ => { });
         world.Worker.Engine.Latency = TimeSpan.FromSeconds(3);
 
         Task[] calls = world.Call(c => Task.FromResult(Repeat(100, _ => c.RunAsync(run))), follower);

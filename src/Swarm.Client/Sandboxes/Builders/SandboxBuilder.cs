@@ -1,0 +1,36 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Client;
+
+/// <summary>Describes a sandbox. Start with <see cref="Sandbox.Image"/> or <see cref="Sandbox.Process"/>.</summary>
+public class SandboxBuilder : WorkloadBuilder
+{
+    internal SandboxBuilder()
+        : base(lifetime: TimeSpan.FromHours(1)) { }
+
+    internal TimeSpan? IdleTimeout { get; set; }
+
+    internal int? ReadyPort { get; set; }
+
+    internal SandboxSpec Build()
+    {
+        SandboxSpec spec = Build(ServiceBuilder.From(Template));
+        spec.IdleTimeout = IdleTimeout?.ToDuration();
+        if (Inputs.Sources.Count > 0)
+        {
+            spec.Labels[TaskSettings.HoldLabel] = "true";
+        }
+
+        if (ReadyPort is { } port)
+        {
+            spec.Labels[TaskSettings.ReadyPortLabel] = port.ToString(CultureInfo.InvariantCulture);
+        }
+
+        return spec;
+    }
+}

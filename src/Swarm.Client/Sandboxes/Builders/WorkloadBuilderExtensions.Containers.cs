@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Contracts;
+using Swarm.Core;
+using Swarm.Core.Internal;
+
+namespace Swarm.Client;
+
+public static partial class WorkloadBuilderExtensions
+{
+    /// <summary>Limits the number of processes and threads. Default: 256.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="count">At least 1. In a sandbox, each running command takes one extra.</param>
+    [Pure]
+    public static T MaxProcesses<T>(this T builder, int count)
+        where T : WorkloadBuilder, IContainerWorkload
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
+        return builder.Container(c => c.Configure(spec => spec.PidsLimit = count));
+    }
+
+    /// <summary>
+    /// Bounds disk use on any engine: the root file system becomes read-only, and only <c>/tmp</c>, the image's volumes and the given
+    /// directories are writable. They start empty, and count toward the memory limit. Each can take half of it.
+    /// </summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="directories">Absolute paths, such as the working directory.</param>
+    [Pure]
+    public static T InMemory<T>(this T builder, params string[] directories)
+        where T : WorkloadBuilder, IContainerWorkload
+    {
+        ArgumentNullException.ThrowIfNull(directories);
+        if (Array.Find(directories, static path => path is not ['/', _, ..] || path.Any(char.IsControl)) is { } invalid)
+        {
+            throw new ArgumentException($"'{invalid}' is not an absolute path below the root.", nameof(directories));
+        }
+        
+        return builder.Container(c => c.Configure(spec => spec.Labels[ContainerSettings.InMemoryLabel] = string.Join('\n', [.. ContainerSettings.GetMemoryDirectories(spec) ?? ["/tmp"], .. directories])));
+    }
+
+    /// <summary>Lets a container reach the public internet, but not nodes, other sandboxes or private networks.</summary>
+    /// <remarks>Only nodes that run as root can enforce this.</remarks>
+    [Pure]
+    public static T AllowInternet<T>(this T builder)
+        where T : WorkloadBuilder, IContainerWorkload => builder.Container(static c => c.AllowInternet());
+
+    /// <summary>Lets a container reach specific addresses.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="ranges">IPv4 or IPv6 addresses or CIDR ranges.</param>
+    /// <remarks>Only nodes that run as root can enforce this.</remarks>
+    [Pure]
+    public static T AllowEgress<T>(this T builder, params string[] ranges)
+        where T : WorkloadBuilder, IContainerWorkload => builder.Container(c => c.AllowEgress(ranges));
+
+    /// <summary>Connects the container to a network, without any restriction.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="name">An overlay network, or the engine's <c>bridge</c>, which reaches the host and everything that the host can.</param>
+    [Pure]
+    public static T Network<T>(this T builder, string name)
+        where T : WorkloadBuilder, IContainerWorkload => builder.Configure(task => task.Network(name));
+
+    /// <summary>Lets root change users and file ownership, as <c>apt-get</c> and <c>dnf</c> do.</summary>
+    /// <remarks>This adds the capabilities CHOWN, DAC_OVERRIDE, FOWNER, SETGID and SETUID.</remarks>
+    [Pure]
+    public static T AllowPackageManagers<T>(this T builder)
+        where T : WorkloadBuilder, IContainerWorkload => builder.Container(static c => Array.ForEach(["CHOWN", "DAC_OVERRIDE", "FOWNER", "SETGID", "SETUID"], name => c.AddCapability($"CAP_{name}")));
+
+    /// <summary>
+    /// Gives trusted code what <c>docker run</c> would: the default capabilities, setuid programs and an unrestricted network. Resource
+    /// limits still apply.
+    /// </summary>
+    [Pure]
+    public static T Trusted<T>(this T builder)
+        where T : WorkloadBuilder, IContainerWorkload => builder.Container(static c => c.Configure(static spec => spec.CapabilityDrop.Clear()).Security("no-new-privileges=false")).Network("bridge");
+
+    /// <summary>Sets other container options, such as mounts, capabilities, the runtime or the pull policy.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="configure">Changes the options.</param>
+    [Pure]
+    public static T Container<T>(this T builder, Action<ContainerBuilder> configure)
+        where T : WorkloadBuilder, IContainerWorkload => builder.Configure(task => task.Container(configure));
+}

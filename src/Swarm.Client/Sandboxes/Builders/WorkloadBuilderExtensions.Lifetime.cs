@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Contracts;
+using System.Text;
+using Swarm.Core.Internal;
+
+namespace Swarm.Client;
+
+#pragma warning disable RS0026 // The overloads differ in a required parameter.
+public static partial class WorkloadBuilderExtensions
+{
+    /// <summary>Sets a run's standard input. Default: empty.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="text">The text, which is sent as UTF-8.</param>
+    [Pure]
+    public static T Input<T>(this T builder, string text)
+        where T : RunBuilder => builder.Input(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>Sets a run's standard input. Default: empty.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="bytes">Up to 64 MiB. They are not copied, so do not modify them.</param>
+    [Pure]
+    public static T Input<T>(this T builder, ReadOnlyMemory<byte> bytes)
+        where T : RunBuilder
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(bytes.Length, TaskSettings.MaxInputBytes);
+        return builder.With(next => (next.Inputs, next.HasOpenInput) = (next.Inputs with { StandardInput = bytes }, false));
+    }
+
+    /// <summary>Keeps standard input open, so that you can stream it with <see cref="ProgramHandle.WriteInputAsync(ReadOnlyMemory{byte}, CancellationToken)"/>.</summary>
+    /// <remarks>This replaces any fixed input.</remarks>
+    [Pure]
+    public static T OpenInput<T>(this T builder)
+        where T : RunBuilder, IContainerWorkload => builder.With(static next => (next.Inputs, next.HasOpenInput) = (next.Inputs with { StandardInput = default }, true));
+
+    /// <summary>Returns a file or a directory tree in <see cref="RunResult.Files"/> after a run.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="path">An absolute path, or one relative to the working directory. Wildcards are not expanded.</param>
+    [Pure]
+    public static T Collect<T>(this T builder, string path)
+        where T : RunBuilder
+    {
+        LocalFiles.CheckTaskPath(path);
+        return builder.With(next => next.CollectedPaths = [.. next.CollectedPaths, path]);
+    }
+
+    /// <summary>Sets how long a run may take before its node kills it. Default: 10 minutes.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="timeout">The time from the program's start.</param>
+    [Pure]
+    public static T Timeout<T>(this T builder, TimeSpan timeout)
+        where T : RunBuilder => builder.With(next => next.TimeLimit = WorkloadBuilder.CheckDuration(timeout));
+
+    /// <summary>Sets how much of each of a run's output streams is kept. Default: 16 MiB.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="bytes">From 0 to 1 GiB.</param>
+    [Pure]
+    public static T MaxOutput<T>(this T builder, long bytes)
+        where T : RunBuilder => builder.With(next => next.OutputLimit = WorkloadBuilder.CheckMaxOutput(bytes));
+
+    /// <summary>Sets how long a finished run's output and files stay available to callers. Default: 10 minutes.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="duration">The time from the program's exit, at least 1 second. It is extended while a caller is reading.</param>
+    [Pure]
+    public static T KeepResult<T>(this T builder, TimeSpan duration)
+        where T : RunBuilder
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.FromSeconds(1));
+        return builder.With(next => next.Lifetime = WorkloadBuilder.CheckDuration(duration));
+    }
+
+    /// <summary>Makes a sandbox ready only once it accepts TCP connections. Default: once it has started, and passed any health check.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="port">The port, from 1 to 65,535.</param>
+    [Pure]
+    public static T ReadyOnPort<T>(this T builder, int port)
+        where T : SandboxBuilder
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue);
+        return builder.With(next => next.ReadyPort = port);
+    }
+
+    /// <summary>Sets a sandbox's lifetime, which <see cref="Sandbox.ExtendAsync"/> can extend. Default: 1 hour.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="lifetime">The time from its creation or claim.</param>
+    [Pure]
+    public static T ExpireAfter<T>(this T builder, TimeSpan lifetime)
+        where T : SandboxBuilder => builder.With(next => next.Lifetime = WorkloadBuilder.CheckDuration(lifetime));
+
+    /// <summary>Removes a sandbox when nobody is using it. Default: no idle timeout.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="timeout">The time without activity, at least 1 second. Removal can take up to 25% longer.</param>
+    [Pure]
+    public static T ExpireWhenIdle<T>(this T builder, TimeSpan timeout)
+        where T : SandboxBuilder
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.FromSeconds(1));
+        return builder.With(next => next.IdleTimeout = WorkloadBuilder.CheckDuration(timeout));
+    }
+}

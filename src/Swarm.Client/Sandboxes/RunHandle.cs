@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>A run that has an ID. Get one from <see cref="SwarmClient.Runs"/>.</summary>
+public class RunHandle : ProgramHandle
+{
+    private readonly SwarmClient? _client;
+
+    /// <inheritdoc cref="ProgramHandle()"/>
+    protected RunHandle() { }
+
+    internal RunHandle(SwarmClient client, SandboxSession session)
+        : base(session, commandId: "", session.Info.MaxOutputBytes) => _client = client;
+
+    /// <summary>Gets the last known state. <see cref="RunOperations.GetAsync"/> returns a current one.</summary>
+    public virtual SandboxState State => (SandboxState)Session.Info.State;
+
+    /// <summary>Waits for the result, and collects the run's files. Any number of callers can wait, on any host.</summary>
+    /// <param name="options">Where to send output and files.</param>
+    /// <param name="cancellationToken">Cancels the wait. The run continues.</param>
+    /// <returns>The outcome, exit code, output and files. A nonzero exit code is not an exception.</returns>
+    public virtual Task<RunResult> WaitAsync(RunResultOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        options ??= new RunResultOptions();
+        FileCollector.Check(options, Session.Info.CollectedPaths);
+        return WaitAsync(SandboxInput.None, Session.Info.CollectedPaths, options, deliver: false, cancellationToken);
+    }
+
+    /// <summary>Kills the run, but keeps its ID and result. Its outcome becomes <see cref="RunOutcome.Canceled"/>, unless it has finished.</summary>
+    /// <returns>A task that completes when the request is committed.</returns>
+    public virtual Task CancelAsync(CancellationToken cancellationToken = default) => Session.CancelRunAsync(cancellationToken);
+
+    /// <summary>Kills the run, deletes its result and frees its ID. Does nothing if it is already gone.</summary>
+    public virtual Task RemoveAsync(CancellationToken cancellationToken = default) => Session.RemoveAsync(cancellationToken);
+
+    internal async Task<RunResult> WaitAsync(
+        SandboxInput input,
+        IReadOnlyList<string> paths,
+        RunResultOptions options,
+        bool deliver,
+        CancellationToken cancellationToken
+    )
+    {
+        // The result must not expire while this caller is still reading it.
+        Duration lifetime = Session.Info.KeepResult;
+        TimeSpan period = lifetime.ToTimeSpan() / 3;
+        await using ITimer renewal = Session.Calls.Time.CreateTimer(
+            state => _ = Session.BestEffortAsync(token => Session.RenewAsync(lifetime, token)),
+            null,
+            period,
+            period
+        );
+        try
+        {
+            await (deliver ? Session.StartAsync(input, options.Progress, cancellationToken) : Session.WaitForNodeAsync(options.Progress, cancellationToken));
+        }
+        catch (SandboxStoppedException)
+        {
+            // The reader turns this into a result.
+        }
+
+        RunResult result = await CreateReader().ReadResultAsync(options.StandardOutput, options.StandardError, cancellationToken);
+        if (paths.Count > 0 && result.Outcome != RunOutcome.FailedToStart)
+        {
+            try
+            {
+                await Session.OnNodeAsync(CollectAsync, cancellationToken);
+            }
+            catch (SwarmException e)
+            {
+                // Files that can't be collected must not cost the rest of the result.
+                result.SetFiles(new Dictionary<string, byte[]>(), paths.Distinct().ToDictionary(static path => path, _ => e.Message));
+            }
+        }
+
+        return result;
+
+        async Task CollectAsync()
+        {
+            var files = new FileCollector(options);
+            foreach (string path in paths)
+            {
+                await files.CollectAsync(path, _client!.Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken);
+            }
+
+            result.SetFiles(files.Files, files.Skipped);
+        }
+    }
+}

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>Saves downloaded files below a local path. Their names are untrusted, and links are never followed. Not thread-safe.</summary>
+internal sealed class LocalTree(string root)
+{
+    public const long DefaultMaxBytes = 1L << 30;
+
+    private const int MinItemBytes = 4096;
+    private const int MaxDepth = 256;
+    private const UnixFileMode OwnerAccess = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    private readonly string _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
+
+    // Checking each directory only once keeps the cost of a deep tree linear.
+    private readonly HashSet<string> _directories = new(StringComparer.Ordinal);
+
+    /// <summary>Saves a whole download, and returns the paths that were skipped.</summary>
+    public async Task<IReadOnlyDictionary<string, string>> SaveAllAsync(string path, IAsyncEnumerable<TaskFile> files, long maxBytes, CancellationToken cancellationToken)
+    {
+        var skipped = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        long left = maxBytes;
+        await foreach (TaskFile file in files)
+        {
+            left -= Math.Max(file.Length, MinItemBytes);
+            if (left < 0)
+            {
+                throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"'{path}' exceeds the limit of {maxBytes} bytes. Pass a higher maxBytes");
+            }
+
+            if (await SaveAsync(file, cancellationToken) is { } reason)
+            {
+                skipped[LocalFiles.Join(path, file.Path)] = reason;
+            }
+        }
+
+        return skipped;
+    }
+
+    /// <summary>Saves one item. Returns the reason it was skipped, or null on success.</summary>
+    public async Task<string?> SaveAsync(TaskFile file, CancellationToken cancellationToken)
+    {
+        try
+        {
+            string? problem = file.Path.AsSpan().Count('/') > MaxDepth ? "it is nested too deeply" : LocalFiles.FindSkipReason(file);
+            problem ??= file.Kind == TaskFileKind.Directory ? CreateDirectory(file.Path) : Prepare(file.Path);
+            string target = Path.Join(_root, file.Path);
+            if (problem is null && Directory.Exists(target) && file.Kind == TaskFileKind.File)
+            {
+                problem = "its local path is a directory";
+            }
+            else if (problem is null && file.Kind == TaskFileKind.File)
+            {
+                await WriteAsync(file, Path.Join(Path.GetDirectoryName(target), $".{Path.GetRandomFileName()}"), target, cancellationToken);
+            }
+
+            return problem;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException && file.Path.Length > 0)
+        {
+            return $"it can't be saved: {e.Message}";
+        }
+    }
+
+    private static async Task WriteAsync(TaskFile file, string temporary, string target, CancellationToken cancellationToken)
+    {
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
+        if (!OperatingSystem.IsWindows())
+        {
+            options.UnixCreateMode = (file.Mode & LocalFiles.ExecutableMode) | OwnerAccess;
+        }
+
+        try
+        {
+            await using (var output = new FileStream(temporary, options))
+            {
+                await file.Content.CopyToAsync(output, cancellationToken);
+            }
+
+            File.Move(temporary, target, overwrite: true);
+        }
+        finally
+        {
+            File.Delete(temporary);
+        }
+    }
+
+    private string? CreateDirectory(string path)
+    {
+        if (_directories.Contains(path))
+        {
+            return null;
+        }
+
+        string target = Path.Join(_root, path);
+        string? problem = Prepare(path) ?? (File.Exists(target) ? "its local path is a file" : null);
+        if (problem is null)
+        {
+            Directory.CreateDirectory(target);
+            _directories.Add(path);
+        }
+
+        return problem;
+    }
+
+    // Creates an item's parents, and checks its name.
+    private string? Prepare(string path)
+    {
+        const string invalid = "its local path is invalid, or passes through a symbolic link";
+        if (path.Length == 0)
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(_root) ?? _root);
+            return new FileInfo(_root).LinkTarget is null ? null : invalid;
+        }
+
+        // Backslashes, trailing dots and device names have special meaning on Windows.
+        int slash = path.LastIndexOf('/');
+        string target = Path.Join(_root, path.Replace('/', Path.DirectorySeparatorChar));
+        bool isValid = path.AsSpan(slash + 1).IndexOfAny(Path.GetInvalidFileNameChars()) < 0 && Path.GetFullPath(target) == target;
+        return CreateDirectory(path[..Math.Max(0, slash)]) ?? (isValid && new FileInfo(target).LinkTarget is null ? null : invalid);
+    }
+}

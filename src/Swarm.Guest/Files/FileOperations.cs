@@ -1,0 +1,321 @@
+// SPDX-License-Identifier: Apache-2.0
+using static Swarm.Guest.LibC;
+
+namespace Swarm.Guest;
+
+/// <summary>
+/// Reads and writes the container's files with its user's permissions. Paths are opened one name at a time, and links are never followed,
+/// so the container can't redirect a transfer.
+/// </summary>
+#pragma warning disable CA1001 // It lives as long as the guest.
+internal sealed class FileOperations
+{
+    private const int DirectoryMode = 0b111_101_101;
+    private const int ModeMask = 0b1_111_111_111;
+    private const int ItemsPerStep = 64;
+
+    private static readonly long StartedSeconds = (TimeProvider.System.GetUtcNow() - EventLoop.Now).ToUnixTimeSeconds() - 1;
+
+    private readonly Account _user;
+    private readonly Descriptor _root = new(Check(openat(AT_FDCWD, ToNative("/"), O_PATH | O_CLOEXEC), "open the root directory"));
+    private readonly string _workingDirectory;
+
+    /// <summary>Creates the working directory if it is missing, for the user to own.</summary>
+    public FileOperations(Account user, string workingDirectory)
+    {
+        _user = user;
+        _workingDirectory = "/";
+        using Descriptor directory = OpenParent($"{workingDirectory}/", "create", isCreating: true, isTrusted: true).Parent;
+
+        // The image may reach it through a link.
+        _workingDirectory = new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? workingDirectory;
+    }
+
+    /// <summary>Adds up the disk space of the files that have changed since the container started. Holes take no space.</summary>
+    public static IEnumerable<Pause> MeasureDisk(Channel channel)
+    {
+        const int blockBytes = 512;
+        long bytes = 0;
+        int items = 0;
+        bool isComplete = true;
+        byte[] root = ToNative("/");
+        foreach (TreeItem item in TreeWalker.Walk(AT_FDCWD, root, int.MaxValue, FileStatus.Of(AT_FDCWD, root)?.Device))
+        {
+            isComplete &= !item.IsSkipped;
+            bytes += !item.IsLeaving && item.Status.ChangedSeconds >= StartedSeconds ? item.Status.Blocks * blockBytes : 0;
+            if (++items % ItemsPerStep == 0)
+            {
+                EventLoop.OnProgress();
+                yield return default;
+            }
+        }
+
+        channel.Result = new Writer().Add(isComplete ? bytes : long.MaxValue);
+    }
+
+    /// <param name="isTrusted">Whether to use the guest's own permissions, and follow links to directories.</param>
+    public IEnumerable<Pause> Write(bool isTrusted, Channel channel)
+    {
+        Descriptor? file = null;
+        FileEntry? entry = null;
+        try
+        {
+            while (true)
+            {
+                if (!channel.TryTake(out (FrameKind Kind, byte[] Payload) frame))
+                {
+                    yield return default;
+                }
+                else if (frame.Kind == FrameKind.Data)
+                {
+                    WriteAll(file!, entry!.Path, frame.Payload);
+                }
+                else
+                {
+                    SetTime(file, entry);
+                    file?.Dispose();
+                    if (frame.Kind == FrameKind.End)
+                    {
+                        yield break;
+                    }
+
+                    FileEntry next = FileEntry.Read(new Reader(frame.Payload));
+                    file = isTrusted ? Create(next, isTrusted) : _user.Run(() => Create(next, isTrusted));
+                    entry = next;
+                }
+            }
+        }
+        finally
+        {
+            file?.Dispose();
+        }
+    }
+
+    public IEnumerable<Pause> Read(string path, int maxDepth, bool hasContent, Channel channel)
+    {
+        (Descriptor parent, byte[] name) = _user.Run(() => OpenExisting(path, "read"));
+        using Descriptor owned = parent;
+        using IEnumerator<TreeItem> items = TreeWalker.Walk(parent.Fd, name, maxDepth).GetEnumerator();
+        while (_user.Run(() => OpenNext(items, path, hasContent)) is ({ } entry, var opened))
+        {
+            using Descriptor? file = opened;
+            while (!channel.CanSend)
+            {
+                yield return default;
+            }
+
+            channel.Send(FrameKind.File, entry.Write().Payload);
+            for (long left = file is null ? 0 : entry.Length; left > 0; )
+            {
+                while (!channel.CanSend)
+                {
+                    yield return default;
+                }
+
+                int count = file!.Read(Session.Buffer.AsSpan(0, (int)Math.Min(left, Session.Buffer.Length)));
+                if (count <= 0)
+                {
+                    throw new GuestException(GuestError.Aborted, $"'{Path.Join(path, entry.Path)}' was truncated while it was being read");
+                }
+
+                channel.Send(FrameKind.Data, Session.Buffer.AsMemory(0, count));
+                left -= count;
+            }
+        }
+    }
+
+    public void Move(string from, string to) =>
+        _user.Run(() =>
+        {
+            (Descriptor source, byte[] sourceName) = OpenExisting(from, "move");
+            using Descriptor ownedSource = source;
+            (Descriptor target, byte[] targetName) = OpenParent(to.TrimEnd('/'), "move to", isCreating: true);
+            using Descriptor ownedTarget = target;
+            return Check(renameat(source.Fd, sourceName, target.Fd, targetName), $"move '{from}' to '{to}'");
+        });
+
+    public IEnumerable<Pause> Delete(string path, bool isRecursive)
+    {
+        (Descriptor parent, byte[] name) = _user.Run(() => OpenExisting(path, "delete"));
+        using Descriptor owned = parent;
+        if (name[0] == '.' && name.Length == 2)
+        {
+            throw new GuestException(GuestError.InvalidArgument, "cannot delete the root directory");
+        }
+
+        using IEnumerator<TreeItem> items = TreeWalker.Walk(parent.Fd, name, isRecursive ? int.MaxValue : 0).GetEnumerator();
+        while (_user.Run(DeleteSome))
+        {
+            EventLoop.OnProgress();
+            yield return default;
+        }
+
+        bool DeleteSome()
+        {
+            for (int i = 0; i < ItemsPerStep; i++)
+            {
+                if (!items.MoveNext())
+                {
+                    return false;
+                }
+
+                TreeItem item = items.Current;
+                bool isDirectory = item.Status.Kind == EntryKind.Directory;
+                bool isDue = !isDirectory || !isRecursive || item.IsLeaving || item.IsSkipped;
+                if (isDue && unlinkat(item.Parent, item.Name, isDirectory ? AT_REMOVEDIR : 0) < 0 && Errno != ENOENT)
+                {
+                    string hint = item.IsSkipped ? $", which is unreadable or over {TreeWalker.MaxDepth} levels deep" : "";
+                    throw GuestException.FromErrno($"delete '{Path.Join(path, item.Path)}'{hint}", Errno);
+                }
+            }
+
+            return true;
+        }
+    }
+
+    private static void WriteAll(Descriptor file, string path, ReadOnlySpan<byte> data)
+    {
+        while (!data.IsEmpty)
+        {
+            int count = file.Write(data);
+            data = count > 0 ? data[count..] : throw GuestException.FromErrno($"write '{path}'", file.Error);
+        }
+    }
+
+    private static unsafe void SetTime(Descriptor? file, FileEntry? entry)
+    {
+        if (file is not null && entry is { ModifiedMs: > 0 })
+        {
+            (long seconds, long milliseconds) = Math.DivRem(entry.ModifiedMs, 1000);
+            long* times = stackalloc long[] { seconds, milliseconds * 1_000_000, seconds, milliseconds * 1_000_000 };
+            _ = futimens(file.Fd, times);
+        }
+    }
+
+    private static (FileEntry? Entry, Descriptor? File) OpenNext(IEnumerator<TreeItem> items, string root, bool hasContent)
+    {
+        do
+        {
+            if (!items.MoveNext())
+            {
+                return default;
+            }
+        } while (items.Current.IsLeaving);
+
+        TreeItem item = items.Current;
+        FileStatus status = item.Status;
+        EntryKind kind = item.IsSkipped || !item.HasValidName ? EntryKind.Other : status.Kind;
+        Descriptor? file = null;
+        if (kind == EntryKind.File && hasContent)
+        {
+            // The item may have been replaced since its status was read.
+            file = Descriptor.Open(item.Parent, item.Name, O_NOFOLLOW);
+            if (file is null && item.Path.Length == 0)
+            {
+                throw GuestException.FromErrno($"read '{root}'", Errno);
+            }
+
+            status = FileStatus.Of(file?.Fd ?? -1).GetValueOrDefault();
+            kind = status.Kind == EntryKind.File ? EntryKind.File : EntryKind.Other;
+        }
+        else if (item is { IsSkipped: true, Path.Length: 0 })
+        {
+            throw GuestException.FromErrno($"read '{root}'", EACCES);
+        }
+
+        long modifiedMs = (status.ModifiedSeconds * 1000) + (status.ModifiedNanoseconds / 1_000_000);
+        return (new FileEntry(item.Path, kind, kind == EntryKind.File ? status.Length : 0, status.Mode & ModeMask, modifiedMs), file);
+    }
+
+    private static GuestException Invalid(string action, string path, string why) =>
+        new(GuestError.InvalidArgument, $"cannot {action} '{path}': {why}");
+
+    private Descriptor? Create(FileEntry entry, bool isTrusted)
+    {
+        bool isDirectory = entry.Kind == EntryKind.Directory;
+        const int ownerAccess = 0b111_000_000;
+        int mode = (int)entry.Mode & ModeMask;
+        string path = isDirectory ? $"{entry.Path}/" : entry.Path;
+        (Descriptor parent, byte[] name) = OpenParent(path, "write", true, isTrusted, isDirectory ? mode | ownerAccess : DirectoryMode);
+        using Descriptor owned = parent;
+        if (isDirectory)
+        {
+            return null;
+        }
+
+        if (FileStatus.Of(parent.Fd, name) is { Kind: not EntryKind.File } existing)
+        {
+            bool isFolder = existing.Kind == EntryKind.Directory;
+            throw Invalid("write", path, isFolder ? "it is a directory. Include the file name in the path" : "it is a link or a special file");
+        }
+
+        Descriptor file = Descriptor.Open(parent.Fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW, mode) ?? throw GuestException.FromErrno($"write '{path}'", Errno);
+
+        // Truncation fails for anything but a regular file.
+        if (ftruncate(file.Fd, 0) < 0)
+        {
+            int errno = Errno;
+            file.Dispose();
+            throw GuestException.FromErrno($"write '{path}'", errno);
+        }
+
+        // These fail if the file belongs to someone else, which doesn't keep the user from writing to it.
+        _ = isTrusted ? fchownat(file.Fd, [0], _user.User, _user.Group, AT_EMPTY_PATH) : 0;
+        _ = fchmod(file.Fd, mode);
+        return file;
+    }
+
+    private (Descriptor Parent, byte[] Name) OpenExisting(string path, string action)
+    {
+        string absolute = Path.Combine(_workingDirectory, path);
+        (Descriptor parent, byte[] name) = OpenParent("/" + string.Join('/', Split(absolute)), action, isCreating: false);
+        if (FileStatus.Of(parent.Fd, name) is null)
+        {
+            int errno = Errno;
+            parent.Dispose();
+            throw GuestException.FromErrno($"{action} '{path}'", errno);
+        }
+
+        return (parent, name);
+    }
+
+    private static string[] Split(string path) => Array.FindAll(path.Split('/'), static name => name is not ("" or "."));
+
+    // A path that ends with a slash is its own parent, with the name ".".
+    private (Descriptor Parent, byte[] Name) OpenParent(string path, string action, bool isCreating, bool isTrusted = false, int lastMode = DirectoryMode)
+    {
+        string[] names = Split(Path.Combine(_workingDirectory, path));
+        names = names.Length == 0 || path.EndsWith('/') ? [.. names, "."] : names;
+        int flags = O_PATH | O_DIRECTORY | (isTrusted ? 0 : O_NOFOLLOW);
+        Descriptor directory = Descriptor.Open(_root.Fd, ToNative("."), flags) ?? throw GuestException.FromErrno($"{action} '{path}'", Errno);
+        for (int i = 0; i < names.Length - 1; i++)
+        {
+            using Descriptor parent = directory;
+            byte[] name = ToNative(names[i]);
+            Descriptor? child = Descriptor.Open(parent.Fd, name, flags);
+            if (child is null && isCreating && Errno == ENOENT)
+            {
+                bool isNew = mkdirat(parent.Fd, name, i == names.Length - 2 ? lastMode : DirectoryMode) == 0;
+                _ = isNew && isTrusted ? fchownat(parent.Fd, name, _user.User, _user.Group, AT_SYMLINK_NOFOLLOW) : 0;
+                child = isNew || Errno == EEXIST ? Descriptor.Open(parent.Fd, name, flags) : null;
+            }
+
+            int errno = Errno;
+            if (child is null || TreeWalker.IsInProc(child))
+            {
+                child?.Dispose();
+                string reached = $"'/{string.Join('/', names[..(i + 1)])}'";
+                throw (child, FileStatus.Of(parent.Fd, name)?.IsLink) switch
+                {
+                    (not null, _) => Invalid(action, path, $"{reached} is a virtual file system. Use a command to access it"),
+                    (_, true) => Invalid(action, path, $"{reached} is a symbolic link. Use the path that it points to"),
+                    _ => GuestException.FromErrno($"{action} '{path}'", errno),
+                };
+            }
+
+            directory = child;
+        }
+
+        return (directory, ToNative(names[^1]));
+    }
+}

@@ -1,0 +1,20 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Guest;
+
+/// <summary>Reads the container's counters from either cgroup version. They are 0 if it can't see them, as under gVisor.</summary>
+internal static class Cgroup
+{
+    private static readonly bool IsV2 = Descriptor.ReadText("/sys/fs/cgroup/cpu.stat").Length > 0;
+
+    public static long OutOfMemoryKills => Read(IsV2 ? "memory.events" : "memory/memory.oom_control", "oom_kill ");
+
+    public static TimeSpan CpuTime =>
+        TimeSpan.FromMicroseconds(IsV2 ? Read("cpu.stat", "usage_usec ") : Read("cpuacct/cpuacct.usage", "") / 1000);
+
+    private static long Read(string file, string prefix)
+    {
+        string[] lines = Descriptor.ReadText($"/sys/fs/cgroup/{file}").Split('\n');
+        string? line = Array.Find(lines, candidate => candidate.StartsWith(prefix, StringComparison.Ordinal));
+        return line is not null && long.TryParse(line.AsSpan(prefix.Length), out long value) ? value : 0;
+    }
+}

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+using System.Text;
+
+namespace Swarm.Guest;
+
+/// <summary>The Linux calls that the guest needs, for x64 and Arm64. None of them allocates, so a forked child can use them.</summary>
+#pragma warning disable CA1707, CA2101, CA5392, IDE1006, SYSLIB1054 // The names are libc's, and the linker binds the calls.
+internal static unsafe class LibC
+{
+    public const int EPERM = 1;
+    public const int ENOENT = 2;
+    public const int EINTR = 4;
+    public const int ECHILD = 10;
+    public const int EAGAIN = 11;
+    public const int ENOMEM = 12;
+    public const int EACCES = 13;
+    public const int EEXIST = 17;
+    public const int ENOTDIR = 20;
+    public const int EMFILE = 24;
+    public const int ENOSPC = 28;
+    public const int EINPROGRESS = 115;
+    public const int EDQUOT = 122;
+
+    public const int O_WRONLY = 1;
+    public const int O_RDWR = 2;
+    public const int O_CREAT = 0x40;
+    public const int O_NOCTTY = 0x100;
+    public const int O_NONBLOCK = 0x800;
+    public const int O_CLOEXEC = 0x80000;
+    public const int O_PATH = 0x200000;
+
+    public const int AT_FDCWD = -100;
+    public const int AT_SYMLINK_NOFOLLOW = 0x100;
+    public const int AT_REMOVEDIR = 0x200;
+    public const int AT_EMPTY_PATH = 0x1000;
+
+    public const int SIGKILL = 9;
+    public const int SIGPIPE = 13;
+    public const int SIGCHLD = 17;
+    public const int SIGCONT = 18;
+    public const int SIGSTOP = 19;
+    public const nint SIG_DFL = 0;
+    public const nint SIG_IGN = 1;
+
+    public const int PR_SET_DUMPABLE = 4;
+    public const int PR_SET_KEEPCAPS = 8;
+    public const int PR_CAPBSET_DROP = 24;
+    public const int PR_SET_CHILD_SUBREAPER = 36;
+    public const int RLIMIT_NOFILE = 7;
+
+    private const string Library = "libc";
+
+    public static int O_DIRECTORY => IsArm64 ? 0x4000 : 0x10000;
+
+    public static int O_NOFOLLOW => IsArm64 ? 0x8000 : 0x20000;
+
+    public static bool IsArm64 => RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
+
+    public static int Errno => Marshal.GetLastPInvokeError();
+
+    /// <summary>Encodes a string as UTF-8, followed by a null.</summary>
+    public static byte[] ToNative(string text) => Encoding.UTF8.GetBytes(text + '\0');
+
+    /// <summary>Throws if a call has failed.</summary>
+    /// <param name="action">What the call was for, as in "cannot <c>action</c>".</param>
+    public static int Check(long result, string action) => result >= 0 ? (int)result : throw GuestException.FromErrno(action, Errno);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int openat(int directory, byte[] path, int flags, int mode = 0);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int close(int fd);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint read(int fd, void* buffer, nint count);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint write(int fd, void* buffer, nint count);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int pipe2(int* fds, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int dup2(int from, int to);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fcntl(int fd, int command, nint value);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int ioctl(int fd, nint request, void* value);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int poll(PollEntry* entries, nint count, int milliseconds);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern byte* mmap(void* address, nint length, int protection, int flags, int fd, long offset);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int munmap(void* address, nint length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int madvise(void* address, nint length, int advice);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int socket(int domain, int type, int protocol);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int connect(int fd, byte[] address, int length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int getsockopt(int fd, int level, int name, int* value, int* length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setsockopt(int fd, int level, int name, int* value, int length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int shutdown(int fd, int how);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int statx(int directory, byte[] path, int flags, int mask, FileStatus* status);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fstatfs(int fd, long* status);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint getdents64(int fd, byte[] buffer, nint count);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int mkdirat(int directory, byte[] path, int mode);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int unlinkat(int directory, byte[] path, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int renameat(int fromDirectory, byte[] from, int toDirectory, byte[] to);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fchownat(int directory, byte[] path, uint user, uint group, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fchmod(int fd, int mode);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int ftruncate(int fd, long length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int futimens(int fd, long* times);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int umask(int mask);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int chdir(byte[] path);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int fork();
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int execve(nint path, nint[] arguments, nint[] environment);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern void _exit(int code);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int wait4(int pid, int* status, int options, long* usage);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int getrusage(int who, long* usage);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int getpid();
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int kill(int pid, int signal);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint signal(int signal, nint handler);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setsid();
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setpriority(int which, int who, int priority);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int getrlimit(int resource, ulong[] limits);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setrlimit(int resource, ulong[] limits);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int prctl(int option, nint value, nint third = 0, nint fourth = 0, nint fifth = 0);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setresuid(uint real, uint effective, uint saved);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int setresgid(uint real, uint effective, uint saved);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int capget(uint* header, uint* sets);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int capset(uint* header, uint* sets);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint syscall(nint number, nint first, nint second, nint third);
+}
+
+[StructLayout(LayoutKind.Sequential)]
+internal record struct PollEntry(int Fd, short Events, short Results);
+
+/// <summary>The fields of <c>struct statx</c>, whose layout is the same on every architecture.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 256)]
+internal struct FileStatus
+{
+    [FieldOffset(28)]
+    public ushort Mode;
+
+    [FieldOffset(40)]
+    public long Length;
+
+    [FieldOffset(48)]
+    public long Blocks;
+
+    [FieldOffset(96)]
+    public long ChangedSeconds;
+
+    [FieldOffset(112)]
+    public long ModifiedSeconds;
+
+    [FieldOffset(120)]
+    public uint ModifiedNanoseconds;
+
+    [FieldOffset(136)]
+    public long Device;
+
+    public readonly bool IsLink => (Mode & 0xF000) == 0xA000;
+
+    public readonly EntryKind Kind =>
+        (Mode & 0xF000) switch
+        {
+            0x8000 => EntryKind.File,
+            0x4000 => EntryKind.Directory,
+            _ => EntryKind.Other,
+        };
+
+    /// <summary>Gets the status of a directory entry without following it, or of the descriptor itself if there is no name.</summary>
+    public static unsafe FileStatus? Of(int directory, byte[]? name = null)
+    {
+        const int basicFields = 0x7FF;
+        FileStatus status;
+        return LibC.statx(directory, name ?? [0], LibC.AT_SYMLINK_NOFOLLOW | LibC.AT_EMPTY_PATH, basicFields, &status) == 0 ? status : null;
+    }
+}

@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text;
+using static Swarm.Guest.LibC;
+
+namespace Swarm.Guest;
+
+/// <summary>Finds and signals processes through the container's own /proc.</summary>
+internal static class ProcessTable
+{
+    private const int MaxEnvironmentBytes = 1 << 20;
+
+    /// <summary>Kills a process's descendants, and returns their pids, including those of zombies.</summary>
+    public static HashSet<int> KillDescendants(int root)
+    {
+        HashSet<int> tree = FindTrees([root], List());
+        tree.Remove(root);
+        foreach (int pid in tree)
+        {
+            _ = kill(pid, SIGKILL);
+        }
+
+        return tree;
+    }
+
+    /// <summary>Signals the processes that have a marker in their environment, along with their sessions and descendants.</summary>
+    public static void SignalMarked(string marker, int signal)
+    {
+        List<(int Pid, int Parent, int Session)> all = List();
+        var marked = new HashSet<int>();
+        foreach ((int pid, _, int session) in all)
+        {
+            if (Descriptor.ReadText($"/proc/{pid}/environ", MaxEnvironmentBytes).Contains(marker, StringComparison.Ordinal))
+            {
+                marked.Add(pid);
+                marked.UnionWith(all.FindAll(other => session > 1 && other.Session == session).ConvertAll(static other => other.Pid));
+            }
+        }
+
+        // Parents come first, because a shell whose child is killed before it would go on to its next command.
+        HashSet<int> trees = FindTrees(marked, all);
+        all.FindAll(process => trees.Contains(process.Pid)).ForEach(process => _ = kill(process.Pid, signal));
+    }
+
+    private static HashSet<int> FindTrees(HashSet<int> roots, List<(int Pid, int Parent, int Session)> all)
+    {
+        for (int count = 0; count != roots.Count; )
+        {
+            count = roots.Count;
+            all.ForEach(process => _ = roots.Contains(process.Parent) && roots.Add(process.Pid));
+        }
+
+        return roots;
+    }
+
+    private static List<(int Pid, int Parent, int Session)> List()
+    {
+        var all = new List<(int, int, int)>();
+        using Descriptor? directory = Descriptor.Open(AT_FDCWD, ToNative("/proc"), O_DIRECTORY);
+        foreach (byte[] name in directory is null ? [] : TreeWalker.ReadNames(directory))
+        {
+            // The state, parent, group and session follow the process's name, which can contain anything.
+            if (int.TryParse(Encoding.UTF8.GetString(name).TrimEnd('\0'), out int pid))
+            {
+                string status = Descriptor.ReadText($"/proc/{pid}/stat", maxBytes: 256);
+                string[] fields = status[(status.LastIndexOf(')') + 1)..].Split(' ', 6);
+                if (fields.Length == 6 && int.TryParse(fields[2], out int parent) && int.TryParse(fields[4], out int session))
+                {
+                    all.Add((pid, parent, session));
+                }
+            }
+        }
+
+        return all;
+    }
+}

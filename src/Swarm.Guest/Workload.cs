@@ -1,0 +1,215 @@
+// SPDX-License-Identifier: Apache-2.0
+using static Swarm.Guest.LibC;
+
+namespace Swarm.Guest;
+
+/// <summary>Everything that outlives a session: the task's settings, its programs and the guest's lease.</summary>
+internal sealed class Workload(bool isInit)
+{
+    private const int MaxPrograms = 512;
+
+    // A guest that was started by a late request never gets its settings.
+    private static readonly TimeSpan FirstLease = TimeSpan.FromMinutes(2);
+
+    // Nobody is likely to come for the result of a program that timed out while its node was gone.
+    private static readonly TimeSpan LeaseAfterTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly List<ChildProgram> _programs = [];
+    private readonly MainLog _log = new();
+    private GuestSettings? _settings;
+    private FileOperations? _files;
+    private Account? _account;
+    private ChildProgram? _main;
+    private TimeSpan _lease = FirstLease;
+    private TimeSpan _expiry = FirstLease;
+    private bool _isStarted;
+    private bool _isStopping;
+    private bool _isStopped;
+
+    public bool IsInit => isInit;
+
+    public bool IsConfigured => _files is not null;
+
+    public bool HasTimedOut => _main?.HasTimedOut == true;
+
+    /// <summary>Gets whether the guest must exit. A main program with a timeout always gets all of its time.</summary>
+    public bool HasExpired => !IsTimeLimited && EventLoop.IsDue(_expiry);
+
+    private bool IsTimeLimited => !_isStopped && _main?.Request.Timeout > TimeSpan.Zero;
+
+    private FileOperations Files => _files ?? throw new GuestException(GuestError.FailedPrecondition, "the container was restarted");
+
+    public void Step()
+    {
+        _programs.ForEach(static program => program.Step());
+        _programs.RemoveAll(static program => program.IsGone);
+        _isStopping |= _main is { Request.IsEssential: true, HasExited: true } or { Request.IsEssential: true, HasTimedOut: true };
+        if (_isStopping && !_isStopped)
+        {
+            StepStop();
+        }
+    }
+
+    public void OnSessionEnded() => _programs.FindAll(static program => program.Request.IsTransient).ForEach(static p => p.Release());
+
+    public IEnumerable<Pause> Serve(Operation operation, Reader arguments, Channel channel)
+    {
+        switch (operation)
+        {
+            case Operation.Configure:
+                Configure(GuestSettings.Read(arguments));
+                return [];
+            case Operation.Renew:
+                _lease = arguments.Time();
+                _expiry = EventLoop.Now + _lease;
+                channel.Result = new Writer().Add(MeasureEngineFiles());
+                return [];
+            case Operation.Start:
+                return Start(ProgramRequest.Read(arguments));
+            case Operation.Wait or Operation.Stop:
+                _isStopping |= operation == Operation.Stop;
+                EventLoop.OnProgress();
+                return WaitUntilStopped(channel);
+            case Operation.Find:
+                string id = arguments.Text();
+                channel.Result = new Writer().Add(id == GuestProtocol.Main ? _isStarted : Find(id) is not null);
+                return [];
+            case Operation.ReadLog:
+                return _log.Serve(arguments.Flag(), () => _isStopped && _main?.IsDrained != false, channel);
+            case Operation.Connect:
+                return Tunnel.Serve((int)arguments.Number(), channel);
+            case Operation.WriteFiles:
+                // No untrusted code has run before the start, so input files can go anywhere.
+                return Files.Write(isTrusted: !_isStarted, channel);
+            case Operation.ReadFiles:
+                return Files.Read(arguments.Text(), (int)arguments.Number(), arguments.Flag(), channel);
+            case Operation.Move:
+                Files.Move(arguments.Text(), arguments.Text());
+                return [];
+            case Operation.Delete:
+                return Files.Delete(arguments.Text(), arguments.Flag());
+            case Operation.MeasureDisk:
+                return FileOperations.MeasureDisk(channel);
+            case >= Operation.ReadOutput and <= Operation.Release:
+                ChildProgram program = Find(arguments.Text()) ?? throw new GuestException(GuestError.NotFound, "the program is unknown");
+                return program.Serve(operation, arguments, channel);
+            default:
+                throw new GuestException(GuestError.Unimplemented, "the sandbox was created by an older version. Create a new one");
+        }
+    }
+
+    private ChildProgram? Find(string id) => _programs.Find(program => program.Request.Id == id && !program.IsReleased);
+
+    private void Configure(GuestSettings settings)
+    {
+        if (IsConfigured)
+        {
+            return;
+        }
+
+        if (_settings is null)
+        {
+            Launcher.Initialize();
+            Account.Isolate(settings.BorrowedCapabilities);
+            _settings = settings;
+        }
+
+        // Root could otherwise fill the engine's disk through these. They are read-only if the root file system is.
+        foreach (string path in settings.EngineFiles)
+        {
+            _ = fchownat(AT_FDCWD, ToNative(path), Account.GuestId, Account.GuestId, AT_SYMLINK_NOFOLLOW);
+        }
+
+        _lease = settings.Lease;
+        _expiry = EventLoop.Now + _lease;
+        _account = Account.Resolve(settings.User, settings.Groups);
+        _files = new FileOperations(_account, settings.Directory);
+    }
+
+    private long MeasureEngineFiles()
+    {
+        long bytes = 0;
+        foreach (string path in _settings?.EngineFiles ?? [])
+        {
+            bytes += FileStatus.Of(AT_FDCWD, ToNative(path))?.Length ?? 0;
+        }
+
+        return bytes;
+    }
+
+    private IEnumerable<Pause> Start(ProgramRequest request)
+    {
+        _ = Files;
+        bool isMain = request.Id == GuestProtocol.Main;
+        ChildProgram? program = Find(request.Id);
+        if (program is null && (_isStopping || !(isMain || _isStarted)))
+        {
+            throw new GuestException(GuestError.FailedPrecondition, "the task is not running");
+        }
+
+        _isStarted = true;
+        if (isMain && _settings!.Command.Length == 0)
+        {
+            return [];
+        }
+
+        program ??= Launch(isMain ? request with { Command = _settings!.Command } : request);
+        return program.WaitUntilStarted();
+    }
+
+    private ChildProgram Launch(ProgramRequest request)
+    {
+        // A node releases each program once it has stored the result, unless it crashes just then.
+        if (_programs.Count >= MaxPrograms)
+        {
+            _programs.Find(program => program != _main && program.HasExited && !program.IsReleased)?.Release();
+        }
+
+        Account account = request.User.Length > 0 ? Account.Resolve(request.User, _settings!.Groups) : _account!;
+        bool isMain = request.Id == GuestProtocol.Main;
+        var program = new ChildProgram(request, Launcher.Launch(request, account, _settings!), isMain ? _log : null);
+        _programs.Add(program);
+        _main = isMain ? program : _main;
+        EventLoop.OnProgress();
+        return program;
+    }
+
+    private unsafe void StepStop()
+    {
+        // Kill each tree first, so that its reaper can still report what it used.
+        _programs.ForEach(static program => program.Kill(isTaskStopping: true));
+        if (_programs.Exists(static program => !program.HasExited || program.IsKilling))
+        {
+            return;
+        }
+
+        const int noHang = 1;
+        _ = kill(-1, SIGKILL);
+        if (wait4(-1, null, noHang, null) >= 0)
+        {
+            _ = EventLoop.IsDue(EventLoop.Now + TimeSpan.FromMilliseconds(1));
+            return;
+        }
+
+        TimeSpan lease = HasTimedOut && LeaseAfterTimeout < _lease ? LeaseAfterTimeout : _lease;
+        _expiry = IsTimeLimited ? EventLoop.Now + lease : _expiry;
+        _isStopped = true;
+        EventLoop.OnProgress();
+    }
+
+    private IEnumerable<Pause> WaitUntilStopped(Channel channel)
+    {
+        if (!_isStarted && !_isStopping)
+        {
+            throw new GuestException(GuestError.NotFound, "the task was never started");
+        }
+
+        while (!_isStopped)
+        {
+            yield return default;
+        }
+
+        ProgramExit exit = _main is { Request.IsEssential: true } ? _main.Exit : new ProgramExit(ChildProgram.KilledCode, false, true, default, default, 0);
+        channel.Result = exit.Write().Add(_isStarted);
+    }
+}

@@ -1,0 +1,459 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Guest;
+using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Internal;
+using ContainerStatus = Swarm.Api.ContainerStatus;
+using Mount = Docker.DotNet.Models.Mount;
+
+namespace Swarm.Runtime.Docker.Guest;
+
+/// <summary>
+/// Controls a run or a sandbox. Preparing it starts a container that runs only the guest, and everything else is a request to the guest.
+/// The container runs until the task is removed, so a prune can't take its output or files.
+/// </summary>
+internal sealed partial class GuestTaskController
+    : ITaskController,
+        IGuestContainer,
+        ITaskAttachSource,
+        ITaskUsageSource,
+        ITaskProgressSource,
+        IContainerStatusSource,
+        IMountedVolumesSource
+{
+    private const int MaxGuestStarts = 3;
+
+    private readonly ITaskDependencies _dependencies;
+    private readonly DockerServices _services;
+    private readonly CancellationTokenSource _closed = new();
+
+    // Completes with true once the main program has started, or with false if it never will.
+    private readonly TaskCompletionSource<bool> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ClusterTask _task;
+    private volatile DockerTaskController _container;
+    private volatile GuestClient _guest;
+    private volatile GuestProgram _main;
+    private volatile ProgramExit? _exit;
+    private ImageInspectResponse? _image;
+    private ReadOnlyMemory<byte> _input;
+    private bool _isAttached;
+    private bool _hasSentStart;
+    private int _guestStarts;
+
+    public GuestTaskController(ClusterTask task, ITaskDependencies dependencies, DockerServices services)
+    {
+        _task = task;
+        _dependencies = dependencies;
+        _services = services;
+        (_container, _guest, _main) = CreateParts();
+    }
+
+    public string? Progress => _container.Progress;
+
+    public string? Volumes => _container.Volumes;
+
+    public TimeSpan? RunTime => _exit?.RunTime;
+
+    public TaskResourceUsage? Usage => _exit is { PeakMemoryBytes: > 0 } exit ? GuestProgram.GetUsage(exit) : null;
+
+    public IProgramControl Control => _main;
+
+    private Api.ContainerSpec Spec => _task.Spec.Container;
+
+    // One byte more than the agent keeps tells it that there was more.
+    private long MaxOutputBytes => TaskSettings.GetMaxOutput(_task) + 1 ?? 0;
+
+    private bool IsMainEssential => TaskSettings.DependsOnProgram(_task);
+
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default)
+    {
+        _task = task;
+        return _container.UpdateAsync(task, cancellationToken);
+    }
+
+    public Task PrepareAsync(CancellationToken cancellationToken = default) => CallAsync(PrepareGuestAsync, cancellationToken);
+
+    public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
+        ReadOnlyMemory<byte> input,
+        long maxOutputBytes,
+        CancellationToken cancellationToken = default
+    )
+    {
+        _input = input;
+        _isAttached = true;
+        if (!_guest.MayHaveStopped || _started.Task.IsCompleted)
+        {
+            return ReadAsync(cancellationToken);
+        }
+
+        // An earlier controller may have started the program.
+        await CallAsync(async stop => _ = await IsStartedAsync(stop) && OnStarted(), cancellationToken);
+        return ReadAsync(cancellationToken);
+
+        async IAsyncEnumerable<ExecChunk> ReadAsync([EnumeratorCancellation] CancellationToken stop)
+        {
+            if (await _started.Task.WaitAsync(stop))
+            {
+                await foreach (ExecChunk chunk in _main.ReadOutputAsync(stop))
+                {
+                    yield return chunk;
+                }
+            }
+        }
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken = default) => CallAsync(StartMainAsync, cancellationToken);
+
+    public Task WaitAsync(CancellationToken cancellationToken = default) => CallAsync(WaitForMainAsync, cancellationToken);
+
+    public Task ShutdownAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(stop => StopAsync(ContainerPlanner.StopGrace(Spec) ?? _services.Options.StopGracePeriod, stop), cancellationToken);
+
+    public Task TerminateAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(stop => StopAsync(TimeSpan.Zero, stop), cancellationToken);
+
+    public Task RemoveAsync(CancellationToken cancellationToken = default)
+    {
+        _guest.SetEnd(new TaskExitException("the task was removed") { IsEvicted = true });
+        _started.TrySetResult(false);
+        return _container.RemoveAsync(cancellationToken);
+    }
+
+    public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) =>
+        _exit is null ? _container.MeasureAsync(cancellationToken) : Task.FromResult<TaskResourceUsage?>(null);
+
+    public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
+    {
+        // Asking the engine is needed only to learn about volumes, or after a restart.
+        bool isKnown = _container.Id is not null && _guest.End is null && (Spec.Mounts.Count == 0 || Volumes is not null);
+        bool exists = !_closed.IsCancellationRequested && isKnown || await _container.GetContainerStatusAsync(cancellationToken) is not null;
+        return exists ? new ContainerStatus { ContainerId = _container.Id, ExitCode = (int)(_exit?.Code ?? 0) } : null;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!_closed.IsCancellationRequested)
+        {
+            await _closed.CancelAsync();
+            _guest.Dispose();
+            await _main.DisposeAsync();
+            await _container.DisposeAsync();
+        }
+    }
+
+    async Task<IGuestStreams> IGuestContainer.AttachAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            string id = await _container.FindIdAsync(cancellationToken) ?? throw _services.Access.CreateUnreachableError("no container");
+            return await ExecConnection.AttachAsync(_services.Access, id, "stdin=1&stdout=1&stderr=1", cancellationToken);
+        }
+        catch (DockerApiException e)
+        {
+            throw _services.Access.CreateUnreachableError(e);
+        }
+    }
+
+    async Task<Exception> IGuestContainer.WaitAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _container.WaitAsync(cancellationToken);
+        }
+        catch (TaskExitException e) when (e.ExitCode == GuestProtocol.ExitedAfterTimeout && TaskSettings.GetTimeout(_task) is { } timeout)
+        {
+            _exit ??= new ProgramExit(ContainerExitStatus.Killed, false, false, timeout, default, 0);
+            return new TaskExitException(ContainerExitStatus.Killed, "the program timed out while its node was away");
+        }
+        catch (TaskExitException e) when (e.ExitCode == GuestProtocol.ExitedAfterLease)
+        {
+            return new TaskExitException("the container expired while its node was away");
+        }
+        catch (TaskExitException e) when (e.ExitCode == ContainerExitStatus.Killed && e.IsOutOfMemory)
+        {
+            return new TaskExitException(e.ExitCode, "the container ran out of memory") { IsOutOfMemory = true };
+        }
+        catch (TaskExitException e) when (e.ExitCode != TaskExitException.UnknownExitCode)
+        {
+            // This is the guest's exit code, which says nothing about the program.
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            return e;
+        }
+
+        return new TaskExitException("the Docker Engine restarted, or the container was stopped externally");
+    }
+
+    async Task IGuestContainer.RemoveAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (await _container.FindIdAsync(cancellationToken) is { } id)
+            {
+                await _services.RemoveAsync(id, cancellationToken);
+            }
+        }
+        catch (Exception e) when (e is DockerApiException or TaskControllerException)
+        {
+            throw _services.Access.CreateUnreachableError(e);
+        }
+    }
+
+    private (DockerTaskController, GuestClient, GuestProgram) CreateParts()
+    {
+        var guest = new GuestClient(this, () => GuestPlanner.GetLease(_task), _services.Options, _services.Time);
+        var container = new DockerTaskController(_task, _dependencies, _services) { AddGuestAsync = AddGuestAsync };
+        return (container, guest, new GuestProgram(guest, GuestProtocol.Main, MaxOutputBytes));
+    }
+
+    private async Task AddGuestAsync(CreateContainerParameters create, CancellationToken stop)
+    {
+        _image = await InspectImageAsync(create.Image, stop);
+        await _services.Guest.InstallAsync(_services, create.Image, _task.NodeId, stop);
+        Mount? mount = await _services.Guest.TryCreateMountAsync(_services, stop);
+        GuestPlanner.Apply(_task, create, _image, mount!);
+    }
+
+    private Task<ImageInspectResponse> InspectImageAsync(string image, CancellationToken stop) =>
+        _services.Access.CallAsync<ImageInspectResponse>((client, token) => client.Images.InspectImageAsync(image, token), stop);
+
+    private async Task PrepareGuestAsync(CancellationToken stop)
+    {
+        bool wasPrepared = !await IsFirstAsync(_container.PrepareAsync(stop));
+        GuestConnection connection;
+        try
+        {
+            _guest.MayHaveStopped = !await IsFirstAsync(_container.StartAsync(stop));
+            connection = await _guest.RetryAsync(Task.FromResult, _services.Options.CallTimeout, stop);
+        }
+        catch (Exception e) when (_image is not null && IsGuestFailure(e) && ++_guestStarts < MaxGuestStarts)
+        {
+            // This controller created the container, and nothing has run in it. A prune may have emptied the guest's volume.
+            _services.Guest.Invalidate();
+            await ((IGuestContainer)this).RemoveAsync(stop);
+            _guest.Dispose();
+            (_container, _guest, _main) = CreateParts();
+            await PrepareGuestAsync(stop);
+            return;
+        }
+        catch (TaskExitException e)
+        {
+            throw wasPrepared && _image is null ? AlreadyPrepared() : new TaskControllerException($"the container did not start: {e.Message}", e);
+        }
+
+        if (!connection.IsConfigured)
+        {
+            _image ??= await InspectImageAsync(ImageReference.Parse(Spec.Image).Familiar, stop);
+            GuestSettings settings = GuestPlanner.GetSettings(_task, _image);
+            if (settings.Command.Length == 0 && IsMainEssential)
+            {
+                throw new TaskControllerException($"image {Spec.Image} has no default command. Specify one with Command");
+            }
+
+            await _guest.CallAsync(Operation.Configure, settings.Write(), stop);
+            connection.IsConfigured = true;
+        }
+
+        _ = wasPrepared ? throw AlreadyPrepared() : 0;
+
+        TaskControllerException AlreadyPrepared() => new(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
+
+        bool IsGuestFailure(Exception error) =>
+            !_hasSentStart
+            && (error is TaskExitException || (error is TaskControllerException && EngineMessages.MentionsPath(error.Message, GuestProtocol.Executable)));
+
+        static async Task<bool> IsFirstAsync(Task step)
+        {
+            try
+            {
+                await step;
+                return true;
+            }
+            catch (TaskControllerException e) when (e.Kind is TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted)
+            {
+                return false;
+            }
+        }
+    }
+
+    private async Task<bool> IsStartedAsync(CancellationToken stop)
+    {
+        bool isStarted = (await _guest.CallAsync(Operation.Find, new Writer().Add(GuestProtocol.Main), stop)).Flag();
+
+        // A container that was restarted has forgotten whether its program ran.
+        if (!isStarted && !(await _guest.ConnectAsync(stop)).IsConfigured)
+        {
+            _guest.SetEnd(new TaskExitException("the container was restarted externally"));
+            throw _guest.End!;
+        }
+
+        return isStarted;
+    }
+
+    private bool OnStarted()
+    {
+        _started.TrySetResult(true);
+        _main.Deliver(_input);
+        _input = default;
+        return true;
+    }
+
+    private async Task StartMainAsync(CancellationToken stop)
+    {
+        if (await _container.FindIdAsync(stop) is null && _task.Status?.State is null or < Api.TaskState.Ready)
+        {
+            throw new TaskControllerException($"task {_task.Id} was not prepared, or its container was removed");
+        }
+
+        if (_guest is { End: { } end, MayHaveStopped: false } && !_hasSentStart)
+        {
+            throw new TaskControllerException($"the container stopped before the program started: {end.Message}", end);
+        }
+
+        bool wasStarted = (_guest.MayHaveStopped || _hasSentStart) && await IsStartedAsync(stop);
+        bool isRun = MaxOutputBytes > 0;
+        ProgramRequest request = GuestProgram.CreateRequest(GuestProtocol.Main, new ExecStart()) with
+        {
+            Rows = Spec.Tty && !isRun ? 24 : 0,
+            Columns = 80,
+            Timeout = TaskSettings.GetTimeout(_task) ?? default,
+            MaxOutputBytes = MaxOutputBytes,
+            HasInput = !isRun || !_input.IsEmpty || TaskSettings.HasOpenInput(_task),
+            IsEssential = IsMainEssential,
+        };
+        try
+        {
+            _hasSentStart = true;
+            await _guest.CallAsync(Operation.Start, request.Write(), stop);
+        }
+        catch (SwarmException e) when (e.Code is not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded))
+        {
+            _started.TrySetResult(false);
+            throw new TaskControllerException(e.Message, e) { Reason = e.Code == SwarmErrorCode.NotFound ? StatusReason.CommandNotFound : default };
+        }
+
+        _ = _started.Task.IsCompleted || OnStarted();
+        using IDisposable? diskWatch = WatchDisk();
+        await CheckHealthAsync(untilHealthy: true, stop);
+        _ = wasStarted ? throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started") : 0;
+    }
+
+    private async Task WaitForMainAsync(CancellationToken stop)
+    {
+        if (_exit is null)
+        {
+            using IDisposable? diskWatch = WatchDisk();
+            using var exited = CancellationTokenSource.CreateLinkedTokenSource(stop);
+            Task health = CheckHealthAsync(untilHealthy: false, exited.Token);
+            try
+            {
+                await RecordExitAsync(await _guest.WaitAsync(Operation.Wait, null, stop), stop);
+            }
+            catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable)
+            {
+                _ = await IsStartedAsync(stop) ? throw new TaskExitException(e.Message, e) : 0;
+            }
+            finally
+            {
+                await exited.CancelAsync();
+                await health.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            }
+        }
+
+        ThrowIfUnhealthy();
+        if (_exit is not { } exit)
+        {
+            throw new TaskControllerException($"task {_task.Id} was never started") { Reason = StatusReason.ContainerNotStarted };
+        }
+
+        if (exit.Code != 0)
+        {
+            string reason = exit.IsOutOfMemory ? ": out of memory: it exceeded its limit" : "";
+            throw new TaskExitException((int)exit.Code, $"task: non-zero exit ({exit.Code}){reason}") { IsOutOfMemory = exit.IsOutOfMemory };
+        }
+    }
+
+    private async Task StopAsync(TimeSpan grace, CancellationToken stop)
+    {
+        if (_exit is not null || _guest.End is not null || await _container.FindIdAsync(stop) is null)
+        {
+            _started.TrySetResult(_exit is not null);
+            return;
+        }
+
+        if (grace > TimeSpan.Zero)
+        {
+            using var limit = new CancellationTokenSource(grace < DockerServices.MaxGrace ? grace : DockerServices.MaxGrace, _services.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+            await AskToStopAsync(either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        Reader? result = null;
+        await _guest.EnforceAsync(async token => result = await _guest.WaitAsync(Operation.Stop, null, token), stop);
+        await (result is null ? Task.CompletedTask : RecordExitAsync(result, stop));
+        _started.TrySetResult(false);
+
+        async Task AskToStopAsync(CancellationToken token)
+        {
+            const int sigTerm = 15;
+            string name = Spec.StopSignal.Length > 0 ? Spec.StopSignal : _image?.Config?.StopSignal ?? "";
+            await _main.SignalAsync(Signals.GetNumber(name) ?? sigTerm, toGroup: false, token);
+            await (IsMainEssential ? _guest.WaitAsync(Operation.Wait, null, token) : Task.CompletedTask);
+        }
+    }
+
+    // The cluster reuses a finished task's addresses and cluster volumes, although its container is still there.
+    private async Task RecordExitAsync(Reader result, CancellationToken stop)
+    {
+        ProgramExit exit = ProgramExit.Read(result);
+        bool wasStarted = result.Flag();
+        _started.TrySetResult(wasStarted);
+        if (_task.Volumes.Count > 0)
+        {
+            await (_isAttached && wasStarted ? _main.Finished.WaitAsync(stop) : Task.CompletedTask);
+            await _container.TerminateAsync(stop);
+        }
+        else if (_task.Networks.Count > 0)
+        {
+            await _container.DisconnectAsync(stop);
+        }
+
+        _exit = wasStarted ? exit : null;
+    }
+
+    private IDisposable? WatchDisk() =>
+        _services.Eviction.Watch(
+            _services,
+            _container.Id!,
+            async () => (await _guest.CallAsync(Operation.MeasureDisk, null, _closed.Token)).Number(),
+            reason => _guest.EvictAsync(reason, _closed.Token)
+        );
+
+    private async Task CallAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)
+    {
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closed.Token);
+        try
+        {
+            both.Token.ThrowIfCancellationRequested();
+            await call(both.Token);
+        }
+        catch (Exception) when (_closed.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw TaskControllerException.Closed(_task.Id);
+        }
+        catch (Exception e) when (e is DockerApiException or SwarmException { Code: not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded) })
+        {
+            throw new TaskControllerException(e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message, e);
+        }
+    }
+}
