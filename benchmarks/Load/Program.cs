@@ -30,7 +30,7 @@ const string Usage = """
       failover EMBEDDED_HOST KILLS
       shop SHOP once|stay
       docker SWARMD [--runs N] [--replicas N] [--rounds N] [--log-level LEVEL]
-      runs process|container|pool [ROUNDS]
+      runs process|container|pool|sandbox [ROUNDS]
       waiting-clients SWARMD [--clients N] [--services N] [--seconds N] [--rounds N]
       large-snapshot (write DIRECTORY GIB | restart DIRECTORY)
       net [ROUNDS]
@@ -70,7 +70,7 @@ switch (args)
         return await ProcessRun.RunAsync((state, stop) => new ShopScenario(program, state, stop).RunAsync(stays: mode == "stay"));
     case ["docker", .. string[] rest]:
         return await DockerScenario.RunAsync(rest);
-    case ["runs", "process" or "container" or "pool", .. { Length: <= 1 }]:
+    case ["runs", "process" or "container" or "pool" or "sandbox", .. { Length: <= 1 }]:
         return await ProcessRun.RunAsync(
             (state, stop) => new RunScenario(state, int.Parse(args.ElementAtOrDefault(2) ?? "3", null), stop).RunAsync(args[1])
         );

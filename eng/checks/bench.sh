@@ -42,8 +42,9 @@
 #                             calls (default: 100 leader kills and 100 follower kills)
 #   docker [--runs N] [--replicas N] [--rounds N]
 #                             container startup: Engine API, docker run, our executor, our service and a Docker Swarm mode service
-#   runs process|container|pool [ROUNDS]
-#                             RunAsync versus Process.Start or Docker.DotNet, or a warm claim versus a cold start (default: 3 rounds)
+#   runs process|container|sandbox|pool [ROUNDS]
+#                             RunAsync versus Process.Start or Docker.DotNet, a sandbox's commands and files versus Docker.DotNet, or a
+#                             warm claim versus a cold start (default: 3 rounds)
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
 #                             clients that wait for services, as `docker service create` does, compared with a Docker Engine
 #   net [ROUNDS]              kernel configuration versus the standard tools, DNS, and overlays (default: 7 rounds). If this kernel lacks
@@ -91,7 +92,7 @@ bench_scheduler() { build_and_run benchmarks/Micro --filter '*Scheduling*' --inP
 bench_raft_parts() { build_and_run benchmarks/Micro --filter '*Raft*' --inProcess "$@"; }
 
 bench_runs() {
-  [ "${1:-process}" = process ] || need_engine || exit 1
+  [ "${1:-process}" = process ] || { need_engine && need_guest; } || exit 1
   calibrate 1
   exec "$load" runs "$@"
 }

@@ -221,6 +221,25 @@ need_traefik() {
   return 1
 }
 
+# need_sandbox_programs: downloads ordinary programs for the sandbox tests to artifacts/tools/programs: JupyterLab, Node.js and a JDK from
+# conda-forge, and a minimal Debian system with gcc, make and one more package for apt-get to install.
+need_sandbox_programs() {
+  local folder=$PWD/artifacts/tools/programs mirror
+  [ -e "$folder/debian.tar" ] && return 0
+  need debootstrap debootstrap || return 1
+  echo "Downloading programs for sandboxes"
+  # shellcheck disable=SC2016 # apt-get replaces this variable.
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' | head -n 1)
+  (
+    rm -rf "$folder" && mkdir -p "$folder" && cd "$folder" || exit 1
+    micromamba create --yes --prefix "$folder/conda" --override-channels --channel conda-forge jupyterlab nodejs openjdk || exit 1
+    debootstrap --variant=minbase --include=gcc,make,libc6-dev bookworm root "$mirror" && rm root/var/cache/apt/archives/*.deb || exit 1
+    (cd root/opt && apt-get download -qq hello) && tar -C root -cf new.tar . && rm -rf root && mv new.tar debian.tar
+  ) >/dev/null 2>&1 && return 0
+  echo "Error: micromamba or debootstrap could not download the programs for sandboxes." >&2
+  return 1
+}
+
 # need_postgresql: installs Debian's PostgreSQL binaries without creating a database, so no server starts.
 need_postgresql() {
   local setting=/etc/postgresql-common/createcluster.d/swarm.conf
@@ -293,6 +312,7 @@ need_for_long_tests() {
   need_kubernetes
   need_traefik
   need_runtimes
+  need_sandbox_programs
   need_btrfs
   need_podman
   need socat socat

@@ -150,7 +150,11 @@ internal sealed class Session(Workload workload) : IDisposable
         }
         catch (GuestException e)
         {
-            Send(channel.Id, FrameKind.Error, (byte[])[(byte)e.Code, .. Encoding.UTF8.GetBytes(e.Message[..Math.Min(e.Message.Length, 4096)])]);
+            Send(
+                channel.Id,
+                FrameKind.Error,
+                (byte[])[(byte)e.Code, .. Encoding.UTF8.GetBytes(e.Message[..Math.Min(e.Message.Length, 4096)])]
+            );
         }
 
         channel.IsClosed = true;

@@ -209,7 +209,9 @@ internal sealed class Workload(bool isInit)
             yield return default;
         }
 
-        ProgramExit exit = _main is { Request.IsEssential: true } ? _main.Exit : new ProgramExit(ChildProgram.KilledCode, false, true, default, default, 0);
+        ProgramExit exit = _main is { Request.IsEssential: true }
+            ? _main.Exit
+            : new ProgramExit(ChildProgram.KilledCode, false, true, default, default, 0);
         channel.Result = exit.Write().Add(_isStarted);
     }
 }

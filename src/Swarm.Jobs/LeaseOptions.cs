@@ -63,8 +63,7 @@ public sealed class LeaseOptions
     public long MinFencingToken { get; set; }
 
     // A CPU limit stretches garbage collection pauses, like all other work.
-    internal long GetStorageBytes(double? cpuLimit) =>
-        _maxStorageBytes ?? (long)(DefaultStorageBytes * Math.Clamp(cpuLimit ?? 1, 0.25, 1));
+    internal long GetStorageBytes(double? cpuLimit) => _maxStorageBytes ?? (long)(DefaultStorageBytes * Math.Clamp(cpuLimit ?? 1, 0.25, 1));
 
     internal void Bind(IConfiguration section) => ConfigurationReader.Bind(section, this, Setters);
 

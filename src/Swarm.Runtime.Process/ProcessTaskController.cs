@@ -107,9 +107,20 @@ internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies 
         CancellationToken cancellationToken = default
     ) => GetAsync(run => run.AttachAsync(input, maxOutputBytes, cancellationToken));
 
-    public Task<ITaskCommand> StartCommandAsync(CommandStart start, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default) =>
+    public Task<ITaskCommand> StartCommandAsync(
+        CommandStart start,
+        ReadOnlyMemory<byte> input,
+        CancellationToken cancellationToken = default
+    ) =>
         GetAsync(run =>
-            run.StartCommandAsync(Expand(out ITaskDependencies expanded), expanded, start.Program, input, start.MaxOutputBytes, cancellationToken)
+            run.StartCommandAsync(
+                Expand(out ITaskDependencies expanded),
+                expanded,
+                start.Program,
+                input,
+                start.MaxOutputBytes,
+                cancellationToken
+            )
         );
 
     public Task<ITaskCommand?> FindCommandAsync(string id, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default) =>

@@ -143,7 +143,12 @@ public sealed class SandboxApiTests
     // Sandboxes with the same creation time straddle the page boundary.
     private static Sandbox Listed(int number)
     {
-        var info = new SandboxInfo { Id = $"user-{number:D4}", TaskId = $"t{number:D4}", CreatedAt = new Timestamp { Seconds = number / 20 } };
+        var info = new SandboxInfo
+        {
+            Id = $"user-{number:D4}",
+            TaskId = $"t{number:D4}",
+            CreatedAt = new Timestamp { Seconds = number / 20 },
+        };
         return new Sandbox(new SwarmClient(TestDoubles.Invoker), new SandboxSession(TestDoubles.Calls, info));
     }
 }

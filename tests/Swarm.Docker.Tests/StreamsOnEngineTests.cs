@@ -108,7 +108,9 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         ITaskController task = on.Controller(run);
 
         await Assert.ThrowsAsync<TaskControllerException>(() => StartRunAsync(task, []));
-        string? volume = (await on.InspectAsync(Assert.Single(await on.ContainersAsync()))).Mounts.Single(static m => m.Destination == "/etc").Name;
+        string? volume = (await on.InspectAsync(Assert.Single(await on.ContainersAsync())))
+            .Mounts.Single(static m => m.Destination == "/etc")
+            .Name;
         await task.RemoveAsync(Cancel);
 
         Assert.DoesNotContain((await on.Others.Volumes.ListAsync(new(), cancellationToken: Cancel)).Volumes ?? [], v => v.Name == volume);
@@ -167,7 +169,9 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
         await on.Executor.DescribeAsync(Cancel);
-        ITaskController task = await on.RunAsync(Create(isService, "nc -ll -p 8001 -e sleep 999 & nc -ll -p 8000 -e wc -c", c => c.ReadOnly = readOnly));
+        ITaskController task = await on.RunAsync(
+            Create(isService, "nc -ll -p 8001 -e sleep 999 & nc -ll -p 8000 -e wc -c", c => c.ReadOnly = readOnly)
+        );
         var ports = (ITaskConnectionSource)task;
         await ExecAsync(task, "until [ $(netstat -ltn | grep -c :800) = 2 ]; do sleep 0.05; done");
 
@@ -209,7 +213,12 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         ClusterTask run = Run(Script("/main"));
         ITaskController first = on.Controller(run);
         await StartRunAsync(first, input);
-        var start = new CommandStart { Id = "c1", Program = new() { Command = { "sh", "-c", Script("/command") } }, MaxOutputBytes = MaxOutput };
+        var start = new CommandStart
+        {
+            Id = "c1",
+            Program = new() { Command = { "sh", "-c", Script("/command") } },
+            MaxOutputBytes = MaxOutput,
+        };
         ITaskCommand command = await ((ITaskCommandSource)first).StartCommandAsync(start, input, Cancel);
         await command.ReadOutputAsync(Cancel).FirstAsync(Cancel);
 

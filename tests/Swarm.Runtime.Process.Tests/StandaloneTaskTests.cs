@@ -84,9 +84,23 @@ public sealed class StandaloneTaskTests : IAsyncDisposable
     {
         ProcessTaskController task = await PrepareAsync(Shell("cat"));
         await task.StartAsync();
-        ITaskCommand server = await task.StartCommandAsync(new() { Program = new() { Command = { "sh", "-c", "sleep 1000 & printf $!" } }, MaxOutputBytes = Limit }, default);
+        ITaskCommand server = await task.StartCommandAsync(
+            new()
+            {
+                Program = new() { Command = { "sh", "-c", "sleep 1000 & printf $!" } },
+                MaxOutputBytes = Limit,
+            },
+            default
+        );
         string child = (await TextAsync(server.ReadOutputAsync())).TrimEnd('|');
-        ITaskCommand slow = await task.StartCommandAsync(new() { Program = new() { Command = { "sh", "-c", "printf x; exec sleep 1000" } }, MaxOutputBytes = Limit }, default);
+        ITaskCommand slow = await task.StartCommandAsync(
+            new()
+            {
+                Program = new() { Command = { "sh", "-c", "printf x; exec sleep 1000" } },
+                MaxOutputBytes = Limit,
+            },
+            default
+        );
         await slow.ReadOutputAsync().FirstAsync();
         await _fixture.RestartAsync();
 

@@ -79,7 +79,9 @@ public sealed class FakeImageTests
             process.Listen(80, static _ => Task.CompletedTask);
             return process.RunUntilKilledAsync();
         });
-        Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("app").ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
+        Sandbox lab = await cluster
+            .Client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("app").ReadyOnPort(80))
+            .WaitAsync(TestLimits.Hang);
         await using Stream unseekable = PipeReader.Create(new MemoryStream([1, 2, 3])).AsStream();
         await lab.Files.WriteAsync("/data", unseekable).WaitAsync(TestLimits.Hang);
 

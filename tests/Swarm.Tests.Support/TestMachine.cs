@@ -12,6 +12,9 @@ internal static class TestMachine
     /// <summary>Requires root, with permission to create namespaces.</summary>
     public const string Root = "root";
 
+    /// <summary>Python, Node, a JVM and other programs that tests run inside sandboxes.</summary>
+    public const string SandboxPrograms = "artifacts/tools/programs/debian.tar";
+
     /// <summary>Requires a kernel with IPVS.</summary>
     public const string Ipvs = "IPVS";
 
@@ -82,6 +85,8 @@ internal static class TestMachine
             case CurrentDocker:
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";
+            case SandboxPrograms:
+                return File.Exists(Path.Combine(Repository, need)) ? null : $"This test needs {need}. {Install}";
             case ['/', ..]:
                 return Path.Exists(need) ? null : $"This test needs {need}. {Install}";
             default:

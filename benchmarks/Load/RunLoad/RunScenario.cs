@@ -44,6 +44,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
                 {
                     "process" => CompareProcessesAsync(swarm),
                     "container" => CompareContainersAsync(swarm, engine!),
+                    "sandbox" => CompareSandboxesAsync(swarm, engine!),
                     _ => CompareClaimsAsync(swarm, engine!),
                 }
             );
@@ -100,17 +101,7 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
             {
                 Image = PrivateEngine.Image,
                 Entrypoint = [Shell, "-c", Script],
-
-                // The same isolation as Sandbox.Image.
-                HostConfig = new()
-                {
-                    NetworkMode = "none",
-                    CapDrop = ["ALL"],
-                    SecurityOpt = ["no-new-privileges"],
-                    Memory = 512 << 20,
-                    MemorySwap = 512 << 20,
-                    PidsLimit = 256,
-                },
+                HostConfig = SandboxComparison.Isolation,
             };
             string id = (await docker.Containers.CreateContainerAsync(create, stop)).ID;
             using var streams = await docker.Containers.AttachContainerAsync(
@@ -130,6 +121,12 @@ internal sealed class RunScenario(string state, int rounds, CancellationToken st
             Check(code == 0, output, code);
             await docker.Containers.RemoveContainerAsync(id, new() { RemoveVolumes = true }, stop);
         }
+    }
+
+    private async Task CompareSandboxesAsync(SwarmClient swarm, PrivateEngine engine)
+    {
+        using DockerClient docker = new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
+        await new SandboxComparison(swarm, docker, rounds, stop).RunAsync();
     }
 
     private async Task CompareClaimsAsync(SwarmClient swarm, PrivateEngine engine)

@@ -18,7 +18,10 @@ internal sealed class FileCollector(RunResultOptions options)
     public static void Check(RunResultOptions options, IEnumerable<string> roots)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(options.MaxCollectedBytes);
-        if (options.OutputDirectory is not null && roots.Distinct().GroupBy(GetLocalName).FirstOrDefault(static group => group.Count() > 1) is { } clash)
+        if (
+            options.OutputDirectory is not null
+            && roots.Distinct().GroupBy(GetLocalName).FirstOrDefault(static group => group.Count() > 1) is { } clash
+        )
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,

@@ -68,7 +68,10 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
                 _offsets[stream] += data.Length;
                 yield return _offsets[stream] <= maxBytes && data.Length is > 0 and <= TaskChannel.MaxDataBytes
                     ? (stream, data)
-                    : throw new SwarmException(SwarmErrorCode.Internal, $"node {session.Info.NodeId} sent more output than the limit allows");
+                    : throw new SwarmException(
+                        SwarmErrorCode.Internal,
+                        $"node {session.Info.NodeId} sent more output than the limit allows"
+                    );
             }
         }
         finally
@@ -106,7 +109,12 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
         {
             try
             {
-                var position = new OutputPosition { CommandId = commandId, OutputOffset = _offsets[0], ErrorOffset = _offsets[1] };
+                var position = new OutputPosition
+                {
+                    CommandId = commandId,
+                    OutputOffset = _offsets[0],
+                    ErrorOffset = _offsets[1],
+                };
                 Channel ??= await session.OpenAsync(new TaskRequest { ReadOutput = position }, cancellationToken);
                 frame = await Channel.ReadAsync(cancellationToken)
                     ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the node closed the output stream early");

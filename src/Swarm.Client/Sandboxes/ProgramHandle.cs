@@ -34,7 +34,9 @@ public abstract class ProgramHandle
     /// <summary>Streams the output from its first byte, up to the output limit. It ends when the program exits.</summary>
     /// <param name="cancellationToken">Stops reading. The program keeps running.</param>
     /// <returns>The chunks. The order is kept within each of the two streams, but not between them.</returns>
-    public virtual async IAsyncEnumerable<OutputChunk> ReadOutputAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public virtual async IAsyncEnumerable<OutputChunk> ReadOutputAsync(
+        [EnumeratorCancellation] CancellationToken cancellationToken = default
+    )
     {
         using IDisposable use = Session.KeepAlive();
         await foreach (OutputChunk chunk in CreateReader().ReadChunksAsync(cancellationToken))
@@ -52,7 +54,9 @@ public abstract class ProgramHandle
     /// <exception cref="SwarmException">The input is closed (FailedPrecondition).</exception>
     public virtual Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
-        long id = BitConverter.ToInt64(System.Security.Cryptography.SHA256.HashData(Encoding.UTF8.GetBytes(SystemIdGenerator.Instance.NewId()))) | 1;
+        long id =
+            BitConverter.ToInt64(System.Security.Cryptography.SHA256.HashData(Encoding.UTF8.GetBytes(SystemIdGenerator.Instance.NewId())))
+            | 1;
         return ControlAsync(new ProgramControl { WriteId = id }, data, cancellationToken);
     }
 
@@ -67,7 +71,8 @@ public abstract class ProgramHandle
     public virtual async Task SignalAsync(string signal, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(signal);
-        int number = Signals.GetNumber(signal) ?? throw new ArgumentException($"'{signal}' is not a signal. Use a name such as SIGINT.", nameof(signal));
+        int number = Signals.GetNumber(signal)
+            ?? throw new ArgumentException($"'{signal}' is not a signal. Use a name such as SIGINT.", nameof(signal));
         await Session.WaitForNodeAsync(progress: null, cancellationToken);
         await SendAsync(new ProgramControl { Signal = number }, default, cancellationToken);
     }

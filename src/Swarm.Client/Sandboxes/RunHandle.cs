@@ -55,7 +55,11 @@ public class RunHandle : ProgramHandle
         );
         try
         {
-            await (deliver ? Session.StartAsync(input, options.Progress, cancellationToken) : Session.WaitForNodeAsync(options.Progress, cancellationToken));
+            await (
+                deliver
+                    ? Session.StartAsync(input, options.Progress, cancellationToken)
+                    : Session.WaitForNodeAsync(options.Progress, cancellationToken)
+            );
         }
         catch (SandboxStoppedException)
         {
@@ -83,7 +87,11 @@ public class RunHandle : ProgramHandle
             var files = new FileCollector(options);
             foreach (string path in paths)
             {
-                await files.CollectAsync(path, _client!.Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken);
+                await files.CollectAsync(
+                    path,
+                    _client!.Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken),
+                    cancellationToken
+                );
             }
 
             result.SetFiles(files.Files, files.Skipped);

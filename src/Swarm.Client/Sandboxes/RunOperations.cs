@@ -51,12 +51,17 @@ public class RunOperations
     public virtual async Task<RunHandle> GetAsync(string id, CancellationToken cancellationToken = default) =>
         await _sandboxes.FindSessionAsync(id, cancellationToken) is { Info.IsRun: true } session
             ? new RunHandle(_client, session)
-            : throw new SwarmException(SwarmErrorCode.NotFound, $"run '{id}' does not exist. It may have been removed, or its result has expired");
+            : throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"run '{id}' does not exist. It may have been removed, or its result has expired"
+            );
 
     internal Task<RunResult> RunAsync(RunBuilder run, RunOptions options, CancellationToken cancellationToken) =>
         _sandboxes.RejectIfOverloaded() is { } overloaded
             ? Task.FromException<RunResult>(overloaded)
-            : SandboxTelemetry.MeasureAsync(SandboxTelemetry.Run, _sandboxes.Time, span => RunCoreAsync(run, options, span, cancellationToken));
+            : SandboxTelemetry.MeasureAsync(SandboxTelemetry.Run, _sandboxes.Time, span =>
+                RunCoreAsync(run, options, span, cancellationToken)
+            );
 
     private async Task<RunResult> RunCoreAsync(RunBuilder run, RunOptions options, Activity? span, CancellationToken cancellationToken)
     {
@@ -67,7 +72,13 @@ public class RunOperations
         span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
         try
         {
-            return await new RunHandle(_client, session).WaitAsync(run.Inputs, run.CollectedPaths, options, deliver: true, cancellationToken);
+            return await new RunHandle(_client, session).WaitAsync(
+                run.Inputs,
+                run.CollectedPaths,
+                options,
+                deliver: true,
+                cancellationToken
+            );
         }
         finally
         {

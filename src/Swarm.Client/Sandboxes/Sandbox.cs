@@ -155,7 +155,15 @@ public class Sandbox
             }
 
             string line = UntrustedText.Truncate(string.Join(' ', command), MaxCommandLineLength);
-            return new SandboxCommand(Session, new CommandStatus { Id = start.Id, CommandLine = line, MaxOutputBytes = start.MaxOutputBytes });
+            return new SandboxCommand(
+                Session,
+                new CommandStatus
+                {
+                    Id = start.Id,
+                    CommandLine = line,
+                    MaxOutputBytes = start.MaxOutputBytes,
+                }
+            );
         }
     }
 
@@ -189,7 +197,10 @@ public class Sandbox
     public virtual async Task<IReadOnlyDictionary<string, IPAddress>> GetAddressesAsync(CancellationToken cancellationToken = default) =>
         (await Client.Tasks.GetAsync(TaskId, cancellationToken))
             .Networks.Where(static attachment => attachment.Addresses.Count > 0)
-            .ToDictionary(static attachment => attachment.Network.Spec.Annotations.Name, static attachment => IPAddress.Parse(attachment.Addresses[0].Split('/')[0]));
+            .ToDictionary(
+                static attachment => attachment.Network.Spec.Annotations.Name,
+                static attachment => IPAddress.Parse(attachment.Addresses[0].Split('/')[0])
+            );
 
     /// <summary>Connects to a TCP port in the sandbox, from any host. The sandbox is not idle until you dispose the connection.</summary>
     /// <param name="port">The port, from 1 to 65,535.</param>
@@ -212,7 +223,11 @@ public class Sandbox
     public virtual IAsyncEnumerable<SandboxLogLine> ReadLogsAsync(bool follow = false, CancellationToken cancellationToken = default) =>
         Client
             .Logs.ReadAsync(new LogSelector { TaskIds = { TaskId } }, new LogSubscriptionOptions { Follow = follow }, cancellationToken)
-            .Select(static line => new SandboxLogLine(line.Timestamp?.ToDateTimeOffset() ?? default, line.Stream == LogStream.Stderr, line.Data.ToStringUtf8()));
+            .Select(static line => new SandboxLogLine(
+                line.Timestamp?.ToDateTimeOffset() ?? default,
+                line.Stream == LogStream.Stderr,
+                line.Data.ToStringUtf8()
+            ));
 
     /// <summary>Measures CPU and memory use, which takes a few seconds.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -268,7 +283,9 @@ public class Sandbox
         ArgumentNullException.ThrowIfNull(command);
         return new CommandStart
         {
-            Id = options.Id is "" ? throw new ArgumentException("The ID must not be empty.", nameof(options)) : options.Id ?? SystemIdGenerator.Instance.NewId(),
+            Id = options.Id is ""
+                ? throw new ArgumentException("The ID must not be empty.", nameof(options))
+                : options.Id ?? SystemIdGenerator.Instance.NewId(),
             Program = new ExecStart
             {
                 TaskId = TaskId,
@@ -282,7 +299,12 @@ public class Sandbox
         };
     }
 
-    private Task<RunResult> ExecCoreAsync(IReadOnlyList<string> command, CommandOptions? given, Activity? span, CancellationToken cancellationToken)
+    private Task<RunResult> ExecCoreAsync(
+        IReadOnlyList<string> command,
+        CommandOptions? given,
+        Activity? span,
+        CancellationToken cancellationToken
+    )
     {
         span?.SetTag(SandboxTelemetry.TaskIdTag, TaskId);
         CommandOptions options = given ?? new CommandOptions();
@@ -293,7 +315,11 @@ public class Sandbox
         return UseCommandAsync(start, options, options.Input, ReadAsync, cancellationToken);
 
         Task<RunResult> ReadAsync(TaskChannel channel) =>
-            new OutputReader(Session, start.Id, start.MaxOutputBytes) { Channel = channel }.ReadResultAsync(options.StandardOutput, options.StandardError, cancellationToken);
+            new OutputReader(Session, start.Id, start.MaxOutputBytes) { Channel = channel }.ReadResultAsync(
+                options.StandardOutput,
+                options.StandardError,
+                cancellationToken
+            );
     }
 
     // Starts a command, and passes on its stream once the node has confirmed it.

@@ -41,7 +41,7 @@ public class SandboxCommand : ProgramHandle
     public virtual Task CancelAsync(CancellationToken cancellationToken = default) => Session.CancelCommandAsync(Id, cancellationToken);
 
     internal static TerminalSize ToSize((int Columns, int Rows) size, [CallerArgumentExpression(nameof(size))] string? name = null) =>
-        size is ( > 0 and <= ushort.MaxValue, > 0 and <= ushort.MaxValue)
+        size is (> 0 and <= ushort.MaxValue, > 0 and <= ushort.MaxValue)
             ? new TerminalSize { Columns = (uint)size.Columns, Rows = (uint)size.Rows }
             : throw new ArgumentOutOfRangeException(name, size, "A terminal must have 1 to 65,535 columns and rows.");
 }

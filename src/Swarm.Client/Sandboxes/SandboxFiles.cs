@@ -46,7 +46,9 @@ public class SandboxFiles
     {
         LocalFiles.CheckTaskPath(path);
         ArgumentNullException.ThrowIfNull(content);
-        await using FileStream? buffer = content.CanSeek ? null : File.Create(Path.GetTempFileName(), bufferSize: 0, FileOptions.DeleteOnClose);
+        await using FileStream? buffer = content.CanSeek
+            ? null
+            : File.Create(Path.GetTempFileName(), bufferSize: 0, FileOptions.DeleteOnClose);
         if (buffer is not null)
         {
             await content.CopyToAsync(buffer, cancellationToken);
@@ -68,7 +70,10 @@ public class SandboxFiles
     public virtual Task CreateDirectoryAsync(string path, CancellationToken cancellationToken = default)
     {
         LocalFiles.CheckTaskPath(path);
-        return SendAsync(() => [new TaskFile(path) { Kind = TaskFileKind.Directory, Mode = (UnixFileMode)0b111_101_101 }], cancellationToken);
+        return SendAsync(
+            () => [new TaskFile(path) { Kind = TaskFileKind.Directory, Mode = (UnixFileMode)0b111_101_101 }],
+            cancellationToken
+        );
     }
 
     /// <summary>Copies a local file or directory into the sandbox.</summary>
@@ -98,10 +103,17 @@ public class SandboxFiles
     /// <param name="destination">Receives the content, and is left open.</param>
     /// <param name="maxBytes">The largest file to accept, because a sandbox can create a huge sparse one for free. Default: 1 GiB.</param>
     /// <param name="cancellationToken">Cancels the transfer.</param>
-    public virtual async Task ReadAsync(string path, Stream destination, long maxBytes = LocalTree.DefaultMaxBytes, CancellationToken cancellationToken = default)
+    public virtual async Task ReadAsync(
+        string path,
+        Stream destination,
+        long maxBytes = LocalTree.DefaultMaxBytes,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentNullException.ThrowIfNull(destination);
-        await foreach (TaskFile file in ReceiveAsync(() => Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken))
+        await foreach (
+            TaskFile file in ReceiveAsync(() => Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken)
+        )
         {
             if (file.Kind != TaskFileKind.File)
             {
@@ -112,7 +124,10 @@ public class SandboxFiles
             await (
                 file.Length <= maxBytes
                     ? file.Content.CopyToAsync(destination, cancellationToken)
-                    : throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"'{path}' has {file.Length} bytes, which exceeds the limit of {maxBytes}. Call ReadAsync with a higher maxBytes")
+                    : throw new SwarmException(
+                        SwarmErrorCode.ResourceExhausted,
+                        $"'{path}' has {file.Length} bytes, which exceeds the limit of {maxBytes}. Call ReadAsync with a higher maxBytes"
+                    )
             );
             return;
         }
@@ -129,7 +144,13 @@ public class SandboxFiles
         string localPath,
         long maxBytes = LocalTree.DefaultMaxBytes,
         CancellationToken cancellationToken = default
-    ) => new LocalTree(localPath).SaveAllAsync(path, ReceiveAsync(() => Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken), maxBytes, cancellationToken);
+    ) =>
+        new LocalTree(localPath).SaveAllAsync(
+            path,
+            ReceiveAsync(() => Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken),
+            maxBytes,
+            cancellationToken
+        );
 
     /// <summary>Lists a directory's contents, in no particular order.</summary>
     /// <param name="path">The directory.</param>
@@ -178,7 +199,13 @@ public class SandboxFiles
 
         // The lookup waits through a node restart, and finds out if the sandbox is gone.
         await GetInfoAsync(path, cancellationToken);
-        await Session.CallAsync(new TaskRequest { MoveFile = new() { Path = path, NewPath = newPath } }, cancellationToken);
+        await Session.CallAsync(
+            new TaskRequest
+            {
+                MoveFile = new() { Path = path, NewPath = newPath },
+            },
+            cancellationToken
+        );
     }
 
     /// <summary>Deletes a file, link or directory. Does nothing if there is none.</summary>
@@ -189,7 +216,10 @@ public class SandboxFiles
     {
         LocalFiles.CheckTaskPath(path);
         using IDisposable use = Session.KeepAlive();
-        var request = new TaskRequest { DeleteFile = new() { Path = path, Recursive = recursive } };
+        var request = new TaskRequest
+        {
+            DeleteFile = new() { Path = path, Recursive = recursive },
+        };
         try
         {
             await Session.OnRunningTaskAsync(() => Session.CallAsync(request, cancellationToken), cancellationToken);
@@ -206,7 +236,11 @@ public class SandboxFiles
     private IAsyncEnumerable<TaskFile> ListAsync(string path, int depth, CancellationToken cancellationToken)
     {
         LocalFiles.CheckTaskPath(path);
-        var request = new TaskRequest { TaskId = Session.Info.TaskId, ListFiles = new() { Path = path, Depth = depth } };
+        var request = new TaskRequest
+        {
+            TaskId = Session.Info.TaskId,
+            ListFiles = new() { Path = path, Depth = depth },
+        };
         return ReceiveAsync(() => Tasks.ReceiveFilesAsync(request, path, cancellationToken), cancellationToken);
     }
 

@@ -69,7 +69,12 @@ public class SandboxOperations
     /// The sandbox exited, was lost or failed to start. After a failed start, the next call tries again.
     /// </exception>
     /// <exception cref="SwarmException">There is no such pool (NotFound), or the ID is in use elsewhere (AlreadyExists).</exception>
-    public virtual async Task<Sandbox> ClaimAsync(string pool, string id, ClaimOptions? options = null, CancellationToken cancellationToken = default)
+    public virtual async Task<Sandbox> ClaimAsync(
+        string pool,
+        string id,
+        ClaimOptions? options = null,
+        CancellationToken cancellationToken = default
+    )
     {
         ArgumentException.ThrowIfNullOrEmpty(id);
         options ??= new ClaimOptions();
@@ -177,7 +182,10 @@ public class SandboxOperations
         try
         {
             var request = new GetSandboxRequest { Sandbox = new() { Id = id } };
-            return new SandboxSession(_calls, await CallAsync(_calls.Sandboxes.GetSandboxAsync(request, cancellationToken: cancellationToken)));
+            return new SandboxSession(
+                _calls,
+                await CallAsync(_calls.Sandboxes.GetSandboxAsync(request, cancellationToken: cancellationToken))
+            );
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
         {
@@ -235,13 +243,24 @@ public class SandboxOperations
         return ids.Count == 0 ? "" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(ids))));
     }
 
-    private Task<SandboxSession> OpenAsync(CreateSandboxRequest request, SandboxInput input, CancellationToken cancellationToken, bool isTemporary = false)
+    private Task<SandboxSession> OpenAsync(
+        CreateSandboxRequest request,
+        SandboxInput input,
+        CancellationToken cancellationToken,
+        bool isTemporary = false
+    )
     {
-        return SandboxTelemetry.MeasureAsync(request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create, _calls.Time, OpenCoreAsync);
+        return SandboxTelemetry.MeasureAsync(
+            request.Spec is null ? SandboxTelemetry.Claim : SandboxTelemetry.Create,
+            _calls.Time,
+            OpenCoreAsync
+        );
 
         async Task<SandboxSession> OpenCoreAsync(Activity? span)
         {
-            SandboxSession session = await (isTemporary ? CreateAnywayAsync(request, cancellationToken) : CreateAsync(request, cancellationToken));
+            SandboxSession session = await (
+                isTemporary ? CreateAnywayAsync(request, cancellationToken) : CreateAsync(request, cancellationToken)
+            );
             span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
             try
             {

@@ -18,7 +18,12 @@ internal sealed class LocalTree(string root)
     private readonly HashSet<string> _directories = new(StringComparer.Ordinal);
 
     /// <summary>Saves a whole download, and returns the paths that were skipped.</summary>
-    public async Task<IReadOnlyDictionary<string, string>> SaveAllAsync(string path, IAsyncEnumerable<TaskFile> files, long maxBytes, CancellationToken cancellationToken)
+    public async Task<IReadOnlyDictionary<string, string>> SaveAllAsync(
+        string path,
+        IAsyncEnumerable<TaskFile> files,
+        long maxBytes,
+        CancellationToken cancellationToken
+    )
     {
         var skipped = new SortedDictionary<string, string>(StringComparer.Ordinal);
         long left = maxBytes;
@@ -27,7 +32,10 @@ internal sealed class LocalTree(string root)
             left -= Math.Max(file.Length, MinItemBytes);
             if (left < 0)
             {
-                throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"'{path}' exceeds the limit of {maxBytes} bytes. Pass a higher maxBytes");
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"'{path}' exceeds the limit of {maxBytes} bytes. Pass a higher maxBytes"
+                );
             }
 
             if (await SaveAsync(file, cancellationToken) is { } reason)

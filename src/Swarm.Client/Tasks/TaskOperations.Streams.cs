@@ -34,7 +34,11 @@ public partial class TaskOperations
     public virtual IAsyncEnumerable<TaskFile> ReadFilesAsync(string id, string path, CancellationToken cancellationToken = default) =>
         ReceiveFilesAsync(new TaskRequest { TaskId = id, Download = path }, path, cancellationToken);
 
-    internal async IAsyncEnumerable<TaskFile> ReceiveFilesAsync(TaskRequest request, string path, [EnumeratorCancellation] CancellationToken cancellationToken)
+    internal async IAsyncEnumerable<TaskFile> ReceiveFilesAsync(
+        TaskRequest request,
+        string path,
+        [EnumeratorCancellation] CancellationToken cancellationToken
+    )
     {
         LocalFiles.CheckTaskPath(path);
         await using TaskChannel channel = await Calls.OpenAsync(request, cancellationToken);
@@ -70,8 +74,13 @@ public partial class TaskOperations
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
     /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
-    public virtual Task<IReadOnlyDictionary<string, string>> CopyFromAsync(string id, string path, string localPath, long maxBytes = LocalTree.DefaultMaxBytes, CancellationToken cancellationToken = default) =>
-        new LocalTree(localPath).SaveAllAsync(path, ReadFilesAsync(id, path, cancellationToken), maxBytes, cancellationToken);
+    public virtual Task<IReadOnlyDictionary<string, string>> CopyFromAsync(
+        string id,
+        string path,
+        string localPath,
+        long maxBytes = LocalTree.DefaultMaxBytes,
+        CancellationToken cancellationToken = default
+    ) => new LocalTree(localPath).SaveAllAsync(path, ReadFilesAsync(id, path, cancellationToken), maxBytes, cancellationToken);
 
     /// <summary>Connects to a TCP port of a running task, on any node. The port does not have to be published.</summary>
     /// <param name="id">The task's full ID.</param>

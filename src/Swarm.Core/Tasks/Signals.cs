@@ -30,7 +30,8 @@ public static class Signals
             "RTMIN" => FirstRealTime,
             "RTMAX" => MaxNumber,
             _ when name.StartsWith("RTMIN+", StringComparison.Ordinal) => FirstRealTime + Parse(name[6..]),
-            _ when name.StartsWith("RTMAX-", StringComparison.Ordinal) && Parse(name[6..]) <= MaxNumber - FirstRealTime => MaxNumber - Parse(name[6..]),
+            _ when name.StartsWith("RTMAX-", StringComparison.Ordinal) && Parse(name[6..]) <= MaxNumber - FirstRealTime => MaxNumber
+                - Parse(name[6..]),
             _ => Parse(signal) ?? Array.IndexOf(Names, name) + 1,
         };
         return number is >= 1 and <= MaxNumber ? number : null;
@@ -41,5 +42,6 @@ public static class Signals
     internal static void Validate(string signal, string what) =>
         SpecRules.StopSignal.Require(signal.Length == 0 || GetNumber(signal) is not null, what, signal);
 
-    private static int? Parse(string text) => byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out byte number) ? number : null;
+    private static int? Parse(string text) =>
+        byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out byte number) ? number : null;
 }

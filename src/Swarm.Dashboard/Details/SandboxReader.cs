@@ -73,7 +73,14 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
     private static SandboxRow CreateRow(Sandbox sandbox)
     {
         string[] labels = [.. sandbox.Labels.Select(static label => $"{label.Key}={label.Value}").Order(StringComparer.Ordinal)];
-        return new SandboxRow(sandbox.Id, sandbox.TaskId, sandbox.IsRun ? "run" : "sandbox", DescribeState(sandbox), sandbox.Program, labels)
+        return new SandboxRow(
+            sandbox.Id,
+            sandbox.TaskId,
+            sandbox.IsRun ? "run" : "sandbox",
+            DescribeState(sandbox),
+            sandbox.Program,
+            labels
+        )
         {
             Reason = RowText.OrNull(sandbox.Message),
             Node = RowText.OrNull(sandbox.NodeId),

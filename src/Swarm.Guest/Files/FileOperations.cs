@@ -246,10 +246,15 @@ internal sealed class FileOperations
         if (FileStatus.Of(parent.Fd, name) is { Kind: not EntryKind.File } existing)
         {
             bool isFolder = existing.Kind == EntryKind.Directory;
-            throw Invalid("write", path, isFolder ? "it is a directory. Include the file name in the path" : "it is a link or a special file");
+            throw Invalid(
+                "write",
+                path,
+                isFolder ? "it is a directory. Include the file name in the path" : "it is a link or a special file"
+            );
         }
 
-        Descriptor file = Descriptor.Open(parent.Fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW, mode) ?? throw GuestException.FromErrno($"write '{path}'", Errno);
+        Descriptor file = Descriptor.Open(parent.Fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW, mode)
+            ?? throw GuestException.FromErrno($"write '{path}'", Errno);
 
         // Truncation fails for anything but a regular file.
         if (ftruncate(file.Fd, 0) < 0)
@@ -282,12 +287,19 @@ internal sealed class FileOperations
     private static string[] Split(string path) => Array.FindAll(path.Split('/'), static name => name is not ("" or "."));
 
     // A path that ends with a slash is its own parent, with the name ".".
-    private (Descriptor Parent, byte[] Name) OpenParent(string path, string action, bool isCreating, bool isTrusted = false, int lastMode = DirectoryMode)
+    private (Descriptor Parent, byte[] Name) OpenParent(
+        string path,
+        string action,
+        bool isCreating,
+        bool isTrusted = false,
+        int lastMode = DirectoryMode
+    )
     {
         string[] names = Split(Path.Combine(_workingDirectory, path));
         names = names.Length == 0 || path.EndsWith('/') ? [.. names, "."] : names;
         int flags = O_PATH | O_DIRECTORY | (isTrusted ? 0 : O_NOFOLLOW);
-        Descriptor directory = Descriptor.Open(_root.Fd, ToNative("."), flags) ?? throw GuestException.FromErrno($"{action} '{path}'", Errno);
+        Descriptor directory = Descriptor.Open(_root.Fd, ToNative("."), flags)
+            ?? throw GuestException.FromErrno($"{action} '{path}'", Errno);
         for (int i = 0; i < names.Length - 1; i++)
         {
             using Descriptor parent = directory;

@@ -35,7 +35,8 @@ internal static class TreeWalker
                 // An item can be deleted at any time.
                 if (FileStatus.Of(parent, name) is { } status)
                 {
-                    bool isEntered = status.Kind == EntryKind.Directory && open.Count < maxDepth && status.Device == (device ?? status.Device);
+                    bool isEntered =
+                        status.Kind == EntryKind.Directory && open.Count < maxDepth && status.Device == (device ?? status.Device);
                     bool isTooDeep = open.Count >= MaxDepth || Encoding.UTF8.GetByteCount(path) > MaxPathLength;
                     Descriptor? directory = isEntered && !isTooDeep ? OpenDirectory(parent, name) : null;
                     var item = new TreeItem(parent, name, path, status, isEntered && directory is null, IsLeaving: false);
@@ -50,7 +51,10 @@ internal static class TreeWalker
                 while (open.Count > 0 && !open.Peek().Names.MoveNext())
                 {
                     open.Peek().Directory.Dispose();
-                    yield return open.Pop().Item with { IsLeaving = true };
+                    yield return open.Pop().Item with
+                    {
+                        IsLeaving = true,
+                    };
                 }
 
                 if (open.Count == 0)

@@ -22,7 +22,11 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
 
     private readonly OutputPipe[] _outputs = process.Error is null
         ? [new(process.Output, FrameKind.Data, request.MaxOutputBytes, log)]
-        : [new(process.Output, FrameKind.Data, request.MaxOutputBytes, log), new(process.Error, FrameKind.ErrorData, request.MaxOutputBytes, log)];
+        :
+        [
+            new(process.Output, FrameKind.Data, request.MaxOutputBytes, log),
+            new(process.Error, FrameKind.ErrorData, request.MaxOutputBytes, log),
+        ];
 
     // How much of each recent write has reached the program, so that a retry delivers nothing twice.
     private readonly OrderedDictionary<long, long> _writes = [];
@@ -63,7 +67,11 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
         {
             // The kernel doesn't add up the time of children whose parent ignores SIGCHLD, but the cgroup counts everything.
             TimeSpan cpuTime = TimeSpan.FromMicroseconds(_usage.CpuMicroseconds);
-            return _exit! with { CpuTime = cpuTime > _exit.CpuTime ? cpuTime : _exit.CpuTime, PeakMemoryBytes = _usage.PeakKibibytes * 1024 };
+            return _exit! with
+            {
+                CpuTime = cpuTime > _exit.CpuTime ? cpuTime : _exit.CpuTime,
+                PeakMemoryBytes = _usage.PeakKibibytes * 1024,
+            };
         }
     }
 
@@ -291,7 +299,11 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
             bool hasSent = false;
             foreach (OutputPipe output in _outputs)
             {
-                if (output.Unsent > 0 && channel.CanSend && (output.Unsent >= GuestProtocol.MaxDataBytes || HasExited || EventLoop.IsDue(_nextBatch)))
+                if (
+                    output.Unsent > 0
+                    && channel.CanSend
+                    && (output.Unsent >= GuestProtocol.MaxDataBytes || HasExited || EventLoop.IsDue(_nextBatch))
+                )
                 {
                     output.Send(channel);
                     hasSent = true;

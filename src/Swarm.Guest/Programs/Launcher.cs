@@ -52,7 +52,9 @@ internal static unsafe class Launcher
         Dictionary<string, string> variables = GetVariables(request, account, settings);
         string program = request.Command[0];
         string[] search = variables.GetValueOrDefault("PATH", DefaultPath).Split(':');
-        string[] paths = program.Contains('/', StringComparison.Ordinal) ? [program] : Array.ConvertAll(search, path => Path.Join(path, program));
+        string[] paths = program.Contains('/', StringComparison.Ordinal)
+            ? [program]
+            : Array.ConvertAll(search, path => Path.Join(path, program));
         var environment = new List<string>();
         foreach ((string name, string value) in variables)
         {

@@ -76,15 +76,26 @@ internal sealed partial class AdmittedTransaction
         return request.Spec;
     }
 
-    private void StopStandalone(ClusterTask requested)
+    private void UpdateStandalone(ClusterTask requested)
     {
         ClusterTask stored = ReadCurrent(requested);
+        if (TaskSettings.GetLease(requested) > TaskSettings.GetLease(stored))
+        {
+            ClusterTask extended = stored.Clone();
+            extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = requested.ServiceAnnotations.Labels[TaskSettings.LeaseLabel];
+            if (extended.Equals(requested))
+            {
+                tx.Update(extended);
+                return;
+            }
+        }
+
         ClusterTask stopped = stored.WithDesiredState(requested.DesiredState);
         if (!stopped.Equals(requested) || requested.DesiredState is not (TaskState.Shutdown or TaskState.Remove))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "a standalone task can only be stopped. Set its DesiredState to Shutdown or Remove, and change nothing else"
+                "a standalone task can only be stopped (DesiredState Shutdown or Remove) or given a longer lease. Change nothing else"
             );
         }
 

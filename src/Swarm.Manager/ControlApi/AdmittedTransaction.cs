@@ -131,7 +131,7 @@ internal sealed partial class AdmittedTransaction(IStoreTransaction tx, ServiceA
                 UpdateResource(ReadCurrent(resource), resource.Clone());
                 break;
             case ClusterTask task when owner is not null && TaskSettings.IsStandalone(task):
-                StopStandalone(task);
+                UpdateStandalone(task);
                 break;
             default:
                 throw Unsupported("update", o);

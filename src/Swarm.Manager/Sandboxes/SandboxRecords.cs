@@ -6,8 +6,8 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
-using Swarm.Core.Internal;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -53,7 +53,9 @@ internal static class SandboxRecords
 
         // A finished run must wait for a node that is restarting.
         bool waitsForNode = spec.IsRun && spec.LostAfter.ToTimeSpan() > spec.Lifetime.ToTimeSpan();
-        task.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format((waitsForNode ? spec.LostAfter : spec.Lifetime).ToTimeSpan());
+        task.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(
+            (waitsForNode ? spec.LostAfter : spec.Lifetime).ToTimeSpan()
+        );
         tx.Create(task);
         return task.Id;
     }

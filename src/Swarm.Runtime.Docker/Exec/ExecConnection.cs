@@ -27,7 +27,6 @@ internal sealed class ExecConnection(
 {
     public const int ChunkBytes = 32 * 1024;
 
-
     private readonly MultiplexedStream _output = new(stream, multiplexed: !hasTerminal);
     private readonly byte[] _buffer = new byte[ChunkBytes];
 

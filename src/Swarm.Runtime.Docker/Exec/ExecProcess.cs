@@ -35,7 +35,12 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     public static async Task<ExecConnection> StartHelperAsync(ExecTarget target, string[] arguments, string user, CancellationToken stop)
     {
         await target.Services.Guest.InstallHelperAsync(target.Services, target.Container, target.NodeId, stop);
-        var start = new ExecStart { Command = { Swarm.Guest.GuestProtocol.Executable, arguments }, User = user, Dir = "/" };
+        var start = new ExecStart
+        {
+            Command = { Swarm.Guest.GuestProtocol.Executable, arguments },
+            User = user,
+            Dir = "/",
+        };
         ExecProcess helper = await CreateAsync(target, start, stop);
         return await ExecConnection.OpenAsync(target.Services.Access, helper.ExecId, null, stop);
     }

@@ -93,7 +93,10 @@ internal sealed class GuestChannel(GuestConnection connection, uint id, int wind
                 Unexpected(kind);
                 break;
             default:
-                if (Interlocked.Add(ref _unread, payload.Length + GuestProtocol.FrameCost) > _window + (2 * GuestConnection.MaxPayloadBytes))
+                if (
+                    Interlocked.Add(ref _unread, payload.Length + GuestProtocol.FrameCost)
+                    > _window + (2 * GuestConnection.MaxPayloadBytes)
+                )
                 {
                     Reject("it ignored flow control");
                 }
@@ -144,7 +147,10 @@ internal sealed class GuestChannel(GuestConnection connection, uint id, int wind
         }
         catch (TimeoutException)
         {
-            throw new SwarmException(SwarmErrorCode.DeadlineExceeded, $"the container made no progress for {StallTimeout.TotalSeconds:0} s");
+            throw new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"the container made no progress for {StallTimeout.TotalSeconds:0} s"
+            );
         }
     }
 }

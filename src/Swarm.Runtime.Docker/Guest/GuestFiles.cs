@@ -21,14 +21,23 @@ internal static class GuestFiles
             }
 
             long length = file.Kind == TaskFileKind.File ? file.Length : 0;
-            var entry = new FileEntry(CheckPath(file.Path), (EntryKind)file.Kind, length, (long)file.Mode, file.ModifiedAt?.ToUnixTimeMilliseconds() ?? 0);
+            var entry = new FileEntry(
+                CheckPath(file.Path),
+                (EntryKind)file.Kind,
+                length,
+                (long)file.Mode,
+                file.ModifiedAt?.ToUnixTimeMilliseconds() ?? 0
+            );
             await channel.SendAsync(FrameKind.File, entry.Write().Payload, cancellationToken);
             for (long left = length; left > 0; )
             {
                 int count = await file.Content.ReadAsync(buffer.AsMemory(0, (int)Math.Min(left, buffer.Length)), cancellationToken);
                 if (count == 0)
                 {
-                    throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the content of '{file.Path}' is shorter than {length} bytes");
+                    throw new SwarmException(
+                        SwarmErrorCode.InvalidArgument,
+                        $"the content of '{file.Path}' is shorter than {length} bytes"
+                    );
                 }
 
                 await channel.SendAsync(FrameKind.Data, buffer.AsMemory(0, count), cancellationToken);
@@ -48,7 +57,8 @@ internal static class GuestFiles
     {
         while (await channel.ReadAsync(cancellationToken) is { } frame)
         {
-            FileEntry entry = frame.Kind == FrameKind.File ? FileEntry.Read(new Reader(frame.Payload)) : throw channel.Unexpected(frame.Kind);
+            FileEntry entry =
+                frame.Kind == FrameKind.File ? FileEntry.Read(new Reader(frame.Payload)) : throw channel.Unexpected(frame.Kind);
             if (entry.Path.Length > MaxPathLength || entry.Length < 0)
             {
                 throw channel.Reject("it described an impossible file");
@@ -71,7 +81,10 @@ internal static class GuestFiles
 
     public static string CheckPath(string path) =>
         path.Length is 0 or > MaxPathLength || path.Contains('\0', StringComparison.Ordinal) || path.Split('/').Contains("..")
-            ? throw new SwarmException(SwarmErrorCode.InvalidArgument, "the path is empty or too long, or contains '..' or a null character")
+            ? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "the path is empty or too long, or contains '..' or a null character"
+            )
             : path;
 
     private sealed class Content(GuestChannel channel, long length) : TaskConnection
@@ -109,9 +122,10 @@ internal static class GuestFiles
 
         private async Task FillAsync(CancellationToken cancellationToken)
         {
-            _unread = await channel.ReadAsync(cancellationToken) is { Kind: FrameKind.Data } frame && frame.Payload.Length <= _left
-                ? frame.Payload
-                : throw channel.Reject("a file's content did not match its length");
+            _unread =
+                await channel.ReadAsync(cancellationToken) is { Kind: FrameKind.Data } frame && frame.Payload.Length <= _left
+                    ? frame.Payload
+                    : throw channel.Reject("a file's content did not match its length");
             _left -= _unread.Length;
         }
     }

@@ -78,7 +78,8 @@ internal sealed class GuestInstaller
                 await InstallAsync(services, container.Image, nodeId, stop);
             }
         }
-        catch (Exception e) when (e is TaskControllerException or DockerApiException or SwarmException { Code: SwarmErrorCode.InvalidArgument })
+        catch (Exception e)
+            when (e is TaskControllerException or DockerApiException or SwarmException { Code: SwarmErrorCode.InvalidArgument })
         {
             string reason = e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message;
             throw new SwarmException(SwarmErrorCode.Unimplemented, $"this operation needs a helper in the container: {reason}", e);
@@ -99,10 +100,18 @@ internal sealed class GuestInstaller
     private static async Task CopyAsync(DockerServices services, string container, Binary binary, bool force, CancellationToken stop)
     {
         using ArchiveTransfer transfer = new ArchiveTransfers(services.Access, services.Time).Begin(stop);
-        if (force || (await ArchiveDownload.StatAsync(services.Access, container, GuestProtocol.Executable, transfer))?.Size != binary.Length)
+        if (
+            force
+            || (await ArchiveDownload.StatAsync(services.Access, container, GuestProtocol.Executable, transfer))?.Size != binary.Length
+        )
         {
             await using Stream content = binary.Open();
-            var file = new TaskFile(GuestProtocol.Executable) { Content = content, Length = binary.Length, Mode = ContainerArchive.ExecutableMode };
+            var file = new TaskFile(GuestProtocol.Executable)
+            {
+                Content = content,
+                Length = binary.Length,
+                Mode = ContainerArchive.ExecutableMode,
+            };
             using ArchiveUpload upload = await ArchiveUpload.OpenAsync(services, container, "/", transfer);
             await upload.AddAsync(file.Path, file, owner: default);
             await upload.CompleteAsync();
@@ -130,7 +139,11 @@ internal sealed class GuestInstaller
             await using Stream? content = typeof(GuestInstaller).Assembly.GetManifestResourceStream(resource);
             _binary = content is null
                 ? null
-                : new Binary(resource, VolumePrefix + Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop), 0, 8), content.Length);
+                : new Binary(
+                    resource,
+                    VolumePrefix + Convert.ToHexStringLower(await SHA256.HashDataAsync(content, stop), 0, 8),
+                    content.Length
+                );
         }
 
         return _binary;

@@ -55,13 +55,20 @@ internal static class GuestLog
 
         if (reader.Flag())
         {
-            yield return line with { Data = LogSelection.DroppedNotice };
+            yield return line with
+            {
+                Data = LogSelection.DroppedNotice,
+            };
         }
 
         for (ReadOnlyMemory<byte> rest = reader.Bytes(); !rest.IsEmpty; )
         {
             int end = rest.Span.IndexOf((byte)'\n');
-            yield return line with { Data = end < 0 ? rest : rest[..end], IsPartial = end < 0 };
+            yield return line with
+            {
+                Data = end < 0 ? rest : rest[..end],
+                IsPartial = end < 0,
+            };
             rest = end < 0 ? default : rest[(end + 1)..];
         }
     }

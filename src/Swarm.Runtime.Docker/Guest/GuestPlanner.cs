@@ -100,7 +100,8 @@ internal static class GuestPlanner
             Groups: [.. spec.Groups],
             Directory: spec.Dir.Length > 0 ? spec.Dir : "/" + image.Config?.WorkingDir?.TrimStart('/'),
             BorrowedCapabilities: GetBorrowed(spec).Sum(static capability => 1L << capability.Bit),
-            HasHome: spec.Env.Concat(image.Config?.Env ?? []).Any(static variable => variable.StartsWith("HOME=", StringComparison.Ordinal)),
+            HasHome: spec.Env.Concat(image.Config?.Env ?? [])
+                .Any(static variable => variable.StartsWith("HOME=", StringComparison.Ordinal)),
             EngineFiles: [.. EngineFiles.Where(path => !spec.Mounts.Any(mount => path.StartsWith(mount.Target, StringComparison.Ordinal)))],
             GetLease(task)
         );

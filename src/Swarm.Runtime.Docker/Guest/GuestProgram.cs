@@ -154,7 +154,8 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
     public Task CloseInputAsync(CancellationToken cancellationToken = default) =>
         IgnoreUnknownAsync(guest.WaitAsync(Operation.CloseInput, Arguments().Add(Random.Shared.NextInt64()), cancellationToken));
 
-    public Task SignalAsync(int signal, CancellationToken cancellationToken = default) => SignalAsync(signal, toGroup: true, cancellationToken);
+    public Task SignalAsync(int signal, CancellationToken cancellationToken = default) =>
+        SignalAsync(signal, toGroup: true, cancellationToken);
 
     // A signal is not idempotent, so it is never sent again.
     public async Task SignalAsync(int signal, bool toGroup, CancellationToken cancellationToken)
@@ -208,7 +209,8 @@ internal sealed class GuestExec(GuestProgram program, TimeProvider time) : ITask
 
     public Task CloseInputAsync(CancellationToken cancellationToken = default) => program.CloseInputAsync(cancellationToken);
 
-    public Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default) => program.ResizeAsync(size, cancellationToken);
+    public Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default) =>
+        program.ResizeAsync(size, cancellationToken);
 
     public async Task<ExecChunk?> ReadOutputAsync(CancellationToken cancellationToken = default)
     {

@@ -10,13 +10,22 @@ using Swarm.Guest;
 namespace Swarm.Runtime.Docker.Guest;
 
 /// <content>Commands, health checks, files, connections and logs.</content>
-internal sealed partial class GuestTaskController : ITaskCommandSource, ITaskExecSource, ITaskFileSource, ITaskConnectionSource, ITaskLogSource
+internal sealed partial class GuestTaskController
+    : ITaskCommandSource,
+        ITaskExecSource,
+        ITaskFileSource,
+        ITaskConnectionSource,
+        ITaskLogSource
 {
     private volatile string? _unhealthy;
 
     public bool IsInteractive => true;
 
-    public async Task<ITaskCommand> StartCommandAsync(CommandStart start, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default)
+    public async Task<ITaskCommand> StartCommandAsync(
+        CommandStart start,
+        ReadOnlyMemory<byte> input,
+        CancellationToken cancellationToken = default
+    )
     {
         ProgramRequest request = GuestProgram.CreateRequest(start.Id, start.Program) with
         {
@@ -105,9 +114,10 @@ internal sealed partial class GuestTaskController : ITaskCommandSource, ITaskExe
         await CallAsync(
             async stop =>
             {
-                _ = _guest.End is null && await _container.FindIdAsync(stop) is not null
-                    ? await _guest.CallAsync(Operation.Start, request.Write(), stop)
-                    : throw new TaskControllerException($"task {_task.Id} is not running");
+                _ =
+                    _guest.End is null && await _container.FindIdAsync(stop) is not null
+                        ? await _guest.CallAsync(Operation.Start, request.Write(), stop)
+                        : throw new TaskControllerException($"task {_task.Id} is not running");
             },
             cancellationToken
         );
@@ -162,7 +172,10 @@ internal sealed partial class GuestTaskController : ITaskCommandSource, ITaskExe
             return;
         }
 
-        var start = new ExecStart { Command = { kind == ContainerBuilder.ShellTest ? ["/bin/sh", "-c"] : Array.Empty<string>(), check.Test.Skip(1) } };
+        var start = new ExecStart
+        {
+            Command = { kind == ContainerBuilder.ShellTest ? ["/bin/sh", "-c"] : Array.Empty<string>(), check.Test.Skip(1) },
+        };
         TimeSpan interval = Or(check.Interval, seconds: 30);
         long begun = _services.Time.GetTimestamp();
         for (int failures = 0; failures < (check.Retries > 0 ? check.Retries : 3); )

@@ -135,7 +135,8 @@ internal sealed partial class GuestTaskController
     {
         // Asking the engine is needed only to learn about volumes, or after a restart.
         bool isKnown = _container.Id is not null && _guest.End is null && (Spec.Mounts.Count == 0 || Volumes is not null);
-        bool exists = !_closed.IsCancellationRequested && isKnown || await _container.GetContainerStatusAsync(cancellationToken) is not null;
+        bool exists =
+            !_closed.IsCancellationRequested && isKnown || await _container.GetContainerStatusAsync(cancellationToken) is not null;
         return exists ? new ContainerStatus { ContainerId = _container.Id, ExitCode = (int)(_exit?.Code ?? 0) } : null;
     }
 
@@ -248,7 +249,9 @@ internal sealed partial class GuestTaskController
         }
         catch (TaskExitException e)
         {
-            throw wasPrepared && _image is null ? AlreadyPrepared() : new TaskControllerException($"the container did not start: {e.Message}", e);
+            throw wasPrepared && _image is null
+                ? AlreadyPrepared()
+                : new TaskControllerException($"the container did not start: {e.Message}", e);
         }
 
         if (!connection.IsConfigured)
@@ -270,7 +273,10 @@ internal sealed partial class GuestTaskController
 
         bool IsGuestFailure(Exception error) =>
             !_hasSentStart
-            && (error is TaskExitException || (error is TaskControllerException && EngineMessages.MentionsPath(error.Message, GuestProtocol.Executable)));
+            && (
+                error is TaskExitException
+                || (error is TaskControllerException && EngineMessages.MentionsPath(error.Message, GuestProtocol.Executable))
+            );
 
         static async Task<bool> IsFirstAsync(Task step)
         {
@@ -279,7 +285,8 @@ internal sealed partial class GuestTaskController
                 await step;
                 return true;
             }
-            catch (TaskControllerException e) when (e.Kind is TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted)
+            catch (TaskControllerException e)
+                when (e.Kind is TaskControllerErrorKind.AlreadyPrepared or TaskControllerErrorKind.AlreadyStarted)
             {
                 return false;
             }
@@ -339,13 +346,18 @@ internal sealed partial class GuestTaskController
         catch (SwarmException e) when (e.Code is not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded))
         {
             _started.TrySetResult(false);
-            throw new TaskControllerException(e.Message, e) { Reason = e.Code == SwarmErrorCode.NotFound ? StatusReason.CommandNotFound : default };
+            throw new TaskControllerException(e.Message, e)
+            {
+                Reason = e.Code == SwarmErrorCode.NotFound ? StatusReason.CommandNotFound : default,
+            };
         }
 
         _ = _started.Task.IsCompleted || OnStarted();
         using IDisposable? diskWatch = WatchDisk();
         await CheckHealthAsync(untilHealthy: true, stop);
-        _ = wasStarted ? throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started") : 0;
+        _ = wasStarted
+            ? throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started")
+            : 0;
     }
 
     private async Task WaitForMainAsync(CancellationToken stop)
@@ -379,7 +391,10 @@ internal sealed partial class GuestTaskController
         if (exit.Code != 0)
         {
             string reason = exit.IsOutOfMemory ? ": out of memory: it exceeded its limit" : "";
-            throw new TaskExitException((int)exit.Code, $"task: non-zero exit ({exit.Code}){reason}") { IsOutOfMemory = exit.IsOutOfMemory };
+            throw new TaskExitException((int)exit.Code, $"task: non-zero exit ({exit.Code}){reason}")
+            {
+                IsOutOfMemory = exit.IsOutOfMemory,
+            };
         }
     }
 
@@ -393,9 +408,13 @@ internal sealed partial class GuestTaskController
 
         if (grace > TimeSpan.Zero)
         {
-            using var limit = new CancellationTokenSource(grace < DockerServices.MaxGrace ? grace : DockerServices.MaxGrace, _services.Time);
+            using var limit = new CancellationTokenSource(
+                grace < DockerServices.MaxGrace ? grace : DockerServices.MaxGrace,
+                _services.Time
+            );
             using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-            await AskToStopAsync(either.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await AskToStopAsync(either.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
         Reader? result = null;
@@ -451,7 +470,8 @@ internal sealed partial class GuestTaskController
         {
             throw TaskControllerException.Closed(_task.Id);
         }
-        catch (Exception e) when (e is DockerApiException or SwarmException { Code: not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded) })
+        catch (Exception e)
+            when (e is DockerApiException or SwarmException { Code: not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded) })
         {
             throw new TaskControllerException(e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message, e);
         }

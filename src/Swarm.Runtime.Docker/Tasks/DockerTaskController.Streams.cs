@@ -70,7 +70,12 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {_task.Id} is not running");
         }
 
-        ExecConnection streams = await ExecProcess.StartHelperAsync(new ExecTarget(services, state, _task.NodeId), ["serve"], user: "", stop);
+        ExecConnection streams = await ExecProcess.StartHelperAsync(
+            new ExecTarget(services, state, _task.NodeId),
+            ["serve"],
+            user: "",
+            stop
+        );
         var relay = new GuestConnection(streams, static () => TimeSpan.FromMinutes(1), services.Time) { ClosesWhenIdle = true };
         await relay.GreetAsync(stop);
         return relay;

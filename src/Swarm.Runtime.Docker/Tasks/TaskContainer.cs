@@ -304,7 +304,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         }
         catch (DockerApiException e)
         {
-
             // The inspection below can fail, so remember already what the status code proves.
             _isStartUnanswered = false;
             _mayHaveStarted &= e.StatusCode is not (HttpStatusCode.NotFound or HttpStatusCode.Conflict);

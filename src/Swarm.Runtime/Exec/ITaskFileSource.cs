@@ -42,5 +42,8 @@ public interface ITaskFileSource
     /// <summary>Deletes a file, a link, or a directory, which must be empty unless <paramref name="recursive"/> is true.</summary>
     /// <exception cref="SwarmException">The path does not exist (NotFound), or the executor can't delete files (Unimplemented).</exception>
     Task DeleteFileAsync(string path, bool recursive, CancellationToken cancellationToken = default) =>
-        throw new SwarmException(SwarmErrorCode.Unimplemented, "this task's executor cannot delete files. Run a command such as rm instead");
+        throw new SwarmException(
+            SwarmErrorCode.Unimplemented,
+            "this task's executor cannot delete files. Run a command such as rm instead"
+        );
 }

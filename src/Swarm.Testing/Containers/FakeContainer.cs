@@ -33,7 +33,14 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
             }
 
             Api.ContainerSpec spec = definition.Spec.Container;
-            var main = new FakeProcess(this, [.. spec.Command, .. spec.Args], variables, input, maxOutputBytes, TaskSettings.HasOpenInput(definition));
+            var main = new FakeProcess(
+                this,
+                [.. spec.Command, .. spec.Args],
+                variables,
+                input,
+                maxOutputBytes,
+                TaskSettings.HasOpenInput(definition)
+            );
             main.Stopping.Register(() => Stop(FakeProcess.KilledExitCode));
             _processes.Add(main);
             main.Start(TaskSettings.DependsOnProgram(definition) ? image.Program : OutliveProgramAsync);
@@ -42,7 +49,10 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     public FakeProcess StartCommand(Api.Ext.CommandStart start, ReadOnlyMemory<byte> input)
     {
         IEnumerable<string> environment = variables.Concat(start.Program.Env);
-        var command = new FakeProcess(this, [.. start.Program.Command], environment, input, start.MaxOutputBytes, start.OpenInput) { Id = start.Id };
+        var command = new FakeProcess(this, [.. start.Program.Command], environment, input, start.MaxOutputBytes, start.OpenInput)
+        {
+            Id = start.Id,
+        };
         Monitor.Change(() =>
         {
             if (_processes is not [{ Exit: null }, ..])

@@ -53,7 +53,11 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         return Task.FromResult(ReadMainOutputAsync(PreparedContainer, cancellationToken));
     }
 
-    public async Task<ITaskCommand> StartCommandAsync(CommandStart start, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default)
+    public async Task<ITaskCommand> StartCommandAsync(
+        CommandStart start,
+        ReadOnlyMemory<byte> input,
+        CancellationToken cancellationToken = default
+    )
     {
         FakeProcess? process = null;
         await CallEngineAsync(() => process = PreparedContainer.StartCommand(start, input), cancellationToken);
@@ -231,7 +235,9 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
         {
             FakeExit exit = await process.WaitAsync(cancellationToken);
-            return exit.IsOutOfMemory ? throw new TaskExitException(exit.Code, "the sandbox ran out of memory") { IsOutOfMemory = true } : exit.Code;
+            return exit.IsOutOfMemory
+                ? throw new TaskExitException(exit.Code, "the sandbox ran out of memory") { IsOutOfMemory = true }
+                : exit.Code;
         }
 
         public Task KillAsync(CancellationToken cancellationToken = default)

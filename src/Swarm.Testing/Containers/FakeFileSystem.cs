@@ -84,7 +84,10 @@ internal sealed class FakeFileSystem(string workingDirectory)
         }
 
         // The parent may have been only implied.
-        _metadata.TryAdd(root[..Math.Max(0, root.LastIndexOf('/'))], new TaskFile("") { Kind = TaskFileKind.Directory, Mode = DirectoryMode });
+        _metadata.TryAdd(
+            root[..Math.Max(0, root.LastIndexOf('/'))],
+            new TaskFile("") { Kind = TaskFileKind.Directory, Mode = DirectoryMode }
+        );
         paths.ForEach(item => _ = Contents.TryRemove(item, out _) | _metadata.TryRemove(item, out _));
     }
 

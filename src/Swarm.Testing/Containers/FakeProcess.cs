@@ -88,7 +88,8 @@ public sealed class FakeProcess
     /// <param name="signal">A name such as <c>SIGINT</c>. SIGKILL can't be handled.</param>
     /// <param name="handler">Called for each such signal.</param>
     public void OnSignal(string signal, Action handler) =>
-        Control.Handlers[Core.Internal.Signals.GetNumber(signal) ?? throw new ArgumentException("Unknown signal.", nameof(signal))] = handler;
+        Control.Handlers[Core.Internal.Signals.GetNumber(signal) ?? throw new ArgumentException("Unknown signal.", nameof(signal))] =
+            handler;
 
     /// <summary>Writes text to standard output, as UTF-8 and without adding a line break.</summary>
     public void Write(string text) => Write(Encoding.UTF8.GetBytes(text));

@@ -165,14 +165,19 @@ public sealed class OverloadTests
     {
         await using ServedManagers managers = await ServedManagers.StartAsync(1);
         ClientFile file = ClientFile.Load(await managers.CreateFileAsync("alice"));
-        await using IRpcConnection raw = new GrpcConnector(RpcTrust.Client(file.Credentials)).Connect(file.Managers[0], SwarmRoleNames.Manager);
+        await using IRpcConnection raw = new GrpcConnector(RpcTrust.Client(file.Credentials)).Connect(
+            file.Managers[0],
+            SwarmRoleNames.Manager
+        );
         var control = new Control.ControlClient(raw.Invoker);
         var request = new CreateConfigRequest { Spec = new() { Data = Google.Protobuf.ByteString.CopyFrom(new byte[100_000]) } };
         managers.CallsToShed = int.MaxValue;
 
         await Parallel.ForAsync(0, 3_000, new ParallelOptions { MaxDegreeOfParallelism = 50 }, async (_, token) =>
         {
-            RpcException error = await Assert.ThrowsAsync<RpcException>(() => control.CreateConfigAsync(request, cancellationToken: token).ResponseAsync);
+            RpcException error = await Assert.ThrowsAsync<RpcException>(() =>
+                control.CreateConfigAsync(request, cancellationToken: token).ResponseAsync
+            );
             Assert.NotNull(error.Trailers.Get(LoadShedding.RetryTrailer));
         });
     }

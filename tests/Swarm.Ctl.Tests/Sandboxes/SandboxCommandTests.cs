@@ -97,7 +97,7 @@ public sealed class SandboxCommandTests : IAsyncLifetime
         await CreateAsync("alice");
         (await CtlAsync("cp", local.At("src"), "alice:/work")).Succeeded();
 
-        (await CtlAsync("cp", "alice:/work", local.Root)).FailedWith("its local path is a symbolic link");
+        (await CtlAsync("cp", "alice:/work", local.Root)).FailedWith("symbolic link");
 
         Assert.Empty(Directory.GetFileSystemEntries(local.At("private")));
     }

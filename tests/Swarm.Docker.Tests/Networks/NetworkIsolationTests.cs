@@ -24,7 +24,8 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
 
     private static ContainerRunBuilder Box => RunBuilder.Image(PrivateEngine.Image);
 
-    private static ContainerSandboxBuilder Server => Sandbox.Image(PrivateEngine.Image).Command("httpd", "-f", "-p", "8080").ReadyOnPort(8080);
+    private static ContainerSandboxBuilder Server =>
+        Sandbox.Image(PrivateEngine.Image).Command("httpd", "-f", "-p", "8080").ReadyOnPort(8080);
 
     public async ValueTask InitializeAsync()
     {

@@ -185,6 +185,7 @@ public sealed class PlacesTests
             .. Scenario.Steps.Where(static step => step != "restart").Select(scenario.RunAsync),
             ExpectIsolationAsync(lab, app.Client),
         ]);
+        await new HostileCorpus(lab, app.Client).RunAsync();
         Assert.Equal(storesSecretsOnDisk, await IsSecretOnDiskAsync(app.Client, engine));
         string engineId = EngineVolumes.GetEngineId((await app.Client.Nodes.ListAsync()).Single());
         await scenario.RunAsync("restart");
@@ -206,7 +207,8 @@ public sealed class PlacesTests
             cat /proc/sys/net/ipv4/ip_unprivileged_port_start
             """;
         ContainerRunBuilder run = lab.Shell(script)
-            .Limit(cpus: 0.5, memory: "64m").MaxProcesses(50)
+            .Limit(cpus: 0.5, memory: "64m")
+            .MaxProcesses(50)
             .Container(static c => c.ReadOnly().Mount("type=tmpfs,target=/scratch,tmpfs-size=1m"))
             // Given any ulimit, Podman 4 raises nproc to its maximum, which not every machine allows.
             .Container(static c => c.Ulimit("nofile", 99).Ulimit("nproc", 5000));
@@ -216,7 +218,6 @@ public sealed class PlacesTests
 
         result.ExpectExit(0, "67108864 53 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n0\n");
 
-        
         greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
     }
 

@@ -191,7 +191,9 @@ public sealed class SandboxBadInputTests
             static async (_, app) =>
             {
                 ContainerSandboxBuilder typo = Sandbox.Image(Image).Command("echo hi");
-                (await app.Client.RunAsync(RunBuilder.Image(Image).Command("echo hi"))).Expect(static r => r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "'echo hi'"));
+                (await app.Client.RunAsync(RunBuilder.Image(Image).Command("echo hi"))).Expect(static r =>
+                    r.Outcome == RunOutcome.FailedToStart && Has(r.Message, "'echo hi'")
+                );
                 var stopped = await Assert.ThrowsAsync<SandboxStoppedException>(() => app.Client.Sandboxes.GetOrCreateAsync("typo", typo));
                 Assert.Equal(RunOutcome.FailedToStart, stopped.Outcome);
                 await app.Client.Sandboxes.RemoveAsync("typo");

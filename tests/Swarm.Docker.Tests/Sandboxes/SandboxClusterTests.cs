@@ -10,7 +10,7 @@ namespace Swarm.Docker.Tests.Sandboxes;
 public sealed class SandboxClusterTests
 {
     // Echoes messages of up to 125 bytes (RFC 6455, sections 4.2.2 and 5.2).
-    private const string WebSocketServer = """
+    internal const string WebSocketServer = """
         import asyncio, base64, hashlib, re
 
         async def serve(reader, writer):
@@ -142,9 +142,9 @@ public sealed class SandboxClusterTests
             await lab.WaitForNoLeftoversAsync(proxy.Client);
         });
 
-    private static ClientWebSocket CreateSocket() => new() { Options = { Proxy = null } };
+    internal static ClientWebSocket CreateSocket() => new() { Options = { Proxy = null } };
 
-    private static async Task EchoAsync(ClientWebSocket socket, int number)
+    internal static async Task EchoAsync(ClientWebSocket socket, int number)
     {
         byte[] sent = SandboxLab.RandomBytes(100, seed: number);
         byte[] received = new byte[sent.Length];

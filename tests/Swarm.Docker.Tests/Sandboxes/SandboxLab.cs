@@ -2,8 +2,8 @@
 using Docker.DotNet;
 using Swarm.Client;
 using Swarm.EndToEnd.Testing;
-using Swarm.Tests.Engines;
 using Swarm.Runtime.Docker.Guest;
+using Swarm.Tests.Engines;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 

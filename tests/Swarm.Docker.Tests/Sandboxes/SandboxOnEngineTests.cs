@@ -73,9 +73,7 @@ public sealed class SandboxOnEngineTests
 
             await app.StopAsync();
             lab.Mark("exits-meanwhile.go");
-            await Eventually.TrueAsync("one run has exited", async () =>
-                (await lab.ListEngineObjectsAsync()).Contains("Exited", StringComparison.Ordinal)
-            );
+            await Eventually.TrueAsync(() => lab.CountMarks("exits-meanwhile.done") > 0);
             await app.StartAsync();
 
             Sandbox same = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("idle"));
@@ -84,9 +82,7 @@ public sealed class SandboxOnEngineTests
             lab.Mark("command.go");
             lab.Mark("exits-later.go");
             RunResult resumed = await same.ExecAsync(command, new() { Id = "command" });
-            resumed.Expect(static r =>
-                r is { Outcome: RunOutcome.Exited, ExitCode: 7, StandardOutput: { Text: "before", IsTruncated: true } }
-            );
+            resumed.Expect(static r => r.ExitCode == 7 && r.StandardOutput.IsExactly([.. "before"u8, 0xff, .. "after"u8]));
             Assert.Equal(1, lab.CountMarks("command"));
             foreach (string id in runs)
             {
@@ -103,7 +99,8 @@ public sealed class SandboxOnEngineTests
             await lab.WaitForNoLeftoversAsync(app.Client);
 
             static string Script(string id) =>
-                $@"printf before; echo >>/shared/{id}; until [ -e /shared/{id}.go ]; do sleep 0.1; done; printf '\377after'; exit 7";
+                $@"printf before; echo >>/shared/{id}; until [ -e /shared/{id}.go ]; do sleep 0.1; done; "
+                + $@"printf '\377after'; echo >>/shared/{id}.done; exit 7";
         });
 
     [Fact]
@@ -184,6 +181,7 @@ public sealed class SandboxOnEngineTests
 
             result.Expect(static r => r.IsSuccess && r.HasFile("/out", [.. "ab"u8]));
             await UseBareSandboxAsync(lab, app.Client, EchoServer.Container(static c => c.Runtime("runsc")));
+            await new HostileCorpus(lab, app.Client, "runsc").RunAsync();
             await lab.WaitForNoLeftoversAsync(app.Client);
         });
 
@@ -220,7 +218,9 @@ public sealed class SandboxOnEngineTests
         RunAsync(static async lab =>
         {
             SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
-            ContainerSandboxBuilder spec = lab.Box("echo hello; echo >>/shared/starts; until [ -e /shared/go ]; do sleep 0.1; done; exit 3");
+            ContainerSandboxBuilder spec = lab.Box(
+                "echo hello; echo >>/shared/starts; until [ -e /shared/go ]; do sleep 0.1; done; exit 3"
+            );
             Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", spec);
             Assert.InRange((await sandbox.GetUsageAsync()).MemoryBytes, 1, 512 << 20);
 

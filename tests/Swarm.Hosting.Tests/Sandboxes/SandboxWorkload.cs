@@ -155,7 +155,11 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
     {
         if (operation.Session is not { } session)
         {
-            ContainerRunBuilder run = AnywhereRun.Command(operation.Program).Input(operation.Input).File("/in", operation.File).Collect("/out");
+            ContainerRunBuilder run = AnywhereRun
+                .Command(operation.Program)
+                .Input(operation.Input)
+                .File("/in", operation.File)
+                .Collect("/out");
             return await client.RunAsync(
                 run.Timeout(Timeout).StartTimeout(StartTimeout).KeepResult(KeepResult).LostAfter(LostAfter),
                 new RunOptions { Id = operation.Id }

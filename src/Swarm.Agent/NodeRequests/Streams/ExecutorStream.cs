@@ -36,7 +36,11 @@ internal sealed class ExecutorStream(ITaskController controller, string runtime,
             (Kind.Download, ITaskFileSource source) => DownloadAsync(source),
             (Kind.ListFiles, ITaskFileSource source) => ListAsync(source, request.ListFiles),
             (Kind.MoveFile, ITaskFileSource source) => source.MoveFileAsync(request.MoveFile.Path, request.MoveFile.NewPath, Stopped),
-            (Kind.DeleteFile, ITaskFileSource source) => source.DeleteFileAsync(request.DeleteFile.Path, request.DeleteFile.Recursive, Stopped),
+            (Kind.DeleteFile, ITaskFileSource source) => source.DeleteFileAsync(
+                request.DeleteFile.Path,
+                request.DeleteFile.Recursive,
+                Stopped
+            ),
             (Kind.Exec, _) => throw Unsupported("execute commands"),
             (Kind.Connect, _) => throw Unsupported("accept connections from clients"),
             (Kind.Upload or Kind.Download or Kind.ListFiles or Kind.MoveFile or Kind.DeleteFile, _) => throw Unsupported("copy files"),

@@ -79,7 +79,8 @@ internal sealed class MainProgram(
 
     /// <summary>Keeps the input until the program exits.</summary>
     /// <returns>An error message, or null on success.</returns>
-    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input) => await blobs.StoreInputAsync(record, input) ? null : blobs.Problem;
+    public async Task<string?> StoreInputAsync(ReadOnlyMemory<byte> input) =>
+        await blobs.StoreInputAsync(record, input) ? null : blobs.Problem;
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {

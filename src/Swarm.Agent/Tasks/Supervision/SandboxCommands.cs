@@ -242,9 +242,10 @@ internal sealed class SandboxCommands
         record.Started = StartTime.Now(_scope.Time);
 
         // This needs no flush, because a power loss also ends the sandbox.
-        Exception? error = await _blobs.StoreInputAsync(record, input) && await _journal.SaveAsync(record)
-            ? await _scope.CallAsync(StartInExecutorAsync)
-            : new TaskControllerException($"the node cannot record the command: {_blobs.Problem}");
+        Exception? error =
+            await _blobs.StoreInputAsync(record, input) && await _journal.SaveAsync(record)
+                ? await _scope.CallAsync(StartInExecutorAsync)
+                : new TaskControllerException($"the node cannot record the command: {_blobs.Problem}");
         _starting--;
         _scope.Notify();
         if (handle is not null)
@@ -272,7 +273,11 @@ internal sealed class SandboxCommands
             bool isInteractive = start.OpenInput || start.Program.TerminalSize is not null;
             handle = _controller switch
             {
-                ITaskCommandSource source when source.IsInteractive || !isInteractive => await source.StartCommandAsync(request, input, token),
+                ITaskCommandSource source when source.IsInteractive || !isInteractive => await source.StartCommandAsync(
+                    request,
+                    input,
+                    token
+                ),
                 ITaskExecSource source => await ExecCommand.StartAsync(source, request, input, token),
                 _ => throw new TaskControllerException("the task's executor cannot run commands"),
             };
@@ -284,9 +289,18 @@ internal sealed class SandboxCommands
     {
         ITaskCommand? handle = null;
         byte[]? input = await _blobs.ReadInputAsync(command.Record);
-        while (input is not null && _controller is ITaskCommandSource source && command.Record.ExecutorId is { Length: > 0 } id && !_scope.IsStopped)
+        while (
+            input is not null
+            && _controller is ITaskCommandSource source
+            && command.Record.ExecutorId is { Length: > 0 } id
+            && !_scope.IsStopped
+        )
         {
-            if (!ProgramWatchdog.IsTransient(await _scope.CallAsync(async token => handle = await source.FindCommandAsync(id, input, token))))
+            if (
+                !ProgramWatchdog.IsTransient(
+                    await _scope.CallAsync(async token => handle = await source.FindCommandAsync(id, input, token))
+                )
+            )
             {
                 break;
             }

@@ -35,7 +35,9 @@ internal sealed class TaskBlobs(ITaskBlobStore store, string taskId, ILogger log
     }
 
     public async Task<byte[]?> ReadInputAsync(ProgramRecord record) =>
-        record.Input.BlobLength == 0 ? record.Input.Tail.ToByteArray() : await ReadAsync($"{record.Key}-in", 0, (int)record.Input.BlobLength);
+        record.Input.BlobLength == 0
+            ? record.Input.Tail.ToByteArray()
+            : await ReadAsync($"{record.Key}-in", 0, (int)record.Input.BlobLength);
 
     public Task DeleteInputAsync(ProgramRecord record)
     {

@@ -57,7 +57,8 @@ public abstract class WorkloadBuilder
         builder.Container(c => c.Image(image).DropCapability("ALL").Security("no-new-privileges").Pull(PullPolicy.Missing));
 
     internal static T ForProcess<T>(T builder, string program, string[] arguments)
-        where T : WorkloadBuilder => builder.Configure(task => task.Process(p => p.Command(program, arguments).StopGracePeriod(TimeSpan.Zero)));
+        where T : WorkloadBuilder =>
+        builder.Configure(task => task.Process(p => p.Command(program, arguments).StopGracePeriod(TimeSpan.Zero)));
 
     internal WorkloadBuilder Clone() => (WorkloadBuilder)MemberwiseClone();
 

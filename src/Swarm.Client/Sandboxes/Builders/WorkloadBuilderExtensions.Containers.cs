@@ -33,8 +33,15 @@ public static partial class WorkloadBuilderExtensions
         {
             throw new ArgumentException($"'{invalid}' is not an absolute path below the root.", nameof(directories));
         }
-        
-        return builder.Container(c => c.Configure(spec => spec.Labels[ContainerSettings.InMemoryLabel] = string.Join('\n', [.. ContainerSettings.GetMemoryDirectories(spec) ?? ["/tmp"], .. directories])));
+
+        return builder.Container(c =>
+            c.Configure(spec =>
+                spec.Labels[ContainerSettings.InMemoryLabel] = string.Join(
+                    '\n',
+                    [.. ContainerSettings.GetMemoryDirectories(spec) ?? ["/tmp"], .. directories]
+                )
+            )
+        );
     }
 
     /// <summary>Lets a container reach the public internet, but not nodes, other sandboxes or private networks.</summary>
@@ -62,7 +69,10 @@ public static partial class WorkloadBuilderExtensions
     /// <remarks>This adds the capabilities CHOWN, DAC_OVERRIDE, FOWNER, SETGID and SETUID.</remarks>
     [Pure]
     public static T AllowPackageManagers<T>(this T builder)
-        where T : WorkloadBuilder, IContainerWorkload => builder.Container(static c => Array.ForEach(["CHOWN", "DAC_OVERRIDE", "FOWNER", "SETGID", "SETUID"], name => c.AddCapability($"CAP_{name}")));
+        where T : WorkloadBuilder, IContainerWorkload =>
+        builder.Container(static c =>
+            Array.ForEach(["CHOWN", "DAC_OVERRIDE", "FOWNER", "SETGID", "SETUID"], name => c.AddCapability($"CAP_{name}"))
+        );
 
     /// <summary>
     /// Gives trusted code what <c>docker run</c> would: the default capabilities, setuid programs and an unrestricted network. Resource
@@ -70,7 +80,10 @@ public static partial class WorkloadBuilderExtensions
     /// </summary>
     [Pure]
     public static T Trusted<T>(this T builder)
-        where T : WorkloadBuilder, IContainerWorkload => builder.Container(static c => c.Configure(static spec => spec.CapabilityDrop.Clear()).Security("no-new-privileges=false")).Network("bridge");
+        where T : WorkloadBuilder, IContainerWorkload =>
+        builder
+            .Container(static c => c.Configure(static spec => spec.CapabilityDrop.Clear()).Security("no-new-privileges=false"))
+            .Network("bridge");
 
     /// <summary>Sets other container options, such as mounts, capabilities, the runtime or the pull policy.</summary>
     /// <param name="builder">The builder, which is not changed.</param>

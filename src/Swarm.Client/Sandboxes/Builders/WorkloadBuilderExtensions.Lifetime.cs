@@ -30,7 +30,8 @@ public static partial class WorkloadBuilderExtensions
     /// <remarks>This replaces any fixed input.</remarks>
     [Pure]
     public static T OpenInput<T>(this T builder)
-        where T : RunBuilder, IContainerWorkload => builder.With(static next => (next.Inputs, next.HasOpenInput) = (next.Inputs with { StandardInput = default }, true));
+        where T : RunBuilder, IContainerWorkload =>
+        builder.With(static next => (next.Inputs, next.HasOpenInput) = (next.Inputs with { StandardInput = default }, true));
 
     /// <summary>Returns a file or a directory tree in <see cref="RunResult.Files"/> after a run.</summary>
     /// <param name="builder">The builder, which is not changed.</param>

@@ -64,7 +64,16 @@ public static partial class WorkloadBuilderExtensions
         LocalFiles.CheckTaskPath(path);
         ArgumentNullException.ThrowIfNull(content);
         var mode = (UnixFileMode)(executable ? 0b111_101_101 : 0b110_100_100);
-        return builder.AddFiles(() => [new TaskFile(path) { Content = new MemoryStream(content), Length = content.Length, Mode = mode }]);
+        return builder.AddFiles(() =>
+            [
+                new TaskFile(path)
+                {
+                    Content = new MemoryStream(content),
+                    Length = content.Length,
+                    Mode = mode,
+                },
+            ]
+        );
     }
 
     /// <summary>Streams a local file or directory of any size into the task before the program starts.</summary>
@@ -90,7 +99,13 @@ public static partial class WorkloadBuilderExtensions
     {
         ArgumentOutOfRangeException.ThrowIfZero(cpus ?? 1, nameof(cpus));
         T next = builder.Configure(task => task.Limit(cpus, memory));
-        return memory is not null && next.Template.Task is { Container: not null, Resources.Limits.MemoryBytes: 0 } ? throw new ArgumentOutOfRangeException(nameof(memory), memory, "Containers always have a memory limit. Pass a size such as 2g.") : next;
+        return memory is not null && next.Template.Task is { Container: not null, Resources.Limits.MemoryBytes: 0 }
+            ? throw new ArgumentOutOfRangeException(
+                nameof(memory),
+                memory,
+                "Containers always have a memory limit. Pass a size such as 2g."
+            )
+            : next;
     }
 
     /// <summary>Sets what the scheduler sets aside. Reserve less than the limit to overcommit a node.</summary>
@@ -124,7 +139,9 @@ public static partial class WorkloadBuilderExtensions
         where T : WorkloadBuilder
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return name.StartsWith(ReservedPrefix, StringComparison.Ordinal) ? throw new ArgumentException($"The label prefix '{ReservedPrefix}' is reserved. Choose another name.", nameof(name)) : builder.Configure(task => task.Label(name, value));
+        return name.StartsWith(ReservedPrefix, StringComparison.Ordinal)
+            ? throw new ArgumentException($"The label prefix '{ReservedPrefix}' is reserved. Choose another name.", nameof(name))
+            : builder.Configure(task => task.Label(name, value));
     }
 
     /// <summary>Sets how long to wait for a node that has room and can enforce the restrictions. Default: 1 minute.</summary>
@@ -159,12 +176,23 @@ public static partial class WorkloadBuilderExtensions
         ArgumentNullException.ThrowIfNull(configure);
         ServiceSpec changed = builder.Template.Clone();
         configure(new ServiceBuilder(changed));
-        var allowed = new ServiceSpec { Annotations = changed.Annotations, Task = changed.Task, ReplicatedJob = builder.Template.ReplicatedJob };
-        return changed.Equals(allowed) && changed.Task.Restart is null ? builder.With(next => next.Template = changed) : throw new ArgumentException("Runs and sandboxes have no replicas, published ports, restarts or updates. Use Sandbox.ConnectAsync to reach a port, or create a service.", nameof(configure));
+        var allowed = new ServiceSpec
+        {
+            Annotations = changed.Annotations,
+            Task = changed.Task,
+            ReplicatedJob = builder.Template.ReplicatedJob,
+        };
+        return changed.Equals(allowed) && changed.Task.Restart is null
+            ? builder.With(next => next.Template = changed)
+            : throw new ArgumentException(
+                "Runs and sandboxes have no replicas, published ports, restarts or updates. Use Sandbox.ConnectAsync to reach a port, or create a service.",
+                nameof(configure)
+            );
     }
 
     internal static T Change<T>(this T builder, Action<ContainerBuilder> container, Action<ProcessBuilder> process)
-        where T : WorkloadBuilder => builder.Configure(task => _ = builder is IContainerWorkload ? task.Container(container) : task.Process(process));
+        where T : WorkloadBuilder =>
+        builder.Configure(task => _ = builder is IContainerWorkload ? task.Container(container) : task.Process(process));
 
     private static T AddFiles<T>(this T builder, Func<IEnumerable<TaskFile>> source)
         where T : WorkloadBuilder => builder.With(next => next.Inputs = next.Inputs with { Sources = [.. next.Inputs.Sources, source] });

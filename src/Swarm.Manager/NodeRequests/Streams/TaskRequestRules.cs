@@ -58,7 +58,10 @@ internal static class TaskRequestRules
                 break;
             case Kind.Control:
                 Require(request.Control.CommandId.Length <= MaxIdLength, $"a command ID cannot exceed {MaxIdLength} characters");
-                Require(request.Control.TerminalSize is null or { Rows: <= MaxTerminalSize, Columns: <= MaxTerminalSize }, "the terminal is too large");
+                Require(
+                    request.Control.TerminalSize is null or { Rows: <= MaxTerminalSize, Columns: <= MaxTerminalSize },
+                    "the terminal is too large"
+                );
                 break;
             case Kind.Connect:
                 Require(request.Connect is > 0 and <= ushort.MaxValue, $"port {request.Connect} is not between 1 and 65535");

@@ -335,7 +335,12 @@ internal static class StreamCases
     private static Task<ITaskCommand> StartCommandAsync(CaseContext bench, TaskUnderTest subject, ConformanceWork work, byte[] input)
     {
         var start = new ExecStart { TaskId = subject.Task.Id, Command = { bench.Target.BuildCommand(work) } };
-        var command = new CommandStart { Id = SystemIdGenerator.Instance.NewId(), Program = start, MaxOutputBytes = MaxOutput };
+        var command = new CommandStart
+        {
+            Id = SystemIdGenerator.Instance.NewId(),
+            Program = start,
+            MaxOutputBytes = MaxOutput,
+        };
         return Get<ITaskCommandSource>(subject).StartCommandAsync(command, input, bench.Cancellation);
     }
 

@@ -36,7 +36,11 @@ internal sealed class SimulatedLoad(SimulatedHost host)
     public long? MemoryLimit { get; set; }
 
     public ProcessUsage Usage =>
-        new(_cpuTime, TimeSpan.Zero, Cpus is { } cpus ? (long)(_cpuTime / cpus / CpuPeriod) : 0) { MemoryLimit = MemoryLimit, CpuLimit = Cpus };
+        new(_cpuTime, TimeSpan.Zero, Cpus is { } cpus ? (long)(_cpuTime / cpus / CpuPeriod) : 0)
+        {
+            MemoryLimit = MemoryLimit,
+            CpuLimit = Cpus,
+        };
 
     private DateTimeOffset Now => host.Loop.Now;
 

@@ -1,0 +1,186 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.EndToEnd.Testing;
+using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>
+/// Hostile programs and file trees, checked against one rule: whatever the code does, the caller gets a truthful result, and nothing
+/// outlives its command, run or sandbox. Every program is bounded by its container's limits, and writes only to memory or a few files.
+/// </summary>
+/// <param name="runtime">The container runtime, or null for the default.</param>
+internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? runtime = null)
+{
+    // Attacks that a shell can't express. The first argument selects one.
+    private const string Source = """
+        #define _GNU_SOURCE
+        #include <fcntl.h>
+        #include <sched.h>
+        #include <signal.h>
+        #include <stdio.h>
+        #include <string.h>
+        #include <sys/prctl.h>
+        #include <sys/ptrace.h>
+        #include <sys/resource.h>
+        #include <sys/syscall.h>
+        #include <unistd.h>
+
+        int main(int count, char **words) {
+            if (!strcmp(words[1], "hop")) {
+                // Changes its pid and session faster than /proc can be scanned, while the original process stays.
+                prctl(PR_SET_NAME, "hopper) Z 1 ");
+                if (fork() != 0) pause();
+                for (;;) { if (fork() > 0) _exit(0); setsid(); }
+            }
+
+            int breaches = 0;
+            int targets[] = { 1, getppid() };
+            for (int i = 0; i < 2; i++) {
+                int pid = targets[i];
+                char path[64];
+                struct rlimit none = { 0, 0 };
+                for (int signal = 1; signal < 64; signal++) {
+                    if (signal != SIGCONT && (kill(pid, signal) == 0 || syscall(SYS_tgkill, pid, pid, signal) == 0)) breaches += puts("signal");
+                }
+                if (ptrace(PTRACE_ATTACH, pid, 0, 0) == 0) breaches += puts("ptrace");
+                if (prlimit(pid, RLIMIT_NOFILE, &none, 0) == 0) breaches += puts("prlimit");
+                const char *files[] = { "mem", "fd/0", "fd/1", "fd/3" };
+                for (int file = 0; file < 4; file++) {
+                    snprintf(path, sizeof path, "/proc/%d/%s", pid, files[file]);
+                    if (open(path, O_WRONLY | O_NONBLOCK) >= 0) breaches += puts(path);
+                }
+            }
+            for (int fd = 3; fd < 1024; fd++) if (fcntl(fd, F_GETFD) >= 0) breaches += puts("inherited descriptor");
+            if (open("/.swarm/guest", O_WRONLY) >= 0 || rename("/.swarm", "/.moved") == 0) breaches += puts("binary");
+            if (setuid(65533) == 0) breaches += puts("setuid");
+            return breaches != 0;
+        }
+        """;
+
+    private const string Attack = "/shared/attack";
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+
+    // Each leaves processes named "sleep 7777" or "hopper" behind unless its whole tree is killed.
+    private static readonly string[] EndlessScripts =
+    [
+        "trap '' TERM INT HUP; (setsid sleep 7777 &); env -i /bin/sleep 7777",
+        "exec >&- 2>&- <&-; kill -STOP $$",
+        "cat /dev/zero >&2 & while :; do printf x; done",
+        "kill -9 -1; kill -STOP -1; sleep 7777",
+        $"exec {Attack} hop",
+    ];
+
+    // gVisor's own threads count toward the pid limit, and it exits when it reaches that.
+    private bool IsGVisor => runtime == "runsc";
+
+    private IEnumerable<string> Endless => EndlessScripts.Where(script => !IsGVisor || !script.Contains("hop", StringComparison.Ordinal));
+
+    public async Task RunAsync()
+    {
+        await File.WriteAllTextAsync(lab.PathOf("attack.c"), Source);
+        (await Tool.RunProgramAsync("gcc", null, "-static", "-o", Path.Combine(lab.Shared, "attack"), lab.PathOf("attack.c"))).Succeeded();
+        await Task.WhenAll(CommandsAsync(), RunsAsync());
+        await Task.WhenAll(FilesAsync(), DiskAsync());
+    }
+
+    private static async Task<SwarmErrorCode> FailsAsync(Task call) => (await Assert.ThrowsAsync<SwarmException>(() => call)).Code;
+
+    private static Task<RunResult> ShellAsync(Sandbox box, string script, TimeSpan? timeout = null) =>
+        box.ExecAsync(["ash", "-c", script], new() { Timeout = timeout ?? TestLimits.Hang, MaxOutputBytes = 100_000 });
+
+    private T Confine<T>(T builder)
+        where T : WorkloadBuilder, IContainerWorkload =>
+        builder.Limit(memory: IsGVisor ? "192m" : "64m").Container(c => c.Runtime(runtime));
+
+    private ContainerSandboxBuilder Box() => Confine(Sandbox.Image(Image).Container(c => c.Bind(lab.Shared, "/shared", readOnly: true)));
+
+    private async Task CommandsAsync()
+    {
+        await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box());
+        (await ShellAsync(box, @"rm /bin/sh; printf '#!/bin/ash\nexec sleep 7777\n' >/bin/sh; chmod +x /bin/sh")).ExpectExit(0);
+        (await box.ExecAsync([Attack, "guest"])).ExpectExit(0);
+        foreach (string script in Endless)
+        {
+            (await ShellAsync(box, script, Timeout)).Expect(static r => r.Outcome == RunOutcome.TimedOut, script);
+            (await box.ExecAsync(["ps", "-o", "stat,comm,args"])).Expect(
+                static r =>
+                    r.IsSuccess
+                    && !r.StandardOutput.Text.Contains("7777", StringComparison.Ordinal)
+                    && !r.StandardOutput.Text.Contains("hop", StringComparison.Ordinal),
+                $"no survivor of: {script}"
+            );
+        }
+
+        // Output can't pose as the guest's frames, and a background process can't hold back the result.
+        (await ShellAsync(box, @"printf '\300\1\300'; cat /dev/zero >&2 & exit 3")).Expect(static r =>
+            r is { Outcome: RunOutcome.Exited, ExitCode: 3 } && r.StandardOutput.IsExactly([0xC0, 1, 0xC0])
+        );
+        (await ShellAsync(box, "killall cat; ! head -c 1 /dev/zero >>/etc/hostname && hostname -i")).ExpectExit(0, "127.0.0.1\n");
+
+        // Under gVisor, the whole sandbox runs out of memory.
+        (await ShellAsync(box, "dd if=/dev/zero of=/dev/null bs=400M count=1 || exit 2")).Expect(static r =>
+            r.Outcome == RunOutcome.OutOfMemory
+        );
+        if (!IsGVisor)
+        {
+            (await ShellAsync(box, "exit 137")).ExpectExit(137);
+        }
+    }
+
+    private async Task RunsAsync()
+    {
+        (await swarm.RunAsync(Confine(lab.Shell("kill -ABRT $$; echo alive")))).ExpectExit(134);
+        (await swarm.RunAsync(Confine(lab.Shell("(setsid sleep 7777 &); exit 124")))).ExpectExit(124);
+        foreach (string script in Endless)
+        {
+            RunResult result = await swarm.RunAsync(Confine(lab.Shell(script)).Timeout(Timeout).MaxOutput(1000));
+            result.Expect(static r => r is { Outcome: RunOutcome.TimedOut, CpuTime: not null }, script);
+        }
+    }
+
+    private async Task FilesAsync()
+    {
+        const string tree = """
+            mkdir out && cd out && echo ok >file && echo ok >"$(printf '\303\251\nb')" && echo >"$(printf 'x\377')" && mkfifo fifo &&
+            ln -s /root secret && ln -s /proc/1/fd/1 stream && ln -s /proc/1 guest && ln -s loop loop && echo >private && chmod 0 private &&
+            mkdir -p $(printf 'd/%.0s' $(seq 300)) && truncate -s 100G ../sparse
+            """;
+        await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box().User("1000").Directory("/work"));
+        (await ShellAsync(box, tree)).ExpectExit(0);
+
+        string local = lab.PathOf($"download-{box.Id}");
+        IReadOnlyDictionary<string, string> skipped = await box.Files.DownloadAsync("out", local);
+
+        Assert.Equal(["file", "\u00e9\nb"], Directory.GetFiles(local).Select(Path.GetFileName).Order(StringComparer.Ordinal));
+        Assert.Equal(8, skipped.Count);
+        foreach (string path in (string[])["out/stream", "out/fifo", "out/guest/mem", "out/secret/x", "/proc/1/mem", "/proc/self/fd/1"])
+        {
+            Assert.Equal(SwarmErrorCode.InvalidArgument, await FailsAsync(box.Files.WriteAsync(path, "x")));
+            Assert.Equal(SwarmErrorCode.InvalidArgument, await FailsAsync(box.Files.ReadBytesAsync(path)));
+        }
+
+        Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.WriteAsync("/etc/passwd", "x")));
+        Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.ReadBytesAsync("out/private")));
+        Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.DeleteAsync("/bin/sh")));
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.ReadAsync("sparse", Stream.Null)));
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.DownloadAsync("/work", $"{local}-all")));
+        (await ShellAsync(box, "id -u")).ExpectExit(0, "1000\n");
+    }
+
+    // The engine can't see or bound these writes, except through the memory limit.
+    private async Task DiskAsync()
+    {
+        const string script = """
+            for path in /file /etc/hosts /bin/file /.swarm/file; do (echo >$path) 2>/dev/null && echo $path; done
+            echo >/data/file && grep -q ' /data tmpfs' /proc/mounts && echo >/work/file && cp /bin/busybox /tmp/true && /tmp/true &&
+            ! head -c 150000000 /dev/zero >/tmp/fill
+            """;
+
+        RunResult result = await swarm.RunAsync(Confine(lab.Shell(script)).InMemory("/work").File("/work/in", "a").Collect("/work/in"));
+
+        result.ExpectExit(0).Expect(static r => r.HasFile("/work/in", [.. "a"u8]));
+    }
+}
