@@ -42,6 +42,11 @@ internal sealed unsafe record Account(uint User, uint Group, uint[] Groups, stri
         string[]? entry = Array.Find(ReadDatabase("/etc/passwd", fields: 6), fields => fields[0] == name || fields[2] == name);
         uint user = ParseId(name) ?? ParseId(entry?[2]) ?? (name == "root" ? 0u : throw Unknown("user", name));
 
+        if (user == GuestId)
+        {
+            throw new GuestException(GuestError.InvalidArgument, $"user {GuestId} is reserved for the guest process. Choose another user");
+        }
+
         // An explicit group replaces the user's memberships.
         bool hasGroup = parts.Length > 1 && parts[1].Length > 0;
         uint group = hasGroup ? FindGroup(parts[1]) : ParseId(entry?[3]) ?? 0;

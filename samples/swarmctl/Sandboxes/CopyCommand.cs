@@ -9,12 +9,16 @@ namespace Swarm.Samples.Swarmctl;
 /// </summary>
 internal static class CopyCommand
 {
+    // A sandbox can make a sparse file of any size at no cost.
+    private const long DefaultMaxBytes = 1L << 30;
+
     public static Command Build(Cli cli)
     {
         Argument<string> source = new("source") { Description = $"Local path or TARGET:PATH, where TARGET is {TaskTarget.Help}" };
         Argument<string> destination = new("destination") { Description = "Local path or TARGET:PATH" };
+        Option<long?> maxSize = RunFlags.Size("--max-size", "Maximum total size of a download. Default: 1g");
         const string Description = "Copy files to or from a sandbox or task. Example: swarmctl cp data.csv alice:/work";
-        return cli.CreateCommand("cp", Description, [source, destination], async run =>
+        return cli.CreateCommand("cp", Description, [source, destination, maxSize], async run =>
         {
             (string? sender, string from) = Split(run.Get(source));
             (string? receiver, string to) = Split(run.Get(destination));
@@ -24,7 +28,14 @@ internal static class CopyCommand
             );
             TaskTarget target = await TaskTarget.FindAsync(run, sender ?? receiver!);
             using IDisposable? use = target.Sandbox?.KeepAlive();
-            await (sender is null ? UploadAsync(run, target.TaskId, from, to) : DownloadAsync(run, target.TaskId, from, to));
+            if (sender is null)
+            {
+                await UploadAsync(run, target.TaskId, from, to);
+            }
+            else
+            {
+                await DownloadAsync(run, target.TaskId, from, to, run.Get(maxSize) ?? DefaultMaxBytes);
+            }
         });
     }
 
@@ -61,7 +72,7 @@ internal static class CopyCommand
         await run.Client.Tasks.CopyToAsync(taskId, from, to, run.Cancellation);
     }
 
-    private static async Task DownloadAsync(Invocation run, string taskId, string from, string to)
+    private static async Task DownloadAsync(Invocation run, string taskId, string from, string to, long maxBytes)
     {
         if (Path.EndsInDirectorySeparator(to) || Directory.Exists(to))
         {
@@ -72,7 +83,7 @@ internal static class CopyCommand
             taskId,
             from,
             to,
-            long.MaxValue,
+            maxBytes,
             run.Cancellation
         );
         Cli.Require(!skipped.TryGetValue(from, out string? reason), $"cannot copy '{from}': {reason}");

@@ -28,6 +28,7 @@ internal sealed class RunFlags
     private readonly Option<string?> _runtime = Flag.Text("--runtime", "Container runtime, such as runsc", "name");
     private readonly Option<bool> _internet = Switch("--allow-internet", "Let the container reach the public internet");
     private readonly Option<string[]> _egress = Flag.Texts("--allow-egress", "Let the container reach an address or range", "cidr");
+    private readonly Option<string[]> _inMemory = Flag.Texts("--in-memory", "Directory to keep in memory. All others become read-only", "path");
     private readonly Option<long?> _pids = Flag.Value(
         "--pids-limit",
         "Maximum number of processes and threads in the container. Default: 256",
@@ -54,7 +55,7 @@ internal sealed class RunFlags
             .. ContainerOnly,
         ];
 
-    private Option[] ContainerOnly => [_entrypoint, _pull, _runtime, _internet, _egress, _pids];
+    private Option[] ContainerOnly => [_entrypoint, _pull, _runtime, _internet, _egress, _inMemory, _pids];
 
     // An ordinary Boolean option would consume the program in "--process true".
     public static Option<bool> Switch(string name, string description) =>
@@ -110,6 +111,7 @@ internal sealed class RunFlags
     {
         ContainerRunBuilder spec = RunBuilder.Image(run.Get(_image));
         spec = run.Get(_pids) is { } pids ? spec.MaxProcesses((int)pids) : spec;
+        spec = run.Get(_inMemory) is { Length: > 0 } directories ? spec.InMemory(directories) : spec;
         spec = run.Get(_entrypoint) is { } program ? spec.Command(program) : spec;
         spec = run.Get(_internet) ? spec.AllowInternet() : spec;
         spec = run.Get(_egress) is { Length: > 0 } ranges ? spec.AllowEgress(ranges) : spec;

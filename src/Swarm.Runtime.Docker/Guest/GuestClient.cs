@@ -140,6 +140,9 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
         SetEnd(end);
     }
 
+    /// <summary>Sends a longer lease now instead of at the next renewal. A new connection starts with a renewal anyway.</summary>
+    public void RenewLease() => _ = _connection?.CallAsync(Operation.Renew, new Writer().Add(getLease()), _disposed.Token);
+
     public void SetEnd(Exception end)
     {
         Interlocked.CompareExchange(ref _end, end, null);

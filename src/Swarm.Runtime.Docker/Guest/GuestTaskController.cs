@@ -77,6 +77,7 @@ internal sealed partial class GuestTaskController
     public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         _task = task;
+        _guest.RenewLease();
         return _container.UpdateAsync(task, cancellationToken);
     }
 

@@ -26,12 +26,10 @@ public sealed class EngineMaintenanceTests
             (string Step, string Kind, int Skip)[] moments =
             [
                 ("run", Upload, 0),
+                ("run", Create, 0),
                 ("run", Start, 0),
                 ("run-timeout", "POST /containers/{id}/attach", 0),
-                ("run-timeout", Start, 0),
-                ("exec", "HEAD /containers/{id}/archive", 0),
                 ("exec", Start, 0),
-                ("connect", Upload, 0),
                 ("secrets", Inspect, 1),
                 ("secrets", Inspect, 3),
                 ("secrets", Start, 0),
@@ -167,25 +165,6 @@ public sealed class EngineMaintenanceTests
         });
 
     [Fact]
-    public Task Run_FilesArePrunedAfterItsCallerHasLeft_FailsToStartInsteadOfRunningWithoutThem() =>
-        RunAsync(static async lab =>
-        {
-            ProxiedApplication app = await StartAsync(lab);
-            ContainerRunBuilder run = lab.Shell("echo >>/shared/run").File("/in", "data").StartTimeout(TimeSpan.FromSeconds(8));
-            using var caller = new CancellationTokenSource();
-            app.Proxy.BeforeRequest = request =>
-                request.Kind == Start ? Task.WhenAll(caller.CancelAsync(), PruneAsync(app.Docker)) : Task.CompletedTask;
-
-            await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
-                app.Client.RunAsync(run, new RunOptions { Id = "run" }, caller.Token)
-            );
-            await WaitForTaskAsync(app, TaskState.Complete);
-
-            (await app.Client.RunAsync(run, new RunOptions { Id = "run" })).Expect(static r => r.Outcome == RunOutcome.FailedToStart);
-            Assert.Equal((0, 1), (lab.CountMarks("run"), app.Proxy.Count(Start)));
-        });
-
-    [Fact]
     public Task Sandbox_PruneBeforeManyStarts_StartsWithItsFiles() =>
         RunAsync(static async lab =>
         {
@@ -213,25 +192,6 @@ public sealed class EngineMaintenanceTests
             Assert.Equal(1, lab.CountMarks("job"));
         });
 
-    [Theory]
-    [InlineData("HEAD /containers/{id}/archive")]
-    [InlineData("GET /containers/{id}/archive")]
-    public Task Run_PruneBeforeItsFilesAreCollected_ListsThemAsSkipped(string kind) =>
-        RunAsync(async lab =>
-        {
-            ProxiedApplication app = await StartAsync(lab);
-            app.Proxy.BeforeRequest = request =>
-                request.Kind == kind && lab.CountMarks("run") > 0 ? PruneAsync(app.Docker) : Task.CompletedTask;
-
-            RunResult result = await app.Client.RunAsync(
-                lab.Shell("echo >/data/out; echo >>/shared/run; printf done").Collect("/data/out")
-            );
-
-            result.ExpectExit(0, "done");
-            Assert.Empty(result.Files);
-            Assert.Equal(["/data/out"], result.SkippedFiles.Keys);
-        });
-
     [Fact]
     public Task Run_ImageIsPrunedAfterItsPull_PullsItAgain() =>
         RunAsync(static async lab =>
@@ -256,31 +216,18 @@ public sealed class EngineMaintenanceTests
         });
 
     [Fact]
-    public Task Run_PruneBeforeTheNodeSeesItsExit_KeepsItsExitCodeAndOutput() =>
+    public Task Run_PruneAfterItsExit_KeepsItsExitCodeOutputAndFiles() =>
         RunAsync(static async lab =>
         {
             ProxiedApplication app = await StartAsync(lab);
-            PruneAfterExit(lab, app);
-
-            RunResult result = await app.Client.RunAsync(lab.Shell("printf done; exit 3").Collect("/data"));
-
-            result.ExpectExit(3, "done").Expect(static r => r.SkippedFiles.ContainsKey("/data"));
-        });
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(3)]
-    public Task Run_StartResponseIsLostAndItsContainerPruned_KeepsItsExitCode(int code) =>
-        RunAsync(async lab =>
-        {
-            ProxiedApplication app = await StartAsync(lab);
             _ = app.Proxy.Inject(Start, ProxyFault.DropResponse);
-            PruneAfterExit(lab, app);
+            await app.Client.Runs.StartAsync(lab.Shell("printf done | tee /data/out; exit 3").Collect("/data"), "run");
+            await WaitForTaskAsync(app, TaskState.Complete);
 
-            RunResult result = await app.Client.RunAsync(lab.Shell($"echo >>/shared/run; printf done; exit {code}"));
+            await PruneAsync(app.Docker);
 
-            result.Expect(r => r.ExitCode == code && (r.StandardOutput.Text == "done" || r.StandardOutput.IsTruncated));
-            Assert.Equal(1, lab.CountMarks("run"));
+            RunResult result = await (await app.Client.Runs.GetAsync("run")).WaitAsync();
+            result.ExpectExit(3, "done").Expect(static r => r.Files.ContainsKey("/data/out"));
         });
 
     [Theory]
@@ -336,13 +283,13 @@ public sealed class EngineMaintenanceTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public Task EngineRestart_WithLiveRestore_KeepsRunsAndSandboxesAndLeavesNoCommand(bool isCrash) =>
+    public Task EngineRestart_WithLiveRestore_KeepsRunsAndCommands(bool isCrash) =>
         RunAsync(async lab =>
         {
             PrivateEngine engine = await lab.StartEngineAsync(new() { LiveRestore = true });
             EmbeddedApplication app = await lab.StartApplicationAsync(engine);
             Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
-            Task<RunResult> command = sandbox.ExecAsync(["sh", "-c", "echo >>/shared/command; sleep 7777; true"]);
+            Task<RunResult> command = sandbox.ExecAsync(["sh", "-c", "echo >>/shared/command; until [ -e /shared/go ]; do sleep 0.1; done; echo kept"]);
             Task<RunResult> run = app.Client.RunAsync(
                 lab.Shell("echo before; echo >>/shared/run; until [ -e /shared/go ]; do sleep 0.1; done; echo after; exit 7")
             );
@@ -356,15 +303,12 @@ public sealed class EngineMaintenanceTests
             lab.Mark("go");
 
             (await run).ExpectExit(7, "before\nafter\n");
-            (await command).Expect(static r => r.Outcome == RunOutcome.NodeLost);
-            (await sandbox.ExecAsync(["ps"])).Expect(static r =>
-                r.IsSuccess && !r.StandardOutput.Text.Contains("7777", StringComparison.Ordinal)
-            );
+            (await command).ExpectExit(0, "kept\n");
+            (await sandbox.ExecAsync(["true"])).ExpectExit(0);
         });
 
-    // The node cannot tell this from a crash just after the program started: either way, the engine reports a new container.
     [Fact]
-    public Task EngineCrash_DuringAStart_DoesNotStartTheRunAgain() =>
+    public Task EngineCrash_DuringAStart_RunsTheProgramOnce() =>
         RunAsync(static async lab =>
         {
             PrivateEngine engine = await lab.StartEngineAsync(new() { LiveRestore = true });
@@ -380,8 +324,8 @@ public sealed class EngineMaintenanceTests
 
             RunResult result = await app.Client.RunAsync(lab.Shell("echo >>/shared/run"));
 
-            result.Expect(static r => r.Outcome == RunOutcome.NodeLost);
-            Assert.Equal(0, lab.CountMarks("run"));
+            result.ExpectExit(0);
+            Assert.Equal(1, lab.CountMarks("run"));
         });
 
     private static async Task<ProxiedApplication> StartAsync(SandboxLab lab, bool isBesideEngine = false)

@@ -31,7 +31,7 @@ public sealed class OrdinaryProgramTests
                     "class A { public static void main(String[] a) throws Exception { java.net.InetAddress.getLocalHost(); System.out.println(42); } }";
                 EmbeddedApplication app = await lab.StartApplicationAsync(await StartEngineAsync(lab));
                 ContainerRunBuilder root = WithPrograms(RunBuilder.Image(Debian)).Container(c => c.Runtime(runtime));
-                ContainerRunBuilder user = root.User("1000").Directory("/work").InMemory("/work");
+                ContainerRunBuilder user = root.User("1000").Directory("/notebooks").InMemory("/notebooks");
                 RunBuilder[] runs =
                 [
                     user.Command("python", "-c", python),
@@ -56,7 +56,7 @@ public sealed class OrdinaryProgramTests
                 ApplicationProcess app = lab.Add(new ApplicationProcess(lab, "web", await StartEngineAsync(lab)));
                 await app.StartAsync();
                 string[] arguments = ["lab", "--port=80", "--IdentityProvider.token=", "--ServerApp.allow_remote_access=True"];
-                ContainerSandboxBuilder jupyter = WithPrograms(Sandbox.Image(Debian)).User("1000").Directory("/work").Env("HOME", "/work");
+                ContainerSandboxBuilder jupyter = WithPrograms(Sandbox.Image(Debian)).User("1000").Directory("/notebooks").Env("HOME", "/notebooks");
                 await app.Client.Sandboxes.GetOrCreateAsync("echo", jupyter.Command("jupyter", arguments).ReadyOnPort(80));
                 var cookies = new CookieContainer();
                 using var handler = new SocketsHttpHandler { CookieContainer = cookies, UseProxy = false };
