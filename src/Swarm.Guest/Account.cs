@@ -26,6 +26,13 @@ internal sealed unsafe record Account(uint User, uint Group, uint[] Groups, stri
         _borrowed = (ulong)borrowedCapabilities;
 
         const string action = "switch to user 65533, which the engine's user namespace must include";
+
+        // Unlike Linux, gVisor lets the owner of a stream open it through another user's /proc/PID/fd.
+        for (int stream = 0; stream < 3; stream++)
+        {
+            _ = fchownat(stream, [0], GuestId, GuestId, AT_EMPTY_PATH);
+        }
+
         Check(prctl(PR_SET_KEEPCAPS, 1), action);
         Check(setresgid(GuestId, GuestId, GuestId), action);
         Check(setresuid(GuestId, GuestId, GuestId), action);

@@ -44,7 +44,7 @@ internal sealed class GuestInstaller
                 // The name is fixed, so that the next use cleans up after a crash.
                 string helper = $"swarm-guest-setup-{nodeId}";
                 List<Mount> mounts = [CreateMount(binary, readOnly: false)];
-                await services.ProbeAsync(helper, image, stop, mounts, () => CopyAsync(services, helper, binary, _isSuspect, stop));
+                await services.ProbeAsync(helper, image, stop, mounts, () => CopyAsync(services, helper, GuestProtocol.Directory, binary, _isSuspect, stop));
                 _isSuspect = false;
                 _isInstalled = true;
             }
@@ -69,7 +69,7 @@ internal sealed class GuestInstaller
             MountPoint? mount = container.Mounts?.FirstOrDefault(static m => m.Destination == GuestProtocol.Directory);
             if (mount is null)
             {
-                await CopyAsync(services, container.ID, binary, force: false, stop);
+                await CopyAsync(services, container.ID, "/", binary, force: false, stop);
             }
             else if (mount.Name == binary.Volume)
             {
@@ -97,7 +97,8 @@ internal sealed class GuestInstaller
             VolumeOptions = new VolumeOptions { NoCopy = true },
         };
 
-    private static async Task CopyAsync(DockerServices services, string container, Binary binary, bool force, CancellationToken stop)
+    // Podman writes to a stopped container's volume only if the archive is extracted inside it.
+    private static async Task CopyAsync(DockerServices services, string container, string directory, Binary binary, bool force, CancellationToken stop)
     {
         using ArchiveTransfer transfer = new ArchiveTransfers(services.Access, services.Time).Begin(stop);
         if (
@@ -112,7 +113,7 @@ internal sealed class GuestInstaller
                 Length = binary.Length,
                 Mode = ContainerArchive.ExecutableMode,
             };
-            using ArchiveUpload upload = await ArchiveUpload.OpenAsync(services, container, "/", transfer);
+            using ArchiveUpload upload = await ArchiveUpload.OpenAsync(services, container, directory, transfer);
             await upload.AddAsync(file.Path, file, owner: default);
             await upload.CompleteAsync();
         }

@@ -149,7 +149,7 @@ public sealed class SandboxOnEngineTests
         });
 
     [Fact]
-    public Task StartIsNeverConfirmed_OnlyAnUnfinishedRunIsCanceled() =>
+    public Task StartIsNeverConfirmed_TheProgramNeverRuns() =>
         RunAsync(static async lab =>
         {
             PrivateEngine engine = await lab.StartEngineAsync();
@@ -160,14 +160,11 @@ public sealed class SandboxOnEngineTests
             );
             await app.StartAsync();
 
-            Task<RunResult> finished = RunScriptAsync("printf before");
-            Task<RunResult> unfinished = RunScriptAsync("trap 'exit 0' TERM; printf before; sleep 200 & wait");
+            RunResult result = await app.Client.RunAsync(lab.Shell("echo >>/shared/run").StartTimeout(TimeSpan.FromSeconds(5)));
 
-            (await finished).ExpectExit(0, "before");
-            (await unfinished).Expect(static r => r is { Outcome: RunOutcome.Canceled, StandardOutput.Text: "before" });
+            result.Expect(static r => r.Outcome == RunOutcome.FailedToStart);
             await lab.WaitForNoLeftoversAsync(app.Client);
-
-            Task<RunResult> RunScriptAsync(string script) => app.Client.RunAsync(lab.Shell(script).StartTimeout(TimeSpan.FromSeconds(20)));
+            Assert.Equal(0, lab.CountMarks("run"));
         });
 
     [Fact]
