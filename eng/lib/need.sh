@@ -424,9 +424,10 @@ need_native() {
   [ -e /usr/include/zlib.h ] || need zlib1g-dev zlib-header
 }
 
-# publish_native PROGRAM ARCHITECTURE FOLDER: publishes a program into an empty folder. The log is in FOLDER.log.
+# publish_native PROGRAM ARCHITECTURE FOLDER: publishes a program into an empty folder, swarmd with its guest. The log is in FOLDER.log.
 publish_native() {
   local options=(-p:SwarmAot=true)
+  [ "$1" != swarmd ] || need_guest "$2" || return 1
   if [ "$2" != "$architecture_here" ]; then
     options+=("-p:ObjCopyName=$(triple_of "$2")-objcopy")
   elif ! command -v clang >/dev/null 2>&1; then

@@ -2,6 +2,7 @@
 # Creates the packages and checks their contents: README, icon, tags, release notes, XML docs, license, symbols and dependencies.
 # usage: eng/release/pack.sh [--no-build | --check-api] [--precompile] [FOLDER]      default: artifacts/package
 # Set RepositoryUrl to the repository's URL, either as an environment variable or in Directory.Build.props.
+# The packages embed the sandbox guest for x64 and arm64. Compiling it needs Linux and both linkers, which the script installs as root.
 # With --no-build, the packages contain the last build, which has a development version and local paths. Do not publish them.
 # With --check-api, package validation compares the stable packages with the last release. This builds that release, too.
 # With --precompile, the node packages also contain ReadyToRun code for four platforms, for faster application startup.
@@ -63,6 +64,7 @@ case "${1:-}" in
     fi
     ;;
 esac
+[ "${options[0]}" = --no-build ] || need_guest x64 arm64
 if [ "${1:-}" = --precompile ]; then
   shift
   [ "${options[0]}" = --no-build ] || build_with_dotnet Swarm.sln "${options[@]}"
@@ -102,7 +104,17 @@ check_library() {
   [ "$references" = "$depends" ] || complain "$1: depends on [$(xargs <<<"$depends")], but its project depends on [$(xargs <<<"$references")]"
 }
 
-expected=$({ for d in src/*/; do basename "$d"; done | grep -v '\.Generators$'; echo Swarm.Ctl; echo Swarm.Templates; } | LC_ALL=C sort)
+# check_guests FILE: checks that Swarm.Runtime.Docker embeds the sandbox guest for both architectures.
+check_guests() {
+  local architecture
+  for architecture in x64 arm64; do
+    # Resource names are stored as UTF-8, whereas the same string literals in the code are stored as UTF-16.
+    grep -qaF "swarm-guest-$architecture" < <(unzip -p "$1" lib/net10.0/Swarm.Runtime.Docker.dll) ||
+      complain "Swarm.Runtime.Docker: the sandbox guest for $architecture is missing"
+  done
+}
+
+expected=$({ for d in src/*/; do basename "$d"; done | grep -vE '\.(Generators|Guest)$'; echo Swarm.Ctl; echo Swarm.Templates; } | LC_ALL=C sort)
 made=$(find "$out" -name '*.nupkg' -exec basename {} \; | sed -E "s/\.[0-9]+\.[0-9]+\.[0-9]+.*$//; s/^$prefix/Swarm/" | LC_ALL=C sort)
 [ "$expected" = "$made" ] || complain "packages differ from src/: $(diff <(echo "$expected") <(echo "$made") | grep '^[<>]' | tr '\n' ' ')"
 
@@ -119,6 +131,7 @@ for package in $expected; do
     grep -qxF "$required" <<<"$names" || complain "$package: $required is missing"
   done
   check_pages "$package" "$file" "$spec"
+  if [ "$package" = Swarm.Runtime.Docker ] && [ "${options[0]}" != --no-build ]; then check_guests "$file"; fi
   case $package in
     Swarm.Ctl | Swarm.Templates) ;;
     *) check_library "$package" "$file" "$spec" ;;

@@ -132,7 +132,7 @@ make_sbom() {
   dotnet restore Swarm.sln -v:q $plain || return 1
   for name in src/*/README.md; do
     name=$(basename "$(dirname "$name")")
-    [[ $name != *.Generators ]] || continue
+    [[ $name != *.Generators && $name != Swarm.Guest ]] || continue
     list_components "$prefix" "src/$name" --exclude-dev || return 1
   done
 }
