@@ -148,9 +148,6 @@ internal static unsafe class LibC
     public static extern int futimens(int fd, long* times);
 
     [DllImport(Library, SetLastError = true)]
-    public static extern int umask(int mask);
-
-    [DllImport(Library, SetLastError = true)]
     public static extern int chdir(byte[] path);
 
     [DllImport(Library, SetLastError = true)]

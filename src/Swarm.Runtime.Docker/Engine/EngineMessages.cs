@@ -74,18 +74,6 @@ internal static partial class EngineMessages
 
     public static bool IsLoadIncomplete(string line) => line.StartsWith("Error unpacking image ", StringComparison.Ordinal);
 
-    /// <summary>Rewords the runtime's error for a missing program. Returns null for any other error.</summary>
-    public static string? ExplainMissingProgram(string error) =>
-        error.Split("exec: \"", 2) is [_, string rest]
-        && rest.Split("\": ", 2) is [string program, string reason]
-        && (reason.Contains("file not found", StringComparison.Ordinal) || reason.Contains("no such file", StringComparison.Ordinal))
-            ? DescribeMissingProgram(program)
-            : null;
-
-    public static string DescribeMissingProgram(string program) =>
-        $"the image has no program '{program}'"
-        + (program.Contains(' ', StringComparison.Ordinal) ? ". Pass the program and each argument as separate strings" : "");
-
     public static string? FindOverwrittenDirectory(string error) =>
         error.Split("cannot overwrite directory \"", 2) is [_, string rest] ? rest.Split("\" with ", 2)[0] : null;
 

@@ -25,7 +25,7 @@ internal sealed class ExecConnection(
     bool hasTerminal
 ) : Guest.IGuestStreams
 {
-    public const int ChunkBytes = 32 * 1024;
+    private const int ChunkBytes = 32 * 1024;
 
     private readonly MultiplexedStream _output = new(stream, multiplexed: !hasTerminal);
     private readonly byte[] _buffer = new byte[ChunkBytes];
@@ -69,13 +69,6 @@ internal sealed class ExecConnection(
             (_, token) => UpgradeAsync(access, $"containers/{containerId}/attach", $"stream=1&{streams}", "", hasTerminal, token),
             stop
         );
-
-    public static async Task<ExecChunk?> ReadChunkAsync(MultiplexedStream output, byte[] buffer, CancellationToken cancellationToken)
-    {
-        MultiplexedStream.ReadResult read = await output.ReadOutputAsync(buffer, 0, buffer.Length, cancellationToken);
-        LogStream source = read.Target == MultiplexedStream.TargetStream.StandardError ? LogStream.Stderr : LogStream.Stdout;
-        return read.EOF ? null : new ExecChunk(source, buffer.AsSpan(0, read.Count).ToArray());
-    }
 
     private static async Task<ExecConnection> UpgradeAsync(
         EngineAccess access,
@@ -147,7 +140,9 @@ internal sealed class ExecConnection(
     {
         try
         {
-            return await ReadChunkAsync(_output, _buffer, cancellationToken);
+            MultiplexedStream.ReadResult read = await _output.ReadOutputAsync(_buffer, 0, _buffer.Length, cancellationToken);
+            LogStream source = read.Target == MultiplexedStream.TargetStream.StandardError ? LogStream.Stderr : LogStream.Stdout;
+            return read.EOF ? null : new ExecChunk(source, _buffer.AsSpan(0, read.Count).ToArray());
         }
         catch (IOException e)
             when (access.Endpoint.Scheme == "unix" && e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionReset })

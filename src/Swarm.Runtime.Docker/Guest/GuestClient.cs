@@ -43,8 +43,6 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
     /// <summary>Gets why the guest is gone for good, or null if it may be running. Every later call throws this exception.</summary>
     public Exception? End => Volatile.Read(ref _end);
 
-    public TimeProvider Time => time;
-
     /// <summary>Gets or sets whether the container may have stopped before the first connection. False if it was just started.</summary>
     public bool MayHaveStopped { get; set; } = true;
 

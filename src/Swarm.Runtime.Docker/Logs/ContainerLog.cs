@@ -19,9 +19,6 @@ internal static class ContainerLog
     private const double WakeMicroseconds = 1000;
     private static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.</summary>
-    public static bool MayOmitLineBreaks(EngineSession session) => !session.IsPodman && session.Version < new System.Version(1, 42);
-
     /// <summary>Reads the lines logged after <paramref name="after"/> until the engine closes the stream.</summary>
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(
         EngineAccess access,
@@ -45,8 +42,11 @@ internal static class ContainerLog
             Tail = after is null && LogSelection.Tail(options) is { } last ? last.ToString(CultureInfo.InvariantCulture) : "all",
         };
         using MultiplexedStream stream = await OpenAsync(access, containerId, desired, cancellationToken);
-        var output = new LineSplitter(LogStream.Stdout, maxLineBytes, MayOmitLineBreaks(session));
-        var errors = new LineSplitter(LogStream.Stderr, maxLineBytes, MayOmitLineBreaks(session));
+
+        // Before Docker 23 (API 1.42), the local driver omits the line break after a line that it stored in several chunks.
+        bool mayOmitLineBreaks = !session.IsPodman && session.Version < new System.Version(1, 42);
+        var output = new LineSplitter(LogStream.Stdout, maxLineBytes, mayOmitLineBreaks);
+        var errors = new LineSplitter(LogStream.Stderr, maxLineBytes, mayOmitLineBreaks);
         byte[] buffer = new byte[BufferBytes];
         Dictionary<LineSplitter, PodmanLogFrames> frames = new() { [output] = new(), [errors] = new() };
         using var abort = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -54,16 +54,16 @@ internal sealed class LogRotation(LogConfig? config)
             _stored = 0;
         }
 
-        Add(line.Data.Span, lines: 1);
+        Add(line.Data.Span);
         _lastLine = line.Timestamp;
         _lastRead = now;
         return hasSkipped;
     }
 
-    /// <summary>Counts output that was read from the log.</summary>
-    public void Add(ReadOnlySpan<byte> data, int lines)
+    /// <summary>Counts a line that was read from the log.</summary>
+    public void Add(ReadOnlySpan<byte> data)
     {
-        _stored += (data.Length * FragmentFactor) + (lines * (_isJson ? JsonLineBytes : LocalLineBytes));
+        _stored += (data.Length * FragmentFactor) + (_isJson ? JsonLineBytes : LocalLineBytes);
         for (int i = 0; _isJson && i < data.Length; i++)
         {
             _stored += (char)data[i] switch

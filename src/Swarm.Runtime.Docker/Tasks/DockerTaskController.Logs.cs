@@ -82,7 +82,7 @@ internal sealed partial class DockerTaskController
                 // Only reading the stored lines reveals that the log is full, so the notice cannot come first.
                 if (rotation is not null && (!options.Follow || line.Timestamp <= begun))
                 {
-                    rotation.Add(line.Data.Span, lines: 1);
+                    rotation.Add(line.Data.Span);
                     if (rotation.MayHaveDropped && !line.IsPartial)
                     {
                         rotation = null;

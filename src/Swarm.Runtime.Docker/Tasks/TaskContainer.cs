@@ -65,9 +65,6 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <summary>Gets whether the program is known to have exited.</summary>
     public bool HasExited => _lastState is { } state && ContainerExitStatus.HasExited(state);
 
-    /// <summary>Gets whether something other than this node has sent the container a signal.</summary>
-    public bool WasKilledExternally => _wasKilled && !_isStopped;
-
     /// <summary>Gets whether the container is still wanted, and replacing it cannot run its program twice.</summary>
     public bool IsReplaceable => !_mayHaveStarted && !_isStopped && !IsBeingRemoved;
 
@@ -333,7 +330,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     {
         if (_outagesWhenAlive == _outagesWhenExited)
         {
-            return WasKilledExternally && await IsEngineStoppingAsync(stop);
+            return _wasKilled && !_isStopped && await IsEngineStoppingAsync(stop);
         }
 
         // Without live restore, a restarting engine stops its containers, and a program that handles SIGTERM can exit with any code. An
