@@ -127,6 +127,9 @@ public sealed class DockerExecutorOptions
     /// <summary>Gets or sets the current boot ID, or null to read it from the Linux kernel.</summary>
     internal string? BootId { get; set; }
 
+    /// <summary>Gets or sets the callback that opens a guest executable by name, or returns null if this build lacks it.</summary>
+    internal Func<string, Stream?> OpenGuest { get; set; } = typeof(DockerExecutorOptions).Assembly.GetManifestResourceStream;
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message names the option.</exception>
     internal void Validate()

@@ -105,7 +105,7 @@ internal sealed class GuestInstaller
             || (await ArchiveDownload.StatAsync(services.Access, container, GuestProtocol.Executable, transfer))?.Size != binary.Length
         )
         {
-            await using Stream content = binary.Open();
+            await using Stream content = services.Options.OpenGuest(binary.Resource)!;
             var file = new TaskFile(GuestProtocol.Executable)
             {
                 Content = content,
@@ -136,7 +136,7 @@ internal sealed class GuestInstaller
         };
         if (_binary?.Resource != resource)
         {
-            await using Stream? content = typeof(GuestInstaller).Assembly.GetManifestResourceStream(resource);
+            await using Stream? content = services.Options.OpenGuest(resource);
             _binary = content is null
                 ? null
                 : new Binary(
@@ -149,8 +149,5 @@ internal sealed class GuestInstaller
         return _binary;
     }
 
-    private sealed record Binary(string Resource, string Volume, long Length)
-    {
-        public Stream Open() => typeof(GuestInstaller).Assembly.GetManifestResourceStream(Resource)!;
-    }
+    private sealed record Binary(string Resource, string Volume, long Length);
 }

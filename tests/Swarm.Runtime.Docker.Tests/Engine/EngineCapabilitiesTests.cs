@@ -7,7 +7,8 @@ namespace Swarm.Runtime.Docker.Tests.Engine;
 
 public class EngineCapabilitiesTests
 {
-    private const string Btrfs = """{"Driver":"btrfs","MemoryLimit":true,"SwapLimit":true,"Runtimes":{"runsc":{}}}""";
+    private const string Btrfs =
+        """{"OSType":"linux","Architecture":"x86_64","Driver":"btrfs","MemoryLimit":true,"SwapLimit":true,"Runtimes":{"runsc":{}}}""";
     private const string Xfs = """{"Driver":"overlay2","DriverStatus":[["Backing Filesystem","xfs"]]}""";
     private const string AllLimits = """{"Memory":9,"MemorySwap":9,"NanoCpus":9,"PidsLimit":9,"StorageOpt":{"size":"9"}}""";
     private const string GVisorWithoutCgroups =
@@ -57,9 +58,10 @@ public class EngineCapabilitiesTests
     {
         await using FakeEngine fake = CreateEngine(Btrfs);
 
-        await PrepareAsync(fake, static _ => { });
+        // This engine cannot run a guest, so it rejects the request.
+        await Assert.ThrowsAsync<TaskControllerException>(() => PrepareAsync(fake, static _ => { }));
 
-        string body = Assert.Single(fake.Calls, static call => call.Path == "/containers/create").Body;
+        string body = Assert.Single(fake.Calls, static call => call.Path == "/containers/create" && !IsGuestSetup(call)).Body;
         Assert.Contains("\"MemorySwap\":8000000", body, StringComparison.Ordinal);
         Assert.Contains("\"size\":\"10737418241\"", body, StringComparison.Ordinal);
     }
@@ -118,13 +120,17 @@ public class EngineCapabilitiesTests
         await controller.PrepareAsync(Cancel);
     }
 
+    private static bool IsGuestSetup(FakeCall call) => call.Query.Contains("swarm-guest-setup", StringComparison.Ordinal);
+
     private static FakeEngine CreateEngine(string info, bool hasVolumeQuotas = false) =>
         new(call =>
             call.Path switch
             {
                 "/info" => call.JsonAsync(info),
-                "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
-                "/containers/c1/json" => call.JsonAsync($$"""{"HostConfig":{{AllLimits}}}"""),
+                "/containers/create" when IsGuestSetup(call) => call.JsonAsync("""{"Id":"setup"}""", 201),
+                "/containers/create" => call.RejectAsync(400, "cannot create containers"),
+                "/containers/swarm-guest-setup-node/archive" => call.GuestStatusAsync(),
+                "/containers/swarm-guest-setup-node/json" => call.JsonAsync("""{"Id":"setup"}"""),
                 "/volumes/create" when hasVolumeQuotas => call.JsonAsync("{}", 201),
                 "/volumes/create" => call.RejectAsync(400, "quota size requested but no quota support"),
                 "/volumes/swarm-quota-check" => call.NoContentAsync(),

@@ -9,5 +9,17 @@ internal static class FakeEngineExtensions
             Endpoint = engine.Endpoint,
             NodeId = "node",
             ReconnectDelay = TimeSpan.FromMilliseconds(10),
+
+            // Results must not depend on whether this build embeds a guest.
+            OpenGuest = static name => name == "swarm-guest-x64" ? new MemoryStream([0]) : null,
         };
+
+    /// <summary>Answers an archive request with the status of an installed guest.</summary>
+    public static Task GuestStatusAsync(this FakeCall call)
+    {
+        string status = Convert.ToBase64String("""{"size":1}"""u8);
+        return call.RawAsync(
+            $"HTTP/1.1 200 OK\r\nX-Docker-Container-Path-Stat: {status}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
+        );
+    }
 }

@@ -157,7 +157,7 @@ public sealed class ExecTests
                     string id = $"e{Interlocked.Increment(ref programs)}";
                     if (id != "e1")
                     {
-                        signals!.Enqueue(call.Body.Contains("\"KILL\"", StringComparison.Ordinal) ? "KILL" : "HUP");
+                        signals!.Enqueue(call.Body.Contains("\"9\"]", StringComparison.Ordinal) ? "KILL" : "HUP");
                     }
 
                     await call.JsonAsync($$"""{"Id":"{{id}}"}""", 201);
@@ -170,6 +170,12 @@ public sealed class ExecTests
                     await call.JsonAsync(
                         isRunning ? """{"ID":"e1","Running":true,"Pid":7}""" : """{"ID":"e1","Running":false,"ExitCode":3}"""
                     );
+                    break;
+                case "/info":
+                    await call.JsonAsync("""{"OSType":"linux","Architecture":"x86_64"}""");
+                    break;
+                case "/containers/c1/archive":
+                    await call.GuestStatusAsync();
                     break;
                 case "/exec/e1/resize":
                     await call.JsonAsync("");

@@ -29,10 +29,14 @@ public sealed class LyingGuestTests
                     var payload = new Writer();
                     for (int fields = random.Next(7); fields > 0; fields--)
                     {
-                        _ =
-                            random.Next(4) == 0
-                                ? payload.AddBytes(random.GetItems<byte>([0, 10, 47, 0xC0, 0xFF], random.Next(300)))
-                                : payload.Add(random.GetItems(Numbers, 1)[0]);
+                        if (random.Next(4) == 0)
+                        {
+                            payload.AddBytes(random.GetItems<byte>([0, 10, 47, 0xC0, 0xFF], random.Next(300)));
+                        }
+                        else
+                        {
+                            payload.Add(random.GetItems(Numbers, 1)[0]);
+                        }
                     }
 
                     // Unknown kinds and session control are rare, so that most sessions last long enough to reach the parsers.

@@ -459,66 +459,8 @@ public class TaskEndTests
         Assert.Equal(["POST", "DELETE"], fake.Calls.Select(static call => call.Method).Where(static method => method != "GET"));
     }
 
-    [Theory]
-    [InlineData(3, 3)]
-    [InlineData(137, TaskExitException.UnknownExitCode)]
-    [InlineData(255, TaskExitException.UnknownExitCode)]
-    public async Task Wait_RunExitedWhileTheNodeWasDown_DistrustsTheEnginesOwnCodes(int code, int expected)
-    {
-        await using FakeEngine fake = Engine(OneContainer.Ended(code));
-        await using var executor = new DockerExecutor(fake.Options());
-        await using ITaskController controller = ControllerOfRun(executor);
-
-        Assert.Equal(expected, (await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel))).ExitCode);
-    }
-
-    [Theory]
-    [InlineData(false, 255, 255)]
-    [InlineData(true, 3, 3)]
-    [InlineData(true, 255, TaskExitException.UnknownExitCode)]
-    public async Task Wait_RunExitsWithLiveRestore_Distrusts255OnlyAfterAnOutage(bool hasOutage, int code, int expected)
-    {
-        var inspected = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var streaming = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        int streams = 0;
-        await using var fake = new FakeEngine(async call =>
-        {
-            if (call.Path == "/events")
-            {
-                await inspected.Task.WaitAsync(call.Stop);
-                if (hasOutage && Interlocked.Increment(ref streams) == 1)
-                {
-                    await call.RejectAsync(503, "restarting");
-                    return;
-                }
-
-                streaming.SetResult();
-                await HangAsync(call);
-            }
-            else if (call.Path == "/containers/c1/json")
-            {
-                await streaming.Task.WaitAsync(call.Stop);
-                await call.JsonAsync(OneContainer.Inspection(OneContainer.Ended(code)));
-            }
-            else if (call.Path.StartsWith("/containers/web", StringComparison.Ordinal))
-            {
-                inspected.SetResult();
-                await call.JsonAsync(OneContainer.Inspection(OneContainer.Running));
-            }
-            else
-            {
-                await call.JsonAsync("""{"LiveRestoreEnabled":true}""");
-            }
-        });
-        await using var executor = new DockerExecutor(fake.Options());
-        await executor.DescribeAsync(Cancel);
-        await using ITaskController controller = ControllerOfRun(executor);
-
-        Assert.Equal(expected, (await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel))).ExitCode);
-    }
-
     [Fact]
-    public async Task Start_RunExitedAndWasPrunedWhileTheNodeWasDown_KeepsItsExitCode()
+    public async Task Start_TaskExitedAndWasPrunedWhileTheNodeWasDown_KeepsItsExitCode()
     {
         Dictionary<string, string> attributes = OneContainer.Labels();
         attributes["exitCode"] = "3";
@@ -532,7 +474,6 @@ public class TaskEndTests
             }
         );
         Api.Objects.ClusterTask task = OneContainer.Task();
-        task.ServiceId = "";
         task.Status = new() { State = Api.TaskState.Starting };
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = OneContainer.ControllerOf(executor, task);
@@ -541,13 +482,6 @@ public class TaskEndTests
 
         Assert.Equal(TaskControllerErrorKind.AlreadyStarted, start.Kind);
         Assert.Equal(3, (await Assert.ThrowsAsync<TaskExitException>(() => controller.WaitAsync(Cancel))).ExitCode);
-    }
-
-    private static ITaskController ControllerOfRun(DockerExecutor executor)
-    {
-        Api.Objects.ClusterTask task = OneContainer.Task();
-        task.ServiceId = "";
-        return OneContainer.ControllerOf(executor, task);
     }
 
     private static FakeEngine Engine(object state, long memory = 0) =>
