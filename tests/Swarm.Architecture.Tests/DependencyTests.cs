@@ -55,17 +55,7 @@ public sealed class DependencyTests
     public static TheoryData<string> Packages => [.. Dependencies.Keys];
 
     [Fact]
-    public void EveryPackage_HasItsArrowsDrawn()
-    {
-        IEnumerable<string> packages = Directory
-            .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"))
-            .Select(Path.GetFileName)
-            .OfType<string>()
-            .Where(p => !p.EndsWith(".Generators", StringComparison.Ordinal))
-            .Order(StringComparer.Ordinal);
-
-        Assert.Equal(Dependencies.Keys.Order(StringComparer.Ordinal), packages);
-    }
+    public void EveryPackage_HasItsArrowsDrawn() => Assert.Equal(Dependencies.Keys.Order(StringComparer.Ordinal), RepositoryRoot.Packages);
 
     [Theory]
     [MemberData(nameof(Packages))]
@@ -197,12 +187,14 @@ public sealed class DependencyTests
             select type.Name
         );
 
+    // The guest is a static executable that references no package.
     [Fact]
-    public void OnlyUnix_DeclaresSystemCalls() =>
+    public void OnlyUnixAndTheGuest_DeclareSystemCalls() =>
         Assert.Empty(
             RepositoryRoot
                 .Files("src", "*.cs")
                 .Where(f => !RepositoryRoot.Relative(f).StartsWith($"src/{Unix}/", StringComparison.Ordinal))
+                .Where(f => !RepositoryRoot.Relative(f).StartsWith("src/Swarm.Guest/", StringComparison.Ordinal))
                 .Where(f =>
                     File.ReadAllText(f) is var text
                     && (text.Contains("[LibraryImport", StringComparison.Ordinal) || text.Contains("[DllImport", StringComparison.Ordinal))

@@ -32,15 +32,7 @@ public sealed partial class EventIdTests
         ["Swarm.DistributedLock"] = [1600],
     };
 
-    public static TheoryData<string> Packages =>
-        [
-            .. Directory
-                .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"), "Swarm.*")
-                .Select(Path.GetFileName)
-                .OfType<string>()
-                .Where(n => n != "Swarm.Api.Generators")
-                .Order(StringComparer.Ordinal),
-        ];
+    public static TheoryData<string> Packages => [.. RepositoryRoot.Packages];
 
     [Theory]
     [MemberData(nameof(Packages))]

@@ -11,13 +11,7 @@ public sealed class ReadmeTests
 
     [Fact]
     public void Readme_OfEveryPackage_HasASample() =>
-        Assert.Empty(
-            RepositoryRoot
-                .Files("src", "*.csproj")
-                .Where(f => !f.EndsWith(".Generators.csproj", StringComparison.Ordinal))
-                .Select(f => RepositoryRoot.Relative(Path.Combine(Path.GetDirectoryName(f)!, "README.md")))
-                .Except(Readmes.Select(r => r.Data))
-        );
+        Assert.Empty(RepositoryRoot.Packages.Select(p => $"src/{p}/README.md").Except(Readmes.Select(r => r.Data)));
 
     [Theory]
     [Level(TestLevel.Smoke)]

@@ -24,6 +24,14 @@ internal static class RepositoryRoot
     public static IEnumerable<string> Files(string folder, string pattern) =>
         FilesBelow(System.IO.Path.Combine(Path, folder), pattern).Order(StringComparer.Ordinal);
 
+    /// <summary>Gets the sorted names of the projects in <c>src</c> that are published as packages.</summary>
+    public static IEnumerable<string> Packages =>
+        new DirectoryInfo(System.IO.Path.Combine(Path, "src"))
+            .EnumerateDirectories()
+            .Select(static folder => folder.Name)
+            .Except(["Swarm.Api.Generators", "Swarm.Guest"])
+            .Order(StringComparer.Ordinal);
+
     /// <summary>Gets a path relative to the root, with forward slashes on every platform.</summary>
     public static string Relative(string path) => System.IO.Path.GetRelativePath(Path, path).Replace('\\', '/');
 

@@ -43,12 +43,7 @@ public sealed class SupportedApiTests
         }
         """;
 
-    private static readonly HiddenApi Hidden = new(
-        from project in RepositoryRoot.Files("src", "*.csproj")
-        let name = Path.GetFileNameWithoutExtension(project)
-        where !name.EndsWith(".Generators", StringComparison.Ordinal)
-        select FindLoaded(name)
-    );
+    private static readonly HiddenApi Hidden = new(RepositoryRoot.Packages.Select(FindLoaded));
 
     public static TheoryData<string> Projects =>
         [.. Folders.SelectMany(static folder => RepositoryRoot.Files(folder, "*.csproj")).Select(RepositoryRoot.Relative)];

@@ -67,9 +67,8 @@ public sealed partial class TidyTests
     [Fact]
     public void Packages_HaveAReadme() =>
         AssertNone(
-            Directory
-                .EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"))
-                .Where(d => !d.EndsWith(".Generators", StringComparison.Ordinal))
+            RepositoryRoot
+                .Packages.Select(p => Path.Combine(RepositoryRoot.Path, "src", p))
                 .Where(d => !File.Exists(Path.Combine(d, "README.md")))
         );
 
@@ -152,8 +151,7 @@ public sealed partial class TidyTests
     public void Packages_ArePackableAndDescribed() =>
         AssertNone(
             RepositoryRoot
-                .Files("src", "*.csproj")
-                .Where(f => !f.EndsWith(".Generators.csproj", StringComparison.Ordinal))
+                .Packages.Select(p => Path.Combine(RepositoryRoot.Path, "src", p, $"{p}.csproj"))
                 .Where(f =>
                     File.ReadAllText(f) is var project
                     && (

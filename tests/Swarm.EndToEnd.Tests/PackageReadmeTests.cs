@@ -47,7 +47,14 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
 
     // Swarm.Aspire.Tests runs the example that needs Aspire, and Swarm.Docker.Tests runs the one that needs an engine. The
     // Swarm.Agent.Networking example would change this machine's network, so it is only compiled.
-    private static readonly string[] NotHere = ["Swarm.Agent.Networking", "Swarm.Api.Generators", "Swarm.Aspire", "Swarm.Runtime.Docker"];
+    private static readonly string[] NotHere =
+    [
+        "Swarm.Agent.Networking",
+        "Swarm.Api.Generators",
+        "Swarm.Aspire",
+        "Swarm.Guest",
+        "Swarm.Runtime.Docker",
+    ];
 
     private readonly string _home = Directory.CreateTempSubdirectory("readme-").FullName;
 

@@ -13,7 +13,7 @@ public sealed partial class PackageTests(PackedPackages packages)
                 .EnumerateDirectories(Path.Combine(Tool.Root, "src"))
                 .Select(Path.GetFileName)
                 .OfType<string>()
-                .Where(n => !n.EndsWith(".Generators", StringComparison.Ordinal))
+                .Where(n => n is not ("Swarm.Api.Generators" or "Swarm.Guest"))
                 .Order(StringComparer.Ordinal),
         ];
 
