@@ -37,11 +37,6 @@ public static class Signals
         return number is >= 1 and <= MaxNumber ? number : null;
     }
 
-    /// <summary>Rejects an unknown stop signal. An empty string selects the default.</summary>
-    /// <param name="what">The spec name to use in the error message.</param>
-    internal static void Validate(string signal, string what) =>
-        SpecRules.StopSignal.Require(signal.Length == 0 || GetNumber(signal) is not null, what, signal);
-
     private static int? Parse(string text) =>
         byte.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out byte number) ? number : null;
 }

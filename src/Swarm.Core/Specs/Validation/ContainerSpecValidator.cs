@@ -14,7 +14,11 @@ internal static class ContainerSpecValidator
     {
         SpecRules.ImagePresent.Require(spec.Image.Length > 0);
         SpecRules.ImageForm.Require(ImageReference.IsValid(spec.Image), spec.Image);
-        Signals.Validate(spec.StopSignal, "ContainerSpec");
+        SpecRules.StopSignal.Require(
+            spec.StopSignal.Length == 0 || Signals.GetNumber(spec.StopSignal) is not null,
+            "ContainerSpec",
+            spec.StopSignal
+        );
         SpecRules.StopGrace.Require(
             CommonValidator.ToTimeSpan(spec.StopGracePeriod, "stop grace period") is not { Ticks: < 0 },
             "ContainerSpec"

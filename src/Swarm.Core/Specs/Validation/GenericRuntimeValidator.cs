@@ -55,7 +55,11 @@ internal static class GenericRuntimeValidator
         SpecRules.ProcessDirectory.Require(spec.Dir.Length == 0 || spec.Dir.StartsWith('/'), spec.Dir);
         RequireNoNullCharacter(spec.User, "the user");
         SpecRules.ProcessUser.Require(IsUser(spec.User), spec.User);
-        Signals.Validate(spec.StopSignal, "Process");
+        SpecRules.StopSignal.Require(
+            spec.StopSignal.Length == 0 || Signals.GetNumber(spec.StopSignal) is not null,
+            "Process",
+            spec.StopSignal
+        );
         SpecRules.StopGrace.Require(CommonValidator.ToTimeSpan(spec.StopGracePeriod, "stop grace period") is not { Ticks: < 0 }, "Process");
     }
 
