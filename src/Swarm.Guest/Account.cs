@@ -40,7 +40,8 @@ internal sealed unsafe record Account(uint User, uint Group, uint[] Groups, stri
         string name = parts[0].Length > 0 ? parts[0] : "0";
         string[][] groups = ReadDatabase("/etc/group", fields: 4);
         string[]? entry = Array.Find(ReadDatabase("/etc/passwd", fields: 6), fields => fields[0] == name || fields[2] == name);
-        uint user = ParseId(name) ?? ParseId(entry?[2]) ?? (name == "root" ? 0u : throw Unknown("user", name));
+        uint? wellKnownId = name == "root" ? 0u : null;
+        uint user = ParseId(name) ?? ParseId(entry?[2]) ?? wellKnownId ?? throw Unknown("user", name);
 
         if (user == GuestId)
         {

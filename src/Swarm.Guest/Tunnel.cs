@@ -43,7 +43,10 @@ internal static class Tunnel
             {
                 pending = frame.Payload;
                 isWriting = frame.Kind != FrameKind.End;
-                _ = isWriting ? 0 : shutdown(server.Fd, shutdownWrites);
+                if (!isWriting)
+                {
+                    _ = shutdown(server.Fd, shutdownWrites);
+                }
             }
 
             // A server may respond and close without reading the whole request, so a failed write only discards the data.

@@ -37,7 +37,7 @@ internal sealed class Workload(bool isInit)
 
     private bool IsTimeLimited => !_isStopped && _main?.Request.Timeout > TimeSpan.Zero;
 
-    private FileOperations Files => _files ?? throw new GuestException(GuestError.FailedPrecondition, "the container was restarted");
+    private FileOperations Files => _files ?? throw Restarted();
 
     public void Step()
     {
@@ -137,9 +137,15 @@ internal sealed class Workload(bool isInit)
         return bytes;
     }
 
+    private static GuestException Restarted() => new(GuestError.FailedPrecondition, "the container was restarted");
+
     private IEnumerable<Pause> Start(ProgramRequest request)
     {
-        _ = Files;
+        if (_files is null)
+        {
+            throw Restarted();
+        }
+
         bool isMain = request.Id == GuestProtocol.Main;
         ChildProgram? program = Find(request.Id);
         if (program is null && (_isStopping || !(isMain || _isStarted)))

@@ -159,7 +159,11 @@ internal sealed record DockerServices(
                 (client, token) => client.Containers.CreateContainerAsync(probe, token),
                 CancellationToken.None
             );
-            await (use?.Invoke() ?? Task.CompletedTask);
+            if (use is not null)
+            {
+                await use();
+            }
+
             return await InspectAsync(name, cancellationToken) ?? throw pruned;
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)

@@ -61,7 +61,13 @@ internal sealed class SandboxComparison(SwarmClient swarm, DockerClient docker, 
         await CompareAsync("write and read 100 MB", samples: 1, () => CopyAsync(plain, large), () => CopyAsync(box, large));
     }
 
-    private static void Check(bool isExpected) => _ = isExpected ? 0 : throw new InvalidDataException("a result is wrong or incomplete");
+    private static void Check(bool isExpected)
+    {
+        if (!isExpected)
+        {
+            throw new InvalidDataException("a result is wrong or incomplete");
+        }
+    }
 
     private async Task CompareAsync(string name, int samples, params Func<Task>[] contenders)
     {
@@ -93,7 +99,7 @@ internal sealed class SandboxComparison(SwarmClient swarm, DockerClient docker, 
         var sample = new TaskCompletionSource<ContainerStatsResponse>();
         var progress = new Progress<ContainerStatsResponse>(sample.SetResult);
         await docker.Containers.GetContainerStatsAsync(container, new() { Stream = false }, progress, stop);
-        return (await sample.Task).MemoryStats.Usage.GetValueOrDefault() / (1024.0 * 1024);
+        return (await sample.Task).MemoryStats!.Usage.GetValueOrDefault() / (1024.0 * 1024);
     }
 
     private async Task ExecAsync(Sandbox box) =>

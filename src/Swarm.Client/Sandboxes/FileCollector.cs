@@ -48,7 +48,10 @@ internal sealed class FileCollector(RunResultOptions options)
 
                 _entries++;
                 _bytes += file.Length;
-                if (await (tree?.SaveAsync(file, cancellationToken) ?? StoreAsync(path, file, cancellationToken)) is { } reason)
+                string? reason = tree is null
+                    ? await StoreAsync(path, file, cancellationToken)
+                    : await tree.SaveAsync(file, cancellationToken);
+                if (reason is not null)
                 {
                     Skipped[path] = reason;
                 }

@@ -90,7 +90,11 @@ public abstract class ProgramHandle
     {
         control.CommandId = _commandId;
         await using TaskChannel channel = await Session.OpenAsync(new TaskRequest { Control = control }, cancellationToken);
-        await (control.WriteId == 0 ? Task.CompletedTask : channel.SendInputAsync(data, cancellationToken));
+        if (control.WriteId != 0)
+        {
+            await channel.SendInputAsync(data, cancellationToken);
+        }
+
         await channel.ReadAsync(cancellationToken);
     }
 }

@@ -55,11 +55,14 @@ public class RunHandle : ProgramHandle
         );
         try
         {
-            await (
-                deliver
-                    ? Session.StartAsync(input, options.Progress, cancellationToken)
-                    : Session.WaitForNodeAsync(options.Progress, cancellationToken)
-            );
+            if (deliver)
+            {
+                await Session.StartAsync(input, options.Progress, cancellationToken);
+            }
+            else
+            {
+                await Session.WaitForNodeAsync(options.Progress, cancellationToken);
+            }
         }
         catch (SandboxStoppedException)
         {

@@ -34,7 +34,10 @@ public class RunOperations
         SandboxSession session = await CreateAsync(run, id ?? SystemIdGenerator.Instance.NewId(), cancellationToken);
         try
         {
-            await (run.HasInput ? session.StartAsync(run.Inputs, progress: null, cancellationToken) : Task.CompletedTask);
+            if (run.HasInput)
+            {
+                await session.StartAsync(run.Inputs, progress: null, cancellationToken);
+            }
         }
         catch (SandboxStoppedException)
         {

@@ -55,6 +55,9 @@ public sealed class RunResult
     public override string ToString() => Outcome == RunOutcome.Exited ? $"Exited with code {ExitCode}" : $"{Outcome}: {Message}";
 
     // Only before the result is returned.
-    internal void SetFiles(IReadOnlyDictionary<string, byte[]> files, IReadOnlyDictionary<string, string> skipped) =>
-        (_files, _skipped) = (files, skipped);
+    internal void SetFiles(IReadOnlyDictionary<string, byte[]> files, IReadOnlyDictionary<string, string> skipped)
+    {
+        _files = files;
+        _skipped = skipped;
+    }
 }

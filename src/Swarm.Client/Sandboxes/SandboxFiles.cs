@@ -121,14 +121,15 @@ public class SandboxFiles
                 throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot read '{path}' because {reason}");
             }
 
-            await (
-                file.Length <= maxBytes
-                    ? file.Content.CopyToAsync(destination, cancellationToken)
-                    : throw new SwarmException(
-                        SwarmErrorCode.ResourceExhausted,
-                        $"'{path}' has {file.Length} bytes, which exceeds the limit of {maxBytes}. Call ReadAsync with a higher maxBytes"
-                    )
-            );
+            if (file.Length > maxBytes)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"'{path}' has {file.Length} bytes, which exceeds the limit of {maxBytes}. Call ReadAsync with a higher maxBytes"
+                );
+            }
+
+            await file.Content.CopyToAsync(destination, cancellationToken);
             return;
         }
     }

@@ -258,9 +258,9 @@ public class SandboxOperations
 
         async Task<SandboxSession> OpenCoreAsync(Activity? span)
         {
-            SandboxSession session = await (
-                isTemporary ? CreateAnywayAsync(request, cancellationToken) : CreateAsync(request, cancellationToken)
-            );
+            SandboxSession session = isTemporary
+                ? await CreateAnywayAsync(request, cancellationToken)
+                : await CreateAsync(request, cancellationToken);
             span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
             try
             {

@@ -16,6 +16,9 @@ public class TemporarySandbox : Sandbox, IAsyncDisposable
     public virtual async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
-        await (_session?.BestEffortAsync(_session.RemoveAsync) ?? Task.CompletedTask);
+        if (_session is not null)
+        {
+            await _session.BestEffortAsync(_session.RemoveAsync);
+        }
     }
 }

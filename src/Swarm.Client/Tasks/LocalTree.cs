@@ -102,15 +102,20 @@ internal sealed class LocalTree(string root)
             return null;
         }
 
-        string target = Path.Join(_root, path);
-        string? problem = Prepare(path) ?? (File.Exists(target) ? "its local path is a file" : null);
-        if (problem is null)
+        if (Prepare(path) is { } problem)
         {
-            Directory.CreateDirectory(target);
-            _directories.Add(path);
+            return problem;
         }
 
-        return problem;
+        string target = Path.Join(_root, path);
+        if (File.Exists(target))
+        {
+            return "its local path is a file";
+        }
+
+        Directory.CreateDirectory(target);
+        _directories.Add(path);
+        return null;
     }
 
     // Creates an item's parents, and checks its name.
@@ -127,6 +132,11 @@ internal sealed class LocalTree(string root)
         int slash = path.LastIndexOf('/');
         string target = Path.Join(_root, path.Replace('/', Path.DirectorySeparatorChar));
         bool isValid = path.AsSpan(slash + 1).IndexOfAny(Path.GetInvalidFileNameChars()) < 0 && Path.GetFullPath(target) == target;
-        return CreateDirectory(path[..Math.Max(0, slash)]) ?? (isValid && new FileInfo(target).LinkTarget is null ? null : invalid);
+        if (CreateDirectory(path[..Math.Max(0, slash)]) is { } problem)
+        {
+            return problem;
+        }
+
+        return isValid && new FileInfo(target).LinkTarget is null ? null : invalid;
     }
 }

@@ -265,7 +265,11 @@ internal sealed class FileOperations
         }
 
         // These fail if the file belongs to someone else, which doesn't keep the user from writing to it.
-        _ = isTrusted ? fchownat(file.Fd, [0], _user.User, _user.Group, AT_EMPTY_PATH) : 0;
+        if (isTrusted)
+        {
+            _ = fchownat(file.Fd, [0], _user.User, _user.Group, AT_EMPTY_PATH);
+        }
+
         _ = fchmod(file.Fd, mode);
         return file;
     }
@@ -308,7 +312,11 @@ internal sealed class FileOperations
             if (child is null && isCreating && Errno == ENOENT)
             {
                 bool isNew = mkdirat(parent.Fd, name, i == names.Length - 2 ? lastMode : DirectoryMode) == 0;
-                _ = isNew && isTrusted ? fchownat(parent.Fd, name, _user.User, _user.Group, AT_SYMLINK_NOFOLLOW) : 0;
+                if (isNew && isTrusted)
+                {
+                    _ = fchownat(parent.Fd, name, _user.User, _user.Group, AT_SYMLINK_NOFOLLOW);
+                }
+
                 child = isNew || Errno == EEXIST ? Descriptor.Open(parent.Fd, name, flags) : null;
             }
 

@@ -105,7 +105,11 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
         if (!HasTree && !HasExited)
         {
             // The reaper was killed, or couldn't fork.
-            _ = _pid > 0 ? kill(-_pid, SIGKILL) : 0;
+            if (_pid > 0)
+            {
+                _ = kill(-_pid, SIGKILL);
+            }
+
             OnExited(KilledCode, wasKilled: true);
         }
 

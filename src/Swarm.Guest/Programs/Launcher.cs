@@ -83,7 +83,11 @@ internal static unsafe class Launcher
                 Reap(plan, fds);
             }
 
-            _ = reaper > 0 ? reaper : throw DescribeFailure(new Report(ReportKind.CannotFork, Errno), request);
+            if (reaper <= 0)
+            {
+                throw DescribeFailure(new Report(ReportKind.CannotFork, Errno), request);
+            }
+
             Descriptor? error = plan.HasTerminal ? null : streams[2].Ours;
             all.RemoveAll(d => d == reports || d == failure || d == streams[0].Ours || d == streams[1].Ours || d == error);
             return new Launched(reaper, reports, failure, streams[0].Ours, streams[1].Ours, error);
@@ -140,7 +144,11 @@ internal static unsafe class Launcher
 
         // The engine has set HOME for root, which only the guest runs as.
         variables["HOME"] = settings.HasHome ? variables.GetValueOrDefault("HOME", account.Home) : account.Home;
-        _ = request.Rows > 0 && variables.TryAdd("TERM", "xterm");
+        if (request.Rows > 0)
+        {
+            variables.TryAdd("TERM", "xterm");
+        }
+
         foreach (string variable in request.Environment)
         {
             string[] parts = variable.Split('=', 2);
@@ -182,7 +190,10 @@ internal static unsafe class Launcher
 
         for (int fd = 3; fd <= Descriptor.Highest; fd++)
         {
-            _ = fd == reports || fd == failure ? 0 : close(fd);
+            if (fd != reports && fd != failure)
+            {
+                _ = close(fd);
+            }
         }
 
         _ = signal(SIGCHLD, SIG_DFL);
@@ -195,7 +206,10 @@ internal static unsafe class Launcher
         }
 
         Send(reports, new Report(ReportKind.Started, program));
-        _ = close(0) + close(1) + close(2) + close(failure);
+        _ = close(0);
+        _ = close(1);
+        _ = close(2);
+        _ = close(failure);
         int status;
         for (int pid; (pid = wait4(-1, &status, 0, null)) > 0 || Errno == EINTR; )
         {
@@ -216,7 +230,11 @@ internal static unsafe class Launcher
         const int setControllingTerminal = 0x540E;
         const int niceness = 10;
         _ = setsid();
-        _ = plan.HasTerminal ? ioctl(0, setControllingTerminal, null) : 0;
+        if (plan.HasTerminal)
+        {
+            _ = ioctl(0, setControllingTerminal, null);
+        }
+
         _ = signal(SIGPIPE, SIG_DFL);
         _ = setrlimit(RLIMIT_NOFILE, FileLimits);
 

@@ -46,7 +46,13 @@ internal static class ProcessTable
         for (int count = 0; count != roots.Count; )
         {
             count = roots.Count;
-            all.ForEach(process => _ = roots.Contains(process.Parent) && roots.Add(process.Pid));
+            foreach ((int pid, int parent, _) in all)
+            {
+                if (roots.Contains(parent))
+                {
+                    roots.Add(pid);
+                }
+            }
         }
 
         return roots;

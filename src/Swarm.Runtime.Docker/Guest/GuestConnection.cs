@@ -194,7 +194,12 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
             _channels.Clear();
         }
 
-        _ = _greeted.TrySetException(error) && _greeted.Task.Exception is null;
+        if (_greeted.TrySetException(error))
+        {
+            // Marks the exception as observed, because nobody may be waiting for the greeting.
+            _ = _greeted.Task.Exception;
+        }
+
         Array.ForEach(open, channel => channel.Finish(error));
         _closing.Cancel();
         streams.Dispose();

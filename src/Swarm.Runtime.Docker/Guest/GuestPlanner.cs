@@ -109,8 +109,11 @@ internal static class GuestPlanner
 
     private static bool IsInMemory(ContainerSpec spec) => ContainerSettings.GetMemoryDirectories(spec) is not null;
 
-    private static string Normalize(string capability) =>
-        capability.ToUpperInvariant() is var name && name.StartsWith("CAP_", StringComparison.Ordinal) ? name[4..] : name;
+    private static string Normalize(string capability)
+    {
+        string name = capability.ToUpperInvariant();
+        return name.StartsWith("CAP_", StringComparison.Ordinal) ? name[4..] : name;
+    }
 
     // The same precedence as Docker's: with ALL added, only named drops apply, and otherwise an addition wins.
     private static IEnumerable<(string Name, int Bit)> GetBorrowed(ContainerSpec spec)

@@ -47,7 +47,10 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
     /// <summary>Delivers the whole input in the background, followed by end-of-file. The guest skips what it already has.</summary>
     public void Deliver(ReadOnlyMemory<byte> input)
     {
-        _ = input.IsEmpty ? Task.CompletedTask : DeliverAsync();
+        if (!input.IsEmpty)
+        {
+            _ = DeliverAsync();
+        }
 
         async Task DeliverAsync()
         {

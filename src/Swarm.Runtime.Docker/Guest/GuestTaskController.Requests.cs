@@ -114,10 +114,12 @@ internal sealed partial class GuestTaskController
         await CallAsync(
             async stop =>
             {
-                _ =
-                    _guest.End is null && await _container.FindIdAsync(stop) is not null
-                        ? await _guest.CallAsync(Operation.Start, request.Write(), stop)
-                        : throw new TaskControllerException($"task {_task.Id} is not running");
+                if (_guest.End is not null || await _container.FindIdAsync(stop) is null)
+                {
+                    throw new TaskControllerException($"task {_task.Id} is not running");
+                }
+
+                await _guest.CallAsync(Operation.Start, request.Write(), stop);
             },
             cancellationToken
         );

@@ -97,7 +97,16 @@ internal sealed partial class GuestTaskController
         }
 
         // An earlier controller may have started the program.
-        await CallAsync(async stop => _ = await IsStartedAsync(stop) && OnStarted(), cancellationToken);
+        await CallAsync(
+            async stop =>
+            {
+                if (await IsStartedAsync(stop))
+                {
+                    OnStarted();
+                }
+            },
+            cancellationToken
+        );
         return ReadAsync(cancellationToken);
 
         async IAsyncEnumerable<ExecChunk> ReadAsync([EnumeratorCancellation] CancellationToken stop)
@@ -268,7 +277,10 @@ internal sealed partial class GuestTaskController
             connection.IsConfigured = true;
         }
 
-        _ = wasPrepared ? throw AlreadyPrepared() : 0;
+        if (wasPrepared)
+        {
+            throw AlreadyPrepared();
+        }
 
         TaskControllerException AlreadyPrepared() => new(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
 
@@ -308,12 +320,11 @@ internal sealed partial class GuestTaskController
         return isStarted;
     }
 
-    private bool OnStarted()
+    private void OnStarted()
     {
         _started.TrySetResult(true);
         _main.Deliver(_input);
         _input = default;
-        return true;
     }
 
     private async Task StartMainAsync(CancellationToken stop)
@@ -353,12 +364,17 @@ internal sealed partial class GuestTaskController
             };
         }
 
-        _ = _started.Task.IsCompleted || OnStarted();
+        if (!_started.Task.IsCompleted)
+        {
+            OnStarted();
+        }
+
         using IDisposable? diskWatch = WatchDisk();
         await CheckHealthAsync(untilHealthy: true, stop);
-        _ = wasStarted
-            ? throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started")
-            : 0;
+        if (wasStarted)
+        {
+            throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
+        }
     }
 
     private async Task WaitForMainAsync(CancellationToken stop)
@@ -374,7 +390,10 @@ internal sealed partial class GuestTaskController
             }
             catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable)
             {
-                _ = await IsStartedAsync(stop) ? throw new TaskExitException(e.Message, e) : 0;
+                if (await IsStartedAsync(stop))
+                {
+                    throw new TaskExitException(e.Message, e);
+                }
             }
             finally
             {
@@ -420,7 +439,11 @@ internal sealed partial class GuestTaskController
 
         Reader? result = null;
         await _guest.EnforceAsync(async token => result = await _guest.WaitAsync(Operation.Stop, null, token), stop);
-        await (result is null ? Task.CompletedTask : RecordExitAsync(result, stop));
+        if (result is not null)
+        {
+            await RecordExitAsync(result, stop);
+        }
+
         _started.TrySetResult(false);
 
         async Task AskToStopAsync(CancellationToken token)
@@ -428,7 +451,10 @@ internal sealed partial class GuestTaskController
             const int sigTerm = 15;
             string name = Spec.StopSignal.Length > 0 ? Spec.StopSignal : _image?.Config?.StopSignal ?? "";
             await _main.SignalAsync(Signals.GetNumber(name) ?? sigTerm, toGroup: false, token);
-            await (IsMainEssential ? _guest.WaitAsync(Operation.Wait, null, token) : Task.CompletedTask);
+            if (IsMainEssential)
+            {
+                await _guest.WaitAsync(Operation.Wait, null, token);
+            }
         }
     }
 
@@ -440,7 +466,11 @@ internal sealed partial class GuestTaskController
         _started.TrySetResult(wasStarted);
         if (_task.Volumes.Count > 0)
         {
-            await (_isAttached && wasStarted ? _main.Finished.WaitAsync(stop) : Task.CompletedTask);
+            if (_isAttached && wasStarted)
+            {
+                await _main.Finished.WaitAsync(stop);
+            }
+
             await _container.TerminateAsync(stop);
         }
         else if (_task.Networks.Count > 0)

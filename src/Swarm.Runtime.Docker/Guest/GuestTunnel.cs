@@ -16,7 +16,11 @@ internal sealed class GuestTunnel(GuestChannel channel) : TaskConnection
         try
         {
             channel.StallTimeout = 2 * GuestConnection.AnswerTimeout;
-            _ = await channel.ReadAsync(cancellationToken) is { Kind: FrameKind.Accepted } ? 0 : throw channel.Reject("it did not connect");
+            if (await channel.ReadAsync(cancellationToken) is not { Kind: FrameKind.Accepted })
+            {
+                throw channel.Reject("it did not connect");
+            }
+
             channel.StallTimeout = Timeout.InfiniteTimeSpan;
             return new GuestTunnel(channel);
         }

@@ -65,7 +65,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     /// <summary>Disconnects the container from its networks.</summary>
     public async Task DisconnectAsync(CancellationToken stop)
     {
-        var parameters = new NetworkDisconnectParameters { Container = Id, Force = true };
+        var parameters = new NetworkDisconnectParameters { Container = Id!, Force = true };
         foreach (string network in (await _container.FindAsync(stop))?.NetworkSettings?.Networks?.Keys.Except(["host", "none"]) ?? [])
         {
             await services.Access.CallAsync((client, token) => client.Networks.DisconnectNetworkAsync(network, parameters, token), stop);
@@ -137,7 +137,11 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     Podman.AllowLowPorts(plan.Create.HostConfig!);
                 }
 
-                await (AddGuestAsync?.Invoke(plan.Create, stop) ?? Task.CompletedTask);
+                if (AddGuestAsync is not null)
+                {
+                    await AddGuestAsync(plan.Create, stop);
+                }
+
                 await _container.CreateAsync(plan.Create, stop);
                 await services.Capabilities.RequireLimitsAsync(_task, _container.Id!, stop);
                 await ConnectAsync(joins, stop);

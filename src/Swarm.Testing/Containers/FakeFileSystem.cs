@@ -88,7 +88,11 @@ internal sealed class FakeFileSystem(string workingDirectory)
             root[..Math.Max(0, root.LastIndexOf('/'))],
             new TaskFile("") { Kind = TaskFileKind.Directory, Mode = DirectoryMode }
         );
-        paths.ForEach(item => _ = Contents.TryRemove(item, out _) | _metadata.TryRemove(item, out _));
+        foreach (string item in paths)
+        {
+            Contents.TryRemove(item, out _);
+            _metadata.TryRemove(item, out _);
+        }
     }
 
     private static IEnumerable<string> GetParents(string path) =>

@@ -29,7 +29,11 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand, IProgramContro
         var command = new ExecCommand(await source.StartExecAsync(start.Program, cancellationToken));
 
         // The program may not read its input until its output is being read.
-        _ = start.OpenInput ? Task.CompletedTask : command.DeliverAsync(input);
+        if (!start.OpenInput)
+        {
+            _ = command.DeliverAsync(input);
+        }
+
         return command;
     }
 

@@ -23,7 +23,11 @@ public static partial class WorkloadBuilderExtensions
         where T : RunBuilder
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(bytes.Length, TaskSettings.MaxInputBytes);
-        return builder.With(next => (next.Inputs, next.HasOpenInput) = (next.Inputs with { StandardInput = bytes }, false));
+        return builder.With(next =>
+        {
+            next.Inputs = next.Inputs with { StandardInput = bytes };
+            next.HasOpenInput = false;
+        });
     }
 
     /// <summary>Keeps standard input open, so that you can stream it with <see cref="ProgramHandle.WriteInputAsync(ReadOnlyMemory{byte}, CancellationToken)"/>.</summary>
@@ -31,7 +35,11 @@ public static partial class WorkloadBuilderExtensions
     [Pure]
     public static T OpenInput<T>(this T builder)
         where T : RunBuilder, IContainerWorkload =>
-        builder.With(static next => (next.Inputs, next.HasOpenInput) = (next.Inputs with { StandardInput = default }, true));
+        builder.With(static next =>
+        {
+            next.Inputs = next.Inputs with { StandardInput = default };
+            next.HasOpenInput = true;
+        });
 
     /// <summary>Returns a file or a directory tree in <see cref="RunResult.Files"/> after a run.</summary>
     /// <param name="builder">The builder, which is not changed.</param>

@@ -192,7 +192,17 @@ public static partial class WorkloadBuilderExtensions
 
     internal static T Change<T>(this T builder, Action<ContainerBuilder> container, Action<ProcessBuilder> process)
         where T : WorkloadBuilder =>
-        builder.Configure(task => _ = builder is IContainerWorkload ? task.Container(container) : task.Process(process));
+        builder.Configure(task =>
+        {
+            if (builder is IContainerWorkload)
+            {
+                task.Container(container);
+            }
+            else
+            {
+                task.Process(process);
+            }
+        });
 
     private static T AddFiles<T>(this T builder, Func<IEnumerable<TaskFile>> source)
         where T : WorkloadBuilder => builder.With(next => next.Inputs = next.Inputs with { Sources = [.. next.Inputs.Sources, source] });
