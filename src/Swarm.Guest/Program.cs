@@ -19,7 +19,7 @@ switch (args)
         }
 
     case ["kill", string marker, string signal]:
-        ProcessTable.SignalMarked(marker, int.Parse(signal, null));
+        ContainerProcesses.SignalMarked(marker, int.Parse(signal, null));
         return 0;
     default:
         _ = new Descriptor(2).Write("This program is started by the Swarm node that runs this container.\n"u8);

@@ -79,13 +79,7 @@ internal static class CopyCommand
             to = Path.Join(to, GetName(from));
         }
 
-        IReadOnlyDictionary<string, string> skipped = await run.Client.Tasks.CopyFromAsync(
-            taskId,
-            from,
-            to,
-            maxBytes,
-            run.Cancellation
-        );
+        IReadOnlyDictionary<string, string> skipped = await run.Client.Tasks.CopyFromAsync(taskId, from, to, maxBytes, run.Cancellation);
         Cli.Require(!skipped.TryGetValue(from, out string? reason), $"cannot copy '{from}': {reason}");
         await TaskTarget.WarnAboutSkippedAsync(run, skipped);
     }

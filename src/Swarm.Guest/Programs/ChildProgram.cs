@@ -31,8 +31,8 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
     // How much of each recent write has reached the program, so that a retry delivers nothing twice.
     private readonly OrderedDictionary<long, long> _writes = [];
     private readonly TimeSpan _started = EventLoop.Now;
-    private readonly TimeSpan _cpuBefore = log is null ? default : Cgroup.CpuTime;
-    private readonly long _killsBefore = Cgroup.OutOfMemoryKills;
+    private readonly TimeSpan _cpuBefore = log is null ? default : ContainerCgroup.CpuTime;
+    private readonly long _killsBefore = ContainerCgroup.OutOfMemoryKills;
     private readonly long _explainedBefore = _explainedKills;
     private GuestException? _failure;
     private ProgramExit? _exit;
@@ -219,12 +219,12 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
     private void OnExited(long code, bool wasKilled)
     {
         bool isSuspect = code != 0 && _killDeadline is null;
-        long kills = isSuspect ? Cgroup.OutOfMemoryKills - _killsBefore : 0;
+        long kills = isSuspect ? ContainerCgroup.OutOfMemoryKills - _killsBefore : 0;
         long unexplained = kills - (_explainedKills - _explainedBefore);
         bool isOutOfMemory = (wasKilled ? kills : unexplained) > 0;
         _explainedKills += isOutOfMemory ? Math.Max(0, wasKilled ? Math.Min(1, unexplained) : unexplained) : 0;
 
-        TimeSpan cpuTime = log is null ? default : Cgroup.CpuTime - _cpuBefore;
+        TimeSpan cpuTime = log is null ? default : ContainerCgroup.CpuTime - _cpuBefore;
         _exit = new ProgramExit(code, isOutOfMemory, _wasStopped && !HasTimedOut && wasKilled, EventLoop.Now - _started, cpuTime, 0);
         Array.ForEach(_outputs, static output => output.OnProgramExited());
         if (!HasTerminal)
@@ -242,7 +242,7 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
         }
 
         _ = kill(process.Reaper, SIGSTOP);
-        HashSet<int> killed = ProcessTable.KillDescendants(process.Reaper);
+        HashSet<int> killed = ContainerProcesses.KillDescendants(process.Reaper);
         if (killed.IsSubsetOf(_lastKilled))
         {
             _ = kill(process.Reaper, SIGCONT);

@@ -289,7 +289,11 @@ public sealed class EngineMaintenanceTests
             PrivateEngine engine = await lab.StartEngineAsync(new() { LiveRestore = true });
             EmbeddedApplication app = await lab.StartApplicationAsync(engine);
             Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
-            Task<RunResult> command = sandbox.ExecAsync(["sh", "-c", "echo >>/shared/command; until [ -e /shared/go ]; do sleep 0.1; done; echo kept"]);
+            Task<RunResult> command = sandbox.ExecAsync([
+                "sh",
+                "-c",
+                "echo >>/shared/command; until [ -e /shared/go ]; do sleep 0.1; done; echo kept",
+            ]);
             Task<RunResult> run = app.Client.RunAsync(
                 lab.Shell("echo before; echo >>/shared/run; until [ -e /shared/go ]; do sleep 0.1; done; echo after; exit 7")
             );

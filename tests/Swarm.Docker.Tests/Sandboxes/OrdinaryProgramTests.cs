@@ -56,7 +56,10 @@ public sealed class OrdinaryProgramTests
                 ApplicationProcess app = lab.Add(new ApplicationProcess(lab, "web", await StartEngineAsync(lab)));
                 await app.StartAsync();
                 string[] arguments = ["lab", "--port=80", "--IdentityProvider.token=", "--ServerApp.allow_remote_access=True"];
-                ContainerSandboxBuilder jupyter = WithPrograms(Sandbox.Image(Debian)).User("1000").Directory("/notebooks").Env("HOME", "/notebooks");
+                ContainerSandboxBuilder jupyter = WithPrograms(Sandbox.Image(Debian))
+                    .User("1000")
+                    .Directory("/notebooks")
+                    .Env("HOME", "/notebooks");
                 await app.Client.Sandboxes.GetOrCreateAsync("echo", jupyter.Command("jupyter", arguments).ReadyOnPort(80));
                 var cookies = new CookieContainer();
                 using var handler = new SocketsHttpHandler { CookieContainer = cookies, UseProxy = false };

@@ -2,7 +2,7 @@
 namespace Swarm.Guest;
 
 /// <summary>Reads the container's counters from either cgroup version. They are 0 if it can't see them, as under gVisor.</summary>
-internal static class Cgroup
+internal static class ContainerCgroup
 {
     private static readonly bool IsV2 = Descriptor.ReadText("/sys/fs/cgroup/cpu.stat").Length > 0;
 

@@ -5,7 +5,7 @@ using static Swarm.Guest.LibC;
 namespace Swarm.Guest;
 
 /// <summary>Finds and signals processes through the container's own /proc.</summary>
-internal static class ProcessTable
+internal static class ContainerProcesses
 {
     private const int MaxEnvironmentBytes = 1 << 20;
 
