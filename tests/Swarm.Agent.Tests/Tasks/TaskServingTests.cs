@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
 using System.Text;
+using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -97,9 +99,13 @@ public sealed class TaskServingTests
         Assign("hang", isRun: false);
         Blobs.Quota = 0;
 
-        Send(Command("a", "echo"), new string('x', 90_000));
+        Send(Command("a", "flood"), "");
+        Send(Command("b", "echo"), new string('x', 90_000));
 
         Assert.True(Read("a").Exit is { ExitCode: 0, OutputTruncated: true, ErrorTruncated: false });
+
+        // Input that cannot be stored would not survive a restart.
+        Assert.Equal(Outcome.FailedToStart, Read("b").Exit.Outcome);
     }
 
     [Fact]
@@ -172,7 +178,7 @@ public sealed class TaskServingTests
     private Task<int> EchoAsync(FakeProcess process)
     {
         _starts++;
-        process.Write(process.InputText);
+        process.Write(process.Command[0] == "flood" ? new string('x', 90_000) : process.InputText);
         return process.Command[0] == "hang" ? process.RunUntilKilledAsync() : Task.FromResult(0);
     }
 
@@ -218,6 +224,12 @@ public sealed class TaskServingTests
     private void Send(TaskRequest request, string input, TaskFile[]? files = null) =>
         Run(async () =>
         {
+            // The node asks only for input that the request announces.
+            if (request.StartCommand is { } command && input.Length > 0)
+            {
+                command.InputHash = ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(input)));
+            }
+
             await using TaskChannel channel = await OpenAsync(request);
             while (await channel.ReadAsync(None) is { Accepted: true })
             {
