@@ -5,7 +5,7 @@ using static Swarm.Guest.LibC;
 namespace Swarm.Guest;
 
 /// <summary>Finds and signals processes through the container's own /proc.</summary>
-internal static class ProcessTable
+internal static class ContainerProcesses
 {
     private const int MaxEnvironmentBytes = 1 << 20;
 
@@ -46,7 +46,13 @@ internal static class ProcessTable
         for (int count = 0; count != roots.Count; )
         {
             count = roots.Count;
-            all.ForEach(process => _ = roots.Contains(process.Parent) && roots.Add(process.Pid));
+            foreach ((int pid, int parent, _) in all)
+            {
+                if (roots.Contains(parent))
+                {
+                    roots.Add(pid);
+                }
+            }
         }
 
         return roots;
