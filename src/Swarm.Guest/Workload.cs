@@ -120,6 +120,14 @@ internal sealed class Workload(bool isInit)
             _ = fchownat(AT_FDCWD, ToNative(path), Account.GuestId, Account.GuestId, AT_SYMLINK_NOFOLLOW);
         }
 
+        // Podman's root directory has the mode 555, which stops even root without CAP_DAC_OVERRIDE. Docker's has 755.
+        const int ownerCanWrite = 0b010_000_000;
+        using Descriptor? root = Descriptor.Open(AT_FDCWD, ToNative("/"), O_DIRECTORY);
+        if (root is not null && FileStatus.Of(root.Fd) is { } status && (status.Mode & ownerCanWrite) == 0)
+        {
+            _ = fchmod(root.Fd, (int)status.Mode | ownerCanWrite);
+        }
+
         _lease = settings.Lease;
         _expiry = EventLoop.Now + _lease;
         _account = Account.Resolve(settings.User, settings.Groups);

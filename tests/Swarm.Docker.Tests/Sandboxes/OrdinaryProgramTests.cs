@@ -4,6 +4,7 @@ using System.Net.Http.Json;
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Swarm.Client;
 using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
@@ -66,8 +67,9 @@ public sealed class OrdinaryProgramTests
                 using var http = new HttpClient(handler) { BaseAddress = new Uri($"http://{app.WebAddress}/echo/") };
                 await http.GetStringAsync("lab");
 
-                // As in the browser, where JupyterLab's script looks for the cookie by this name.
-                http.DefaultRequestHeaders.Add("X-XSRFToken", cookies.GetAllCookies().Single(static c => c.Name == "_xsrf").Value);
+                // JupyterLab's script searches the page's cookies like this, so it finds the name after the proxy's prefix.
+                string token = Regex.Match(cookies.GetCookieHeader(http.BaseAddress), @"\b_xsrf=([^;]*)\b").Groups[1].Value;
+                http.DefaultRequestHeaders.Add("X-XSRFToken", token);
                 using HttpResponseMessage created = (await http.PostAsJsonAsync("api/kernels", new { })).EnsureSuccessStatusCode();
                 string kernel = (string)JsonNode.Parse(await created.Content.ReadAsStringAsync())!["id"]!;
 
