@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -97,9 +98,20 @@ public sealed class TaskServingTests
         Assign("hang", isRun: false);
         Blobs.Quota = 0;
 
-        Send(Command("a", "echo"), new string('x', 90_000));
+        Send(Command("a", "flood"), "");
 
         Assert.True(Read("a").Exit is { ExitCode: 0, OutputTruncated: true, ErrorTruncated: false });
+    }
+
+    [Fact]
+    public void Command_InputExceedsTheQuota_FailsToStart()
+    {
+        Assign("hang", isRun: false);
+        Blobs.Quota = 0;
+
+        Send(Command("a", "echo"), new string('x', 90_000));
+
+        Assert.Equal((Outcome.FailedToStart, 1), (Read("a").Exit.Outcome, _starts));
     }
 
     [Fact]
@@ -164,6 +176,7 @@ public sealed class TaskServingTests
             {
                 Id = id,
                 Program = new() { Command = { program } },
+                InputHash = ByteString.CopyFromUtf8("hash"),
                 Timeout = new Duration { Seconds = 30 },
                 MaxOutputBytes = 100_000,
             },
@@ -172,7 +185,7 @@ public sealed class TaskServingTests
     private Task<int> EchoAsync(FakeProcess process)
     {
         _starts++;
-        process.Write(process.InputText);
+        process.Write(process.Command[0] == "flood" ? new string('x', 90_000) : process.InputText);
         return process.Command[0] == "hang" ? process.RunUntilKilledAsync() : Task.FromResult(0);
     }
 
