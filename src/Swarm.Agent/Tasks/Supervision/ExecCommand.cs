@@ -7,12 +7,16 @@ using Swarm.Runtime;
 namespace Swarm.Agent.Tasks;
 
 /// <summary>Runs a command on an executor that only supports exec. It does not outlive the agent. Runs in the executor's mailbox.</summary>
-internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand, IProgramControl
+internal sealed class ExecCommand(ITaskExec exec, bool hasTerminal) : ITaskCommand, IProgramControl
 {
     private const int KilledExitCode = 137;
+    private const int MaxRememberedWrites = 64;
 
     private readonly CancellationTokenSource _killed = new();
-    private (long Id, long Length) _lastWrite;
+
+    // How much of each recent write was accepted. Other callers can write between an attempt and its retry.
+    private readonly OrderedDictionary<long, long> _writes = [];
+    private bool _isInputClosed;
     private Task _writing = Task.CompletedTask;
     private Task? _killing;
     private Exception? _inputError;
@@ -26,7 +30,10 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand, IProgramContro
         CancellationToken cancellationToken
     )
     {
-        var command = new ExecCommand(await source.StartExecAsync(start.Program, cancellationToken));
+        var command = new ExecCommand(
+            await source.StartExecAsync(start.Program, cancellationToken),
+            start.Program.TerminalSize is not null
+        );
 
         // The program may not read its input until its output is being read.
         _ = start.OpenInput ? Task.CompletedTask : command.DeliverAsync(input);
@@ -70,13 +77,28 @@ internal sealed class ExecCommand(ITaskExec exec) : ITaskCommand, IProgramContro
 
     public Task WriteInputAsync(long writeId, long offset, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
-        long written = _lastWrite.Id == writeId ? _lastWrite.Length : 0;
+        long written = _writes.GetValueOrDefault(writeId);
         ReadOnlyMemory<byte> fresh = data[(int)Math.Clamp(written - offset, 0, data.Length)..];
-        _lastWrite = (writeId, Math.Max(written, offset + data.Length));
-        return EnqueueAsync(() => exec.WriteInputAsync(fresh, _killed.Token));
+        if (_isInputClosed && !fresh.IsEmpty)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the program's standard input is closed");
+        }
+
+        _writes[writeId] = Math.Max(written, offset + data.Length);
+        if (_writes.Count > MaxRememberedWrites)
+        {
+            _writes.RemoveAt(0);
+        }
+
+        return fresh.IsEmpty ? _writing : EnqueueAsync(() => exec.WriteInputAsync(fresh, _killed.Token));
     }
 
-    public Task CloseInputAsync(CancellationToken cancellationToken = default) => EnqueueAsync(() => exec.CloseInputAsync(_killed.Token));
+    public Task CloseInputAsync(CancellationToken cancellationToken = default)
+    {
+        // A terminal only receives Ctrl+D, and stays open.
+        _isInputClosed = !hasTerminal;
+        return EnqueueAsync(() => exec.CloseInputAsync(_killed.Token));
+    }
 
     public Task SignalAsync(int signal, CancellationToken cancellationToken = default) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "this task's executor cannot send signals. Kill the command instead");
