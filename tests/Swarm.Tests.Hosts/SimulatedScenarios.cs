@@ -30,7 +30,10 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
     /// <param name="create">Creates the scenario for a seed.</param>
     /// <param name="failedBefore">Regression seeds that have exposed bugs.</param>
     public static void AssertPass<TKind>(int fast, int all, Func<ulong, Scenario> create, params ulong[] failedBefore)
-        where TKind : struct, Enum
+        where TKind : struct, Enum => AssertPass(Enum.GetNames<TKind>(), fast, all, create, failedBefore);
+
+    /// <summary>Like the other overload, with the names of the effects that a full run must have.</summary>
+    public static void AssertPass(string[] effects, int fast, int all, Func<ulong, Scenario> create, params ulong[] failedBefore)
     {
         ulong[] seeds = TestSeeds.Of(fast, all, failedBefore);
         if (TestSeeds.AreExplicit && seeds is [ulong seed])
@@ -46,7 +49,7 @@ internal sealed class SimulatedScenarios(ulong[] seeds, Func<ulong, Scenario> cr
         Assert.True(failed.IsEmpty, $"failed seeds: {string.Join(", ", failed)}\n{string.Join('\n', reports)}");
         if (seeds.Length >= all)
         {
-            Assert.All(Enum.GetNames<TKind>(), kind => Assert.Contains(kind, scenarios._effects.Keys));
+            Assert.All(effects, kind => Assert.Contains(kind, scenarios._effects.Keys));
         }
     }
 

@@ -10,7 +10,7 @@ namespace Swarm.Hosting.Tests.Sandboxes;
 /// <summary>
 /// Starts runs and commands, retries them from other hosts as a job queue would, and compares each result with what really ran.
 /// </summary>
-internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
+internal sealed partial class SandboxWorkload(SandboxWorld world, SeededRandom random)
 {
     public const string Pool = "pool";
     public const int PoolSize = 2;
@@ -20,6 +20,9 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         .ReadyOnPort(EchoPort)
         .LostAfter(LostAfter)
         .ExpireAfter(TimeSpan.FromHours(3));
+
+    private const string ClaimLabel = "claim";
+    private const string ClaimVariable = "CLAIM";
 
     private static readonly TimeSpan Timeout = Seconds(8);
     private static readonly TimeSpan StartTimeout = Seconds(60);
@@ -40,6 +43,9 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         Add(session: null);
         Add(session: null);
         Add(session: null, hasId: false);
+        AddDetached(random.Next(2) == 0 ? CallKind.Wait : CallKind.Stream);
+        AddDetached(CallKind.Cancel);
+        AddInteractive(random.Next(3) == 0 ? null : _sessions[random.Next(_sessions.Count)]);
     }
 
     /// <summary>Records that a node has forgotten its containers, and with them their timeouts.</summary>
@@ -68,18 +74,18 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         foreach (Operation operation in _operations)
         {
             CheckProcess(operation);
-            while (callers.Length > 0 && operation.CallsLeft > 0)
+            while (callers.Length > 0 && operation.Calls.TryDequeue(out CallKind kind))
             {
-                SandboxMachine caller = callers[random.Next(callers.Length)];
-                operation.CallsLeft--;
-                Note(operation, $"called on {caller.Name}");
-                _attempts.Add(new Attempt(operation, caller.Host, world.Begin(client => CallAsync(client, operation), caller)));
+                SandboxMachine[] others = callers.Length > 1 ? Array.FindAll(callers, m => m.Host != operation.Starter) : callers;
+                SandboxMachine caller = others[random.Next(others.Length)];
+                Note(operation, $"{kind} called on {caller.Name}");
+                _attempts.Add(new Attempt(operation, kind, caller.Host, world.Begin(client => CallAsync(client, operation, kind), caller)));
             }
         }
     }
 
     public string? FindPending() =>
-        _operations.Find(o => o.CallsLeft > 0 || _attempts.Exists(a => a.Operation == o)) is { } pending
+        _operations.Find(o => o.Calls.Count > 0 || _attempts.Exists(a => a.Operation == o)) is { } pending
             ? Describe(pending, "has no result")
             : null;
 
@@ -95,7 +101,16 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         }
 
         _sessions.ForEach(session => Add(session));
-        Operation[] fresh = [Add(session: null), Add(new Session("last", isPooled: false, Now))];
+        var last = new Session("last", isPooled: false, Now);
+        Operation[] fresh =
+        [
+            Add(session: null),
+            Add(last),
+            AddDetached(CallKind.Stream),
+            AddDetached(CallKind.Cancel),
+            AddInteractive(session: null),
+            AddInteractive(last),
+        ];
         world.Settle(FindPending, seconds: 300);
         Array.ForEach(fresh, operation => Require(operation.HasResult, operation, "failed on a healthy cluster"));
     }
@@ -117,7 +132,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         operation.History.Add(world.Log[^1]);
     }
 
-    private Operation Add(Session? session, bool hasId = true)
+    private Operation Add(Session? session, bool hasId = true, CallKind first = CallKind.Execute)
     {
         string name = session is null ? $"run-{_operations.Count}" : $"{session.Id}/command-{_operations.Count}";
         var operation = new Operation(name, session, Now)
@@ -127,7 +142,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
             File = RandomBytes(1 + random.Next(random.Next(3) == 0 ? 100_000 : 100)),
             Duration = random.Next(5) == 0 ? TimeSpan.FromDays(1) : Seconds(random.Next(4)),
             ExitCode = random.Next(3),
-            CallsLeft = hasId ? 1 + random.Next(2) : 1,
+            Calls = new(Enumerable.Repeat(first, hasId ? 1 + random.Next(2) : 1)),
         };
         operation.Program = world.Install(process => RunProgramAsync(process, operation));
         _operations.Add(operation);
@@ -141,33 +156,62 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         operation.Process = process;
         operation.StartedAt = Now;
         bool hasFile = process.Files.TryGetValue("/in", out byte[]? file) && file.AsSpan().SequenceEqual(operation.File);
-        operation.HadPartialInput |= !process.Input.Span.SequenceEqual(operation.Input) || (operation.Session is null && !hasFile);
+        operation.HadPartialInput |= !process.Input.Span.SequenceEqual(operation.InitialInput) || (operation.HasFile && !hasFile);
+        operation.ClaimVariable = process.Environment.GetValueOrDefault(ClaimVariable);
+        if (operation.ClaimVariable is not null)
+        {
+            world.CountEffect(SandboxPath.ClaimReachedCommand);
+        }
 
-        process.Write(operation.Input.AsSpan(0, operation.Input.Length / 2));
         process.WriteError(operation.File);
         process.Files["/out"] = operation.File;
+        if (operation.Dialog is { } dialog)
+        {
+            await EchoAsync(process, dialog);
+            return operation.ExitCode;
+        }
+
+        process.Write(operation.Input.AsSpan(0, operation.Input.Length / 2));
         await Task.Delay(operation.Duration, process.Time, process.Stopping);
         process.Write(operation.Input.AsSpan(operation.Input.Length / 2));
         return operation.ExitCode;
     }
 
-    private async Task<RunResult> CallAsync(SwarmClient client, Operation operation)
+    private static ContainerRunBuilder BuildRun(Operation operation)
     {
-        if (operation.Session is not { } session)
+        ContainerRunBuilder run = AnywhereRun.Command(operation.Program).Collect("/out");
+        run = operation.Dialog is null ? run.Input(operation.InitialInput) : run.OpenInput();
+        run = operation.HasFile ? run.File("/in", operation.File) : run;
+        return run.Timeout(operation.TimeLimit).StartTimeout(StartTimeout).KeepResult(KeepResult).LostAfter(LostAfter);
+    }
+
+    private async Task<RunResult> ExecuteAsync(SwarmClient client, Operation operation)
+    {
+        if (operation.Session is null)
         {
-            ContainerRunBuilder run = AnywhereRun
-                .Command(operation.Program)
-                .Input(operation.Input)
-                .File("/in", operation.File)
-                .Collect("/out");
-            return await client.RunAsync(
-                run.Timeout(Timeout).StartTimeout(StartTimeout).KeepResult(KeepResult).LostAfter(LostAfter),
-                new RunOptions { Id = operation.Id }
-            );
+            return await client.RunAsync(BuildRun(operation), new RunOptions { Id = operation.Id });
         }
 
+        Sandbox lab = await OpenAsync(client, operation);
+        return await lab.ExecAsync(
+            [operation.Program],
+            new()
+            {
+                Id = operation.Id,
+                Input = operation.Input,
+                Timeout = operation.TimeLimit,
+            }
+        );
+    }
+
+    private async Task<Sandbox> OpenAsync(SwarmClient client, Operation operation)
+    {
+        // Every claim has its own value, so a mix of two claims is visible.
+        Session session = operation.Session!;
+        string claim = $"{session.Id}/{session.Claims++}";
+        var options = new ClaimOptions { Labels = { [ClaimLabel] = claim }, Environment = { [ClaimVariable] = claim } };
         Sandbox lab = await (
-            session.IsPooled ? client.Sandboxes.ClaimAsync(Pool, session.Id) : client.Sandboxes.GetOrCreateAsync(session.Id, Lab)
+            session.IsPooled ? client.Sandboxes.ClaimAsync(Pool, session.Id, options) : client.Sandboxes.GetOrCreateAsync(session.Id, Lab)
         );
         session.TaskId ??= lab.TaskId;
         Require(lab.TaskId == session.TaskId, operation, $"found task {lab.TaskId} in place of {session.TaskId}");
@@ -176,15 +220,17 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
             operation,
             $"shares task {lab.TaskId} with another ID"
         );
-        return await lab.ExecAsync(
-            [operation.Program],
-            new()
-            {
-                Id = operation.Id,
-                Input = operation.Input,
-                Timeout = Timeout,
-            }
-        );
+        if (session.IsPooled)
+        {
+            string label = lab.Labels.GetValueOrDefault(ClaimLabel, "");
+            session.Claim ??= label;
+            bool isOwn = label.StartsWith($"{session.Id}/", StringComparison.Ordinal);
+            Require(isOwn && label == session.Claim, operation, $"found the label '{label}' after the claim '{session.Claim}'");
+            Require(lab.Labels.ContainsKey("kind"), operation, "lost the pool's label");
+            world.CountEffect(label == claim ? SandboxPath.ClaimApplied : SandboxPath.ClaimIgnored);
+        }
+
+        return lab;
     }
 
     private void CheckProcess(Operation operation)
@@ -192,11 +238,18 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         Require(operation.Starts <= 1, operation, "started twice");
         Require(!operation.HadPartialInput, operation, "started with partial input");
         Require(!operation.HasFailedToStart || operation.Starts == 0, operation, "ran, but was reported as FailedToStart");
+        Require(
+            operation.Starts == 0 || operation.ClaimVariable == operation.Session?.Claim,
+            operation,
+            $"got the variable '{operation.ClaimVariable}' after the claim '{operation.Session?.Claim}'"
+        );
+        CheckInput(operation);
         if (operation.Process is { Exit: null } process && !operation.IsUntracked && !_orphans.Contains(process.Container))
         {
             // Neither a partition nor a missing leader is an excuse.
-            DateTimeOffset overdue = Now - Timeout - Seconds(5);
+            DateTimeOffset overdue = Now - operation.TimeLimit - Seconds(5);
             Require(operation.StartedAt > overdue || MachineOf(process).StalledAt > overdue, operation, "is running past its timeout");
+            CheckCancellation(operation, MachineOf(process));
         }
     }
 
@@ -205,8 +258,13 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         Operation operation = attempt.Operation;
         if (attempt.Result.IsCompletedSuccessfully)
         {
-            Note(operation, $"{attempt.Caller.Name} got {attempt.Result.Result}");
-            CheckResult(operation, attempt.Result.Result);
+            Note(operation, $"{attempt.Caller.Name} finished {attempt.Kind}: {attempt.Result.Result}");
+            if (attempt.Result.Result is { } result)
+            {
+                CheckResult(operation, result);
+            }
+
+            Continue(attempt);
             return;
         }
 
@@ -226,6 +284,11 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
                     "lost its sandbox without a cause"
                 );
                 break;
+            case SandboxStoppedException stopped when attempt.Kind is CallKind.Write or CallKind.Cancel:
+                Require(HasCause(operation, stopped.Outcome), operation, $"was reported as {stopped.Outcome} without a cause");
+                break;
+            case SwarmException { Code: SwarmErrorCode.NotFound } when operation.Starter is not null && MayHaveExpired(operation):
+                break;
             case SwarmException { Code: SwarmErrorCode.FailedPrecondition } when MayHaveExpired(operation) && !attempt.Caller.Crashed:
                 break;
             default:
@@ -242,33 +305,37 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
                     throw new InvariantViolationException(Describe(operation, $"is {attempt.Result.Status}: {error}"));
                 }
 
-                operation.CallsLeft += operation.Id is null ? 0 : 1;
+                if (operation.Id is not null)
+                {
+                    operation.Calls.Enqueue(attempt.Kind);
+                }
+
                 break;
         }
     }
 
+    private bool HasCause(Operation operation, RunOutcome outcome) =>
+        outcome switch
+        {
+            RunOutcome.Exited => operation.Process?.Exit?.Code == operation.ExitCode,
+            RunOutcome.TimedOut => operation.Process?.Exit?.RunTime >= operation.TimeLimit - Seconds(1),
+            RunOutcome.FailedToStart => Now - operation.CreatedAt >= StartTimeout || WasKilled(operation) || MayBeLost(operation),
+            RunOutcome.NodeLost => MayBeLost(operation) || WasKilledWhileStarting(operation),
+            RunOutcome.Canceled => MayHaveExpired(operation) || (operation.IsCancelRequested && operation.Process is not { Exit: null }),
+            _ => false,
+        };
+
     private void CheckResult(Operation operation, RunResult result)
     {
         int? code = operation.Process?.Exit?.Code;
-        bool hasCause = result.Outcome switch
-        {
-            RunOutcome.Exited => result.ExitCode == code && code == operation.ExitCode,
-            RunOutcome.TimedOut => operation.Process?.Exit?.RunTime >= Timeout - Seconds(1),
-            RunOutcome.FailedToStart => Now - operation.CreatedAt >= StartTimeout || WasKilled(operation) || MayBeLost(operation),
-            RunOutcome.NodeLost => MayBeLost(operation) || WasKilledWhileStarting(operation),
-            RunOutcome.Canceled => MayHaveExpired(operation),
-            _ => false,
-        };
+        bool hasCause = HasCause(operation, result.Outcome) && (result.Outcome != RunOutcome.Exited || result.ExitCode == code);
         Require(hasCause, operation, $"returned '{result}' without a cause");
         operation.HasFailedToStart |= result.Outcome == RunOutcome.FailedToStart;
 
         bool isFinal = result.Outcome is RunOutcome.Exited or RunOutcome.TimedOut;
         bool mayTruncate = !isFinal || MayBeLost(operation) || (operation.Session is not null && WasKilled(operation));
-        CheckOutput(
-            "output",
-            result.StandardOutput,
-            code == operation.ExitCode ? operation.Input : operation.Input[..(operation.Input.Length / 2)]
-        );
+        byte[] output = code == operation.ExitCode ? operation.Input : operation.Input[..(operation.Input.Length / 2)];
+        CheckOutput("output", result.StandardOutput, operation.Dialog?.Received.ToArray() ?? output);
         CheckOutput("error output", result.StandardError, operation.File);
         if (isFinal && operation.Session is null)
         {
@@ -276,11 +343,11 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
             Require(
                 isExact || (file is null && result.SkippedFiles.ContainsKey("/out") && MayHaveExpired(operation)),
                 operation,
-                "returned the wrong files"
+                $"returned the wrong files. Skipped: {string.Join(", ", result.SkippedFiles)}"
             );
         }
 
-        operation.HasResult |= isFinal;
+        operation.HasResult |= isFinal || (operation.IsCancelRequested && result.Outcome == RunOutcome.Canceled);
 
         void CheckOutput(string name, RunOutput actual, byte[] written)
         {
@@ -293,7 +360,10 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         }
     }
 
-    private bool MayHaveExpired(Operation operation) => operation.Session is null && Now - operation.CreatedAt >= KeepResult;
+    private bool MayHaveExpired(Operation operation) =>
+        operation.Session is null
+        && Now - operation.CreatedAt >= KeepResult
+        && (operation.Process is not { Exit: null } || MayBeLost(operation));
 
     // A task can be placed on a node, or claimed from it, before the leader knows that the node is gone.
     private bool MayBeLost(Operation operation) =>
@@ -313,7 +383,7 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
 
     private SandboxMachine MachineOf(FakeProcess process) => world.Machines.First(m => m.Engine == process.Container.Engine);
 
-    private sealed record Attempt(Operation Operation, SimulatedHost Caller, Task<RunResult> Result);
+    private sealed record Attempt(Operation Operation, CallKind Kind, SimulatedHost Caller, Task<RunResult?> Result);
 
     private sealed class Session(string id, bool isPooled, DateTimeOffset createdAt)
     {
@@ -321,6 +391,8 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         public bool IsPooled => isPooled;
         public DateTimeOffset CreatedAt => createdAt;
         public string? TaskId { get; set; }
+        public int Claims { get; set; }
+        public string? Claim { get; set; }
     }
 
     /// <summary>A command in a session's sandbox, or a run if there is no session.</summary>
@@ -330,19 +402,33 @@ internal sealed class SandboxWorkload(SandboxWorld world, SeededRandom random)
         public Session? Session => session;
         public DateTimeOffset CreatedAt => createdAt;
         public required string? Id { get; init; }
-        public required byte[] Input { get; init; }
+        public required byte[] Input { get; set; }
         public required byte[] File { get; init; }
-        public required TimeSpan Duration { get; init; }
+        public required TimeSpan Duration { get; set; }
         public required int ExitCode { get; init; }
         public string Program { get; set; } = "";
+        public TimeSpan TimeLimit { get; set; } = Timeout;
+        public Dialog? Dialog { get; set; }
+
+        /// <summary>Gets or sets whether a run needs nothing from its caller, so that it can start after the caller has left.</summary>
+        public bool IsSelfContained { get; set; }
+        public bool HasFile => session is null && !IsSelfContained;
+        public byte[] InitialInput => IsSelfContained || Dialog is not null ? [] : Input;
 
         public FakeProcess? Process { get; set; }
         public DateTimeOffset StartedAt { get; set; }
         public int Starts { get; set; }
         public bool HadPartialInput { get; set; }
         public bool IsUntracked { get; set; }
+        public string? ClaimVariable { get; set; }
 
-        public int CallsLeft { get; set; }
+        public required Queue<CallKind> Calls { get; init; }
+
+        /// <summary>Gets or sets what other hosts do with the ID once <see cref="Starter"/> has started the program and left.</summary>
+        public CallKind[] LaterCalls { get; set; } = [];
+        public SimulatedHost? Starter { get; set; }
+        public bool IsCancelRequested { get; set; }
+        public DateTimeOffset? CanceledAt { get; set; }
         public bool HasResult { get; set; }
         public bool HasFailedToStart { get; set; }
         public List<string> History { get; } = [];

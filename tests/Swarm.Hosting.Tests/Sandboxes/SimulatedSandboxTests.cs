@@ -9,7 +9,8 @@ public sealed class SimulatedSandboxTests
 {
     [Fact]
     public void RandomFaults() =>
-        SimulatedScenarios.AssertPass<SandboxFault>(
+        SimulatedScenarios.AssertPass(
+            effects: [.. Enum.GetNames<SandboxFault>(), .. Enum.GetNames<SandboxPath>()],
             fast: 2,
             all: 30,
             static seed => new SandboxScenario(seed, [.. Enumerable.Range(0, 10)]),

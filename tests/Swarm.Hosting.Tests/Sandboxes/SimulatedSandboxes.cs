@@ -59,6 +59,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         }
 
         Recover();
+        _workload.WriteWithoutPauses();
         Settle(_workload.FindPending, seconds: 600);
         RunFor(ReconnectTime);
         Settle(FindPoolProblem, seconds: 300);
@@ -132,14 +133,13 @@ internal sealed class SimulatedSandboxes : SandboxWorld
             Recover();
         }
 
-        // Most faults should hit while operations are being created, uploaded or started.
-        _workload.AddOperations();
-        RunFor(random.NextTimeSpan(TimeSpan.Zero, Seconds(random.Next(3) == 0 ? 3 : 0.5)));
+        LeadUpToFault(random);
         SandboxMachine? machine = kind == SandboxFault.CrashLeader ? FindLeader() : Machines[fault.Host];
         if (machine is { Responds: true })
         {
             Note($"- {kind} {machine.Name}");
             CountEffect(kind);
+            _workload.OnFault(machine);
             Execute(kind, machine, fault);
         }
 
@@ -148,6 +148,21 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         {
             Recover();
         }
+    }
+
+    // Most faults should hit while operations are being created, uploaded or started, and while input is being written.
+    private void LeadUpToFault(SeededRandom random)
+    {
+        (TimeSpan Lead, Action Begin)[] steps =
+        [
+            (random.NextTimeSpan(TimeSpan.Zero, Seconds(random.Next(3) == 0 ? 3 : 0.5)), _workload.AddOperations),
+            (Network.Options.MaxDelay * (5 + random.Next(30)), _workload.ResumeWriting),
+        ];
+        steps = [.. steps.OrderByDescending(static step => step.Lead)];
+        steps[0].Begin();
+        RunFor(steps[0].Lead - steps[1].Lead);
+        steps[1].Begin();
+        RunFor(steps[1].Lead);
     }
 
     private void Execute(SandboxFault kind, SandboxMachine machine, HostFault fault)
