@@ -13,7 +13,8 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
 
     public FakeContainerEngine Engine => engine;
 
-    public ClusterTask Definition => definition;
+    /// <summary>Gets or sets the task, as its controller last saw it.</summary>
+    public ClusterTask Definition { get; set; } = definition;
 
     public FakeMonitor Monitor { get; } = new();
 
@@ -29,21 +30,21 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
         {
             if (_processes.Count > 0)
             {
-                throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {definition.Id} is already started");
+                throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {Definition.Id} is already started");
             }
 
-            Api.ContainerSpec spec = definition.Spec.Container;
+            Api.ContainerSpec spec = Definition.Spec.Container;
             var main = new FakeProcess(
                 this,
                 [.. spec.Command, .. spec.Args],
                 variables,
                 input,
                 maxOutputBytes,
-                TaskSettings.HasOpenInput(definition)
+                TaskSettings.HasOpenInput(Definition)
             );
             main.Stopping.Register(() => Stop(FakeProcess.KilledExitCode));
             _processes.Add(main);
-            main.Start(TaskSettings.DependsOnProgram(definition) ? image.Program : OutliveProgramAsync);
+            main.Start(TaskSettings.DependsOnProgram(Definition) ? image.Program : OutliveProgramAsync);
         });
 
     public FakeProcess StartCommand(Api.Ext.CommandStart start, ReadOnlyMemory<byte> input)
@@ -57,7 +58,7 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
         {
             if (_processes is not [{ Exit: null }, ..])
             {
-                throw new TaskControllerException($"task {definition.Id} is not running");
+                throw new TaskControllerException($"task {Definition.Id} is not running");
             }
 
             _processes.Add(command);

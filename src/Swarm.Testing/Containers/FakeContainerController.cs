@@ -139,6 +139,12 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             Container?.MainProcess is { } main ? new ContainerStatus { ContainerId = Definition.Id, ExitCode = main.Exit?.Code ?? 0 } : null
         );
 
+    protected override Task OnUpdateAsync(CancellationToken stop)
+    {
+        Container?.Definition = Definition;
+        return Task.CompletedTask;
+    }
+
     protected override Task OnPrepareAsync(CancellationToken stop) => CallEngineAsync(CreateContainer, stop);
 
     protected override async Task OnStartAsync(CancellationToken stop)

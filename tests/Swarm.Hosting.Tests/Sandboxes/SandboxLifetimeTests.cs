@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Testing;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
 
@@ -77,6 +78,78 @@ public sealed class SandboxLifetimeTests
         Assert.InRange(world.Until(() => world.Started[0].Exit is not null), 89, 93);
         RunAssert.Is(RunOutcome.Canceled, world.Await(command), "before");
         world.AssertCleansUp();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void LongerLifetime_ReachesTheTaskController(bool isNodeDown)
+    {
+        using var world = Create();
+        Sandbox lab = world.Open(Box.ExpireAfter(TimeSpan.FromMinutes(10)));
+        FakeContainer container = world.Started[0].Container;
+        Assert.Equal(TimeSpan.FromMinutes(10), TaskSettings.GetLease(container.Definition));
+        if (isNodeDown)
+        {
+            world.Crash(world.Worker);
+        }
+
+        world.Call(() => lab.ExtendAsync(TimeSpan.FromHours(5)));
+        world.PowerOnAll();
+
+        world.Settle(
+            () => TaskSettings.GetLease(container.Definition) == TimeSpan.FromHours(5) ? null : "the lease is unchanged",
+            seconds: 30
+        );
+        Assert.Null(Assert.Single(world.Started).Exit);
+    }
+
+    [Fact]
+    public void TemporarySandbox_Disposed_IsRemoved()
+    {
+        using var world = Create();
+        TemporarySandbox lab = world.Call(static c => c.Sandboxes.CreateAsync(Box));
+        Assert.Equal(lab.Id, Assert.Single(world.List()).Id);
+
+        world.Call(() => lab.DisposeAsync().AsTask());
+        world.Call(() => lab.DisposeAsync().AsTask());
+
+        Assert.Empty(world.List());
+        RunAssert.Stopped(RunOutcome.Canceled, () => world.Call(() => lab.WaitUntilReadyAsync()));
+        world.AssertCleansUp();
+    }
+
+    [Fact]
+    public void TemporarySandbox_CanceledWhileStarting_IsRemoved()
+    {
+        using var world = Create();
+        using var cancel = new CancellationTokenSource();
+        Task creating = world.Launch(c => c.Sandboxes.CreateAsync(Box.ReadyOnPort(1), cancel.Token));
+
+        cancel.Cancel();
+
+        Assert.ThrowsAny<OperationCanceledException>(() => world.Await(creating));
+        world.AssertCleansUp();
+    }
+
+    [Fact]
+    public void Claim_AddsLabelsAndVariables_OnlyTheFirstTime()
+    {
+        using var world = Create();
+        world.Call(static c => c.Sandboxes.SetPoolAsync("pool", Box.Label("kind", "lab").Env("A", "pool").Env("B", "pool"), size: 1));
+        world.Until(() => world.Started.Count == 1);
+
+        Claim("alice", new() { Labels = { ["user"] = "first" }, Environment = { ["B"] = "first", ["C"] = "first" } });
+        Sandbox lab = Claim("alice", new() { Labels = { ["user"] = "second" }, Environment = { ["B"] = "second" } });
+        world.Call(_ => lab.ExecAsync(["cat"], new() { Environment = { ["C"] = "command" } }));
+
+        Assert.Equal(("lab", "first"), (lab.Labels["kind"], lab.Labels["user"]));
+        Assert.Single(world.List(new() { Labels = { ["user"] = "first" } }));
+        Assert.Equal(["pool", "first", "command"], world.Started.Single(static p => p.Command is ["cat"]).Environment.Values);
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => Claim("bob", new() { Labels = { [TaskSettings.LeaseLabel] = "1h" } }));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => Claim("bob", new() { Environment = { ["A"] = new string('x', 20_000) } }));
+
+        Sandbox Claim(string id, ClaimOptions options) => world.Call(c => c.Sandboxes.ClaimAsync("pool", id, options));
     }
 
     [Fact]

@@ -31,6 +31,33 @@ public sealed class SandboxUseTests
     }
 
     [Fact]
+    public void Files_CanBeListedMovedAndDeleted()
+    {
+        using var world = Create();
+        SandboxFiles files = world.Open(Box.File("/work/a", "12345").File("/work/sub/b", "b")).Files;
+
+        Assert.Equal(["/work/a", "/work/sub"], List("/work", recursive: false));
+        Assert.Equal(["/work/a", "/work/sub", "/work/sub/b"], List("/work", recursive: true));
+        Assert.True(world.Call(_ => files.GetInfoAsync("/work/a")) is { Path: "/work/a", Kind: TaskFileKind.File, Length: 5 });
+        Assert.Equal(TaskFileKind.Directory, world.Call(_ => files.GetInfoAsync("/work/sub"))!.Kind);
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => List("/work/a", recursive: false));
+        RunAssert.Fails(SwarmErrorCode.NotFound, () => List("/missing", recursive: false));
+
+        world.Call(() => files.MoveAsync("/work", "/new/place"));
+        Assert.Null(world.Call(_ => files.GetInfoAsync("/work")));
+        Assert.Equal("b", world.Call(_ => files.ReadTextAsync("/new/place/sub/b")));
+        RunAssert.Fails(SwarmErrorCode.NotFound, () => world.Call(() => files.MoveAsync("/work", "/other")));
+
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Call(() => files.DeleteAsync("/new/place")));
+        world.Call(() => files.DeleteAsync("/new/place", recursive: true));
+        world.Call(() => files.DeleteAsync("/new/place"));
+        Assert.Empty(List("/new", recursive: true));
+
+        List<string> List(string path, bool recursive) =>
+            world.Call(_ => files.ListAsync(path, recursive).Select(static file => file.Path).ToListAsync().AsTask());
+    }
+
+    [Fact]
     public void LogsAndUsage_ShowTheMainProgram()
     {
         using var world = Create();
