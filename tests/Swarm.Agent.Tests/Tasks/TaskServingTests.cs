@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -100,12 +99,19 @@ public sealed class TaskServingTests
         Blobs.Quota = 0;
 
         Send(Command("a", "flood"), "");
-        Send(Command("b", "echo"), new string('x', 90_000));
 
         Assert.True(Read("a").Exit is { ExitCode: 0, OutputTruncated: true, ErrorTruncated: false });
+    }
 
-        // Input that cannot be stored would not survive a restart.
-        Assert.Equal(Outcome.FailedToStart, Read("b").Exit.Outcome);
+    [Fact]
+    public void Command_InputExceedsTheQuota_FailsToStart()
+    {
+        Assign("hang", isRun: false);
+        Blobs.Quota = 0;
+
+        Send(Command("a", "echo"), new string('x', 90_000));
+
+        Assert.Equal((Outcome.FailedToStart, 1), (Read("a").Exit.Outcome, _starts));
     }
 
     [Fact]
@@ -170,6 +176,7 @@ public sealed class TaskServingTests
             {
                 Id = id,
                 Program = new() { Command = { program } },
+                InputHash = ByteString.CopyFromUtf8("hash"),
                 Timeout = new Duration { Seconds = 30 },
                 MaxOutputBytes = 100_000,
             },
@@ -224,12 +231,6 @@ public sealed class TaskServingTests
     private void Send(TaskRequest request, string input, TaskFile[]? files = null) =>
         Run(async () =>
         {
-            // The node asks only for input that the request announces.
-            if (request.StartCommand is { } command && input.Length > 0)
-            {
-                command.InputHash = ByteString.CopyFrom(SHA256.HashData(Encoding.UTF8.GetBytes(input)));
-            }
-
             await using TaskChannel channel = await OpenAsync(request);
             while (await channel.ReadAsync(None) is { Accepted: true })
             {
