@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Guest;
 
-// "init" is process 1 of a run or sandbox. "serve" and "kill" are helpers that the engine executes in a service's container.
+// "init" is process 1 of a run or sandbox. The engine executes the others as helpers: "lend" there, and the rest in a service.
 _ = LibC.prctl(LibC.PR_SET_DUMPABLE, 0);
 _ = LibC.signal(LibC.SIGPIPE, LibC.SIG_IGN);
 switch (args)
@@ -12,6 +12,15 @@ switch (args)
             return session.Run();
         }
 
+    case [GuestProtocol.Lend]:
+        // Only a process with the guest's user and all of its capabilities can now open these streams.
+        Account.Isolate(borrowedCapabilities: 0);
+        _ = LibC.prctl(LibC.PR_SET_DUMPABLE, 1);
+
+        // With no events requested, the wait ends only when the node hangs up.
+        EventLoop.WaitFor(new Descriptor(0), events: 0);
+        EventLoop.Wait();
+        return 0;
     case ["serve"]:
         using (var session = new Session(new Workload(isInit: false)))
         {

@@ -10,12 +10,15 @@ internal sealed class Session(Workload workload) : IDisposable
     private const int MaxChannels = 4096;
     private const int MaxUnsentBytes = 64 * 1024;
 
+    private static readonly TimeSpan SearchInterval = TimeSpan.FromMilliseconds(200);
+
     private readonly Descriptor _input = new Descriptor(0).NonBlocking();
     private readonly Descriptor _output = new Descriptor(1).NonBlocking();
     private readonly FrameReader _reader = new(GuestProtocol.MaxRequestBytes);
     private readonly ArrayBufferWriter<byte> _unsent = new();
     private readonly Dictionary<uint, Channel> _channels = [];
     private readonly List<Channel> _order = [];
+    private TimeSpan _searchAt;
     private int _written;
     private int _first;
     private uint? _id;
@@ -34,6 +37,11 @@ internal sealed class Session(Workload workload) : IDisposable
         while (!workload.HasExpired && (workload.IsInit || !_isInputClosed))
         {
             Receive();
+            if (_isInputClosed && workload.IsInit && EventLoop.IsDue(_searchAt))
+            {
+                BorrowStreams();
+            }
+
             workload.Step();
             StepChannels();
             Flush();
@@ -66,6 +74,26 @@ internal sealed class Session(Workload workload) : IDisposable
             {
                 Dispatch(frame);
             }
+        }
+    }
+
+    // Podman closes a container's input for good when a client detaches. The node then executes a helper, whose streams take over.
+    private void BorrowStreams()
+    {
+        _searchAt = EventLoop.Now + SearchInterval;
+        EventLoop.OnProgress();
+        if (ContainerProcesses.FindExecuted($"{GuestProtocol.Executable}\0{GuestProtocol.Lend}\0") is not { } pid)
+        {
+            return;
+        }
+
+        using Descriptor? input = Descriptor.Open(LibC.AT_FDCWD, LibC.ToNative($"/proc/{pid}/fd/0"), 0);
+        using Descriptor? output = Descriptor.Open(LibC.AT_FDCWD, LibC.ToNative($"/proc/{pid}/fd/1"), LibC.O_WRONLY);
+        if (input is not null && output is not null)
+        {
+            _input.Replace(input);
+            _output.Replace(output);
+            _isInputClosed = false;
         }
     }
 

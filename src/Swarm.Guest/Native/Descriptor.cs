@@ -66,6 +66,13 @@ internal sealed unsafe class Descriptor : IDisposable
         return this;
     }
 
+    /// <summary>Makes this number refer to another descriptor's file.</summary>
+    public void Replace(Descriptor other)
+    {
+        _ = dup2(other.Fd, Fd);
+        Blocked = 0;
+    }
+
     /// <summary>Returns the byte count, 0 at the end or after an error, or <see cref="WouldBlock"/>.</summary>
     public int Read(Span<byte> buffer)
     {

@@ -41,6 +41,20 @@ internal static class ContainerProcesses
         all.FindAll(process => trees.Contains(process.Pid)).ForEach(process => _ = kill(process.Pid, signal));
     }
 
+    /// <summary>Finds a process that the engine has executed. Its parent is outside the container, which no program can fake.</summary>
+    public static int? FindExecuted(string commandLine)
+    {
+        foreach ((int pid, int parent, _) in List())
+        {
+            if (parent == 0 && Descriptor.ReadText($"/proc/{pid}/cmdline") == commandLine)
+            {
+                return pid;
+            }
+        }
+
+        return null;
+    }
+
     private static HashSet<int> FindTrees(HashSet<int> roots, List<(int Pid, int Parent, int Session)> all)
     {
         for (int count = 0; count != roots.Count; )

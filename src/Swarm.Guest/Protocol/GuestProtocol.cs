@@ -10,6 +10,9 @@ internal static class GuestProtocol
     public const string Directory = "/.swarm";
     public const string Executable = Directory + "/guest";
 
+    /// <summary>The argument of a helper that lends its standard streams to a guest whose own input has been closed.</summary>
+    public const string Lend = "lend";
+
     /// <summary>The ID of a task's main program.</summary>
     public const string Main = "";
 

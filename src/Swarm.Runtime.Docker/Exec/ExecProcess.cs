@@ -18,7 +18,7 @@ internal sealed record ExecTarget(DockerServices Services, ContainerInspectRespo
 internal sealed class ExecProcess(ExecTarget target, string execId, string marker, string user)
 {
     // The engine intercepts the detach keys, so pick an unlikely sequence. The default, Ctrl-P Ctrl-Q, conflicts with shell shortcuts.
-    private const string UnusedKeys = "ctrl-@,ctrl-@,ctrl-@";
+    public const string UnusedKeys = "ctrl-@,ctrl-@,ctrl-@";
 
     private const int MaxStopAttempts = 3;
     private const string SigHup = "1";

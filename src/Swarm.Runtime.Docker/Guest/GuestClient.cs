@@ -7,8 +7,11 @@ namespace Swarm.Runtime.Docker.Guest;
 /// <summary>What a <see cref="GuestClient"/> needs from the guest's container.</summary>
 internal interface IGuestContainer
 {
+    /// <summary>Connects to the guest.</summary>
+    /// <param name="isReturning">Whether anyone may have attached before.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="SwarmException">Unavailable: the engine is unreachable, or the container is not running.</exception>
-    Task<IGuestStreams> AttachAsync(CancellationToken cancellationToken);
+    Task<IGuestStreams> AttachAsync(bool isReturning, CancellationToken cancellationToken);
 
     /// <summary>Waits for the container to stop, and returns the exception that explains it.</summary>
     Task<Exception> WaitAsync(CancellationToken cancellationToken);
@@ -157,7 +160,8 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
     private async Task<GuestConnection> ReconnectAsync(CancellationToken stop)
     {
         // Attaching to a stopped container waits for its next start, so a failure needs a second opinion.
-        if (_connectedAt is not null || MayHaveStopped)
+        bool isReturning = _connectedAt is not null || MayHaveStopped;
+        if (isReturning)
         {
             _watching ??= WatchAsync();
         }
@@ -170,7 +174,10 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
         }
 
         await PaceAsync(stop);
-        var connection = new GuestConnection(await container.AttachAsync(stop), getLease, time) { OnRenewed = CheckEngineFiles };
+        var connection = new GuestConnection(await container.AttachAsync(isReturning, stop), getLease, time)
+        {
+            OnRenewed = CheckEngineFiles,
+        };
         _connection = connection;
         try
         {

@@ -161,12 +161,38 @@ internal sealed partial class GuestTaskController
         }
     }
 
-    async Task<IGuestStreams> IGuestContainer.AttachAsync(CancellationToken cancellationToken)
+    async Task<IGuestStreams> IGuestContainer.AttachAsync(bool isReturning, CancellationToken cancellationToken)
     {
         try
         {
             string id = await _container.FindIdAsync(cancellationToken) ?? throw _services.Access.CreateUnreachableError("no container");
-            return await ExecConnection.AttachAsync(_services.Access, id, "stdin=1&stdout=1&stderr=1", cancellationToken);
+            ExecConnection attached = await ExecConnection.AttachAsync(
+                _services.Access,
+                id,
+                "stdin=1&stdout=1&stderr=1",
+                cancellationToken
+            );
+            if (!isReturning || !_services.Access.IsPodman)
+            {
+                return attached;
+            }
+
+            // Podman closes the guest's input for good when a client detaches. Make sure that it has, and give the guest another.
+            attached.Dispose();
+            var lend = new ContainerExecCreateParameters
+            {
+                AttachStdin = true,
+                AttachStdout = true,
+                AttachStderr = true,
+                Cmd = [GuestProtocol.Executable, GuestProtocol.Lend],
+                WorkingDir = "/",
+                DetachKeys = ExecProcess.UnusedKeys,
+            };
+            ContainerExecCreateResponse created = await _services.Access.CallAsync<ContainerExecCreateResponse>(
+                (client, token) => client.Exec.CreateContainerExecAsync(id, lend, token),
+                cancellationToken
+            );
+            return await ExecConnection.OpenAsync(_services.Access, created.ID, terminal: null, cancellationToken);
         }
         catch (DockerApiException e)
         {

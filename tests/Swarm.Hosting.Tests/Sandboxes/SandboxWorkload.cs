@@ -340,8 +340,11 @@ internal sealed partial class SandboxWorkload(SandboxWorld world, SeededRandom r
         if (isFinal && operation.Session is null)
         {
             bool isExact = result.Files.TryGetValue("/out", out byte[]? file) && file.AsSpan().SequenceEqual(operation.File);
+
+            // Only the node has a finished run's files, so they are gone once it has lost its state.
+            bool mayBeGone = MayHaveExpired(operation) || _orphans.Contains(operation.Process!.Container);
             Require(
-                isExact || (file is null && result.SkippedFiles.ContainsKey("/out") && MayHaveExpired(operation)),
+                isExact || (file is null && result.SkippedFiles.ContainsKey("/out") && mayBeGone),
                 operation,
                 $"returned the wrong files. Skipped: {string.Join(", ", result.SkippedFiles)}"
             );

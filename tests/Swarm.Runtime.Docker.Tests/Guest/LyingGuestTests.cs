@@ -161,7 +161,8 @@ public sealed class LyingGuestTests
 
         private bool IsClosed { get; set; }
 
-        public Task<IGuestStreams> AttachAsync(CancellationToken cancellationToken) => Task.FromResult<IGuestStreams>(new Streams(this));
+        public Task<IGuestStreams> AttachAsync(bool isReturning, CancellationToken cancellationToken) =>
+            Task.FromResult<IGuestStreams>(new Streams(this));
 
         public Task<Exception> WaitAsync(CancellationToken cancellationToken) => Removed.Task.WaitAsync(cancellationToken);
 
