@@ -256,8 +256,8 @@ internal sealed class FileOperations
         Descriptor file = Descriptor.Open(parent.Fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW, mode)
             ?? throw GuestException.FromErrno($"write '{path}'", Errno);
 
-        // Truncation fails for anything but a regular file.
-        if (ftruncate(file.Fd, 0) < 0)
+        // Truncation fails for anything but a regular file. Truncating to zero would make ext4 flush the file when it is closed.
+        if (ftruncate(file.Fd, Math.Min(entry.Length, 1)) < 0)
         {
             int errno = Errno;
             file.Dispose();

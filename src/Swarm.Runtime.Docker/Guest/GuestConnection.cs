@@ -42,6 +42,7 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
     private readonly TaskCompletionSource<Reader> _greeted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<SwarmException> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private ArrayBufferWriter<byte> _unsent = new();
+    private ArrayBufferWriter<byte> _spare = new();
     private Task _flushing = Task.CompletedTask;
     private bool _isFlushing;
     private uint _sent;
@@ -228,7 +229,8 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
             {
                 ReadOnlyMemory<byte> bytes = _unsent.WrittenMemory;
                 _isFlushing = !bytes.IsEmpty;
-                _unsent = new ArrayBufferWriter<byte>();
+                (_unsent, _spare) = (_spare, _unsent);
+                _unsent.ResetWrittenCount();
                 return bytes;
             }
         }
@@ -305,6 +307,18 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
         }
     }
 
+    // An idle container shouldn't keep what its last upload needed.
+    private void TrimBuffers()
+    {
+        lock (_lock)
+        {
+            if (!_isFlushing)
+            {
+                (_unsent, _spare) = (new(), new());
+            }
+        }
+    }
+
     private async Task RenewAsync()
     {
         try
@@ -313,6 +327,7 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
             {
                 Task<Reader> renewal = CallAsync(Operation.Renew, new Writer().Add(getLease()), _closing.Token);
                 OnRenewed((await renewal.WaitAsync(AnswerTimeout, time)).Number());
+                TrimBuffers();
                 await Task.Delay(RenewalInterval, time, _closing.Token);
             } while (!ClosesWhenIdle || _channels.Count > 0);
 
