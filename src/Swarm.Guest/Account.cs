@@ -17,7 +17,8 @@ internal sealed unsafe record Account(uint User, uint Group, uint[] Groups, stri
     private static ulong _borrowed;
 
     /// <summary>Switches the guest from root to its own user, keeping its capabilities.</summary>
-    public static void Isolate(long borrowedCapabilities)
+    /// <param name="isSealed">Whether to keep even that user from tracing it or lowering its limits, which needs equal group IDs.</param>
+    public static void Isolate(long borrowedCapabilities, bool isSealed)
     {
         uint* header = stackalloc uint[] { CapabilityVersion, 0 };
         uint* sets = stackalloc uint[6];
@@ -34,7 +35,7 @@ internal sealed unsafe record Account(uint User, uint Group, uint[] Groups, stri
         }
 
         Check(prctl(PR_SET_KEEPCAPS, 1), action);
-        Check(setresgid(GuestId, GuestId, GuestId), action);
+        Check(setresgid(GuestId, GuestId, isSealed ? GuestId - 1 : GuestId), action);
         Check(setresuid(GuestId, GuestId, GuestId), action);
         Check(SetCapabilities(_permitted, _permitted), action);
         Check(prctl(PR_SET_DUMPABLE, 0), action);

@@ -14,7 +14,7 @@ switch (args)
 
     case [GuestProtocol.Lend]:
         // Only a process with the guest's user and all of its capabilities can now open these streams.
-        Account.Isolate(borrowedCapabilities: 0);
+        Account.Isolate(borrowedCapabilities: 0, isSealed: false);
         _ = LibC.prctl(LibC.PR_SET_DUMPABLE, 1);
 
         // With no events requested, the wait ends only when the node hangs up.

@@ -110,7 +110,7 @@ internal sealed class Workload(bool isInit)
         if (_settings is null)
         {
             Launcher.Initialize();
-            Account.Isolate(settings.BorrowedCapabilities);
+            Account.Isolate(settings.BorrowedCapabilities, isSealed: true);
             _settings = settings;
         }
 

@@ -11,6 +11,7 @@ namespace Swarm.Guest;
 internal sealed class FileOperations
 {
     private const int DirectoryMode = 0b111_101_101;
+    private const int DefaultFileMode = 0b110_100_100;
     private const int ModeMask = 0b1_111_111_111;
     private const int ItemsPerStep = 64;
 
@@ -129,6 +130,13 @@ internal sealed class FileOperations
         {
             (Descriptor source, byte[] sourceName) = OpenExisting(from, "move");
             using Descriptor ownedSource = source;
+            string[] above = Split(Path.Combine(_workingDirectory, from));
+            string[] below = Split(Path.Combine(_workingDirectory, to));
+            if (below.Length > above.Length && below.AsSpan().StartsWith(above))
+            {
+                throw Invalid("move", from, "the new path is inside it");
+            }
+
             (Descriptor target, byte[] targetName) = OpenParent(to.TrimEnd('/'), "move to", isCreating: true);
             using Descriptor ownedTarget = target;
             return Check(renameat(source.Fd, sourceName, target.Fd, targetName), $"move '{from}' to '{to}'");
@@ -243,9 +251,10 @@ internal sealed class FileOperations
             return null;
         }
 
-        if (FileStatus.Of(parent.Fd, name) is { Kind: not EntryKind.File } existing)
+        FileStatus? existing = FileStatus.Of(parent.Fd, name);
+        if (existing is { Kind: not EntryKind.File })
         {
-            bool isFolder = existing.Kind == EntryKind.Directory;
+            bool isFolder = existing.Value.Kind == EntryKind.Directory;
             throw Invalid(
                 "write",
                 path,
@@ -270,7 +279,11 @@ internal sealed class FileOperations
             _ = fchownat(file.Fd, [0], _user.User, _user.Group, AT_EMPTY_PATH);
         }
 
-        _ = fchmod(file.Fd, mode);
+        if (existing is null || mode != DefaultFileMode)
+        {
+            _ = fchmod(file.Fd, mode);
+        }
+
         return file;
     }
 

@@ -102,14 +102,16 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
             }
         }
 
+        // Without its reaper, a tree can't be told apart from the other programs.
+        if (!HasTree && _pid > 0 && _usage.Kind != ReportKind.Finished)
+        {
+            _ = kill(-1, SIGKILL);
+            _pid = 0;
+        }
+
         if (!HasTree && !HasExited)
         {
             // The reaper was killed, or couldn't fork.
-            if (_pid > 0)
-            {
-                _ = kill(-_pid, SIGKILL);
-            }
-
             OnExited(KilledCode, wasKilled: true);
         }
 

@@ -44,7 +44,9 @@ internal sealed class GuestInstaller
                 // The name is fixed, so that the next use cleans up after a crash.
                 string helper = $"swarm-guest-setup-{nodeId}";
                 List<Mount> mounts = [CreateMount(binary, readOnly: false)];
-                await services.ProbeAsync(helper, image, stop, mounts, () => CopyAsync(services, helper, GuestProtocol.Directory, binary, _isSuspect, stop));
+                await services.ProbeAsync(helper, image, stop, mounts, () =>
+                    CopyAsync(services, helper, GuestProtocol.Directory, binary, _isSuspect, stop)
+                );
                 _isSuspect = false;
                 _isInstalled = true;
             }
@@ -98,7 +100,14 @@ internal sealed class GuestInstaller
         };
 
     // Podman writes to a stopped container's volume only if the archive is extracted inside it.
-    private static async Task CopyAsync(DockerServices services, string container, string directory, Binary binary, bool force, CancellationToken stop)
+    private static async Task CopyAsync(
+        DockerServices services,
+        string container,
+        string directory,
+        Binary binary,
+        bool force,
+        CancellationToken stop
+    )
     {
         using ArchiveTransfer transfer = new ArchiveTransfers(services.Access, services.Time).Begin(stop);
         if (

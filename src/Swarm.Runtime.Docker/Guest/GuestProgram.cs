@@ -20,7 +20,7 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
 
     public TimeSpan? RunTime => _exit?.RunTime;
 
-    public TaskResourceUsage? Usage => _exit is { } exit ? GetUsage(exit) : null;
+    public TaskResourceUsage? Usage => _exit is { PeakMemoryBytes: > 0 } exit ? GetUsage(exit) : null;
 
     /// <summary>Gets a task that completes when the output has been read to its end.</summary>
     public Task Finished => _finished.Task;

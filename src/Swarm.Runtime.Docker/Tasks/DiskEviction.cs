@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 
@@ -128,10 +129,19 @@ internal sealed class DiskEviction
     private static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
     {
         var parameters = new ContainerInspectParameters { IncludeSize = true };
-        ContainerInspectResponse? state = await services.Access.CallIfExistsAsync<ContainerInspectResponse>(
-            (client, token) => client.Containers.InspectContainerAsync(containerId, parameters, token),
-            CancellationToken.None
-        );
+        ContainerInspectResponse? state;
+        try
+        {
+            state = await services.Access.CallIfExistsAsync<ContainerInspectResponse>(
+                (client, token) => client.Containers.InspectContainerAsync(containerId, parameters, token),
+                CancellationToken.None
+            );
+        }
+        catch (DockerApiException)
+        {
+            // A path that is too long defeats the engine. The guest counts a tree that it can't walk either as over the limit.
+            return await measureInside();
+        }
 
         // A quota replaces the default limit.
         bool applies = state is { State.Running: true } && state.HostConfig?.StorageOpt?.ContainsKey("size") != true;

@@ -395,7 +395,7 @@ internal sealed partial class GuestTaskController
             OnStarted();
         }
 
-        using IDisposable? diskWatch = WatchDisk();
+        using IDisposable? diskWatch = await WatchDiskAsync(stop);
         await CheckHealthAsync(untilHealthy: true, stop);
         if (wasStarted)
         {
@@ -407,7 +407,7 @@ internal sealed partial class GuestTaskController
     {
         if (_exit is null)
         {
-            using IDisposable? diskWatch = WatchDisk();
+            using IDisposable? diskWatch = await WatchDiskAsync(stop);
             using var exited = CancellationTokenSource.CreateLinkedTokenSource(stop);
             Task health = CheckHealthAsync(untilHealthy: false, exited.Token);
             try
@@ -507,13 +507,20 @@ internal sealed partial class GuestTaskController
         _exit = wasStarted ? exit : null;
     }
 
-    private IDisposable? WatchDisk() =>
-        _services.Eviction.Watch(
+    private async Task<IDisposable?> WatchDiskAsync(CancellationToken stop)
+    {
+        if (await _container.FindIdAsync(stop) is not { } id)
+        {
+            return null;
+        }
+
+        return _services.Eviction.Watch(
             _services,
-            _container.Id!,
+            id,
             async () => (await _guest.CallAsync(Operation.MeasureDisk, null, _closed.Token)).Number(),
             reason => _guest.EvictAsync(reason, _closed.Token)
         );
+    }
 
     private async Task CallAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)
     {

@@ -5,6 +5,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+using VolumeResponse = Docker.DotNet.Models.VolumeResponse;
 
 namespace Swarm.Docker.Tests.Sandboxes;
 
@@ -14,20 +15,13 @@ public sealed class EngineFaultTests
     private const string EgressStep = "egress";
     private const string UsageStep = "usage";
     private const string ContainerStart = "POST /containers/{id}/start";
-    private const string ExecStart = "POST /exec/{id}/start";
+    private const string Attach = "POST /containers/{id}/attach";
     private const int Parallelism = 8;
 
     private static readonly TimeSpan CaseLimit = TimeSpan.FromSeconds(150);
 
-    // These requests start a command or carry a stream, which cannot be repeated, so the step may fail. It must survive any other fault.
-    private static readonly string[] Unrepeatable =
-    [
-        "POST /containers/{id}/exec",
-        ExecStart,
-        "POST /containers/{id}/attach",
-        "GET /containers/{id}/archive",
-        "GET /containers/{id}/stats",
-    ];
+    // These requests carry a stream that cannot be repeated, so the step may fail. It must survive any other fault.
+    private static readonly string[] Unrepeatable = [Attach, "GET /containers/{id}/stats"];
 
     [Fact]
     [Level(TestLevel.Smoke)]
@@ -38,8 +32,8 @@ public sealed class EngineFaultTests
                 await lab.StartEngineAsync(),
                 [
                     new("run", ContainerStart, 0, ProxyFault.DropResponse),
-                    new("exec", ExecStart, 0, ProxyFault.DropResponse),
-                    new("files", "PUT /containers/{id}/archive", 0, ProxyFault.Hang),
+                    new("exec", Attach, 0, ProxyFault.DropResponse),
+                    new("files", Attach, 0, ProxyFault.Hang),
                 ]
             )
         );
@@ -68,48 +62,29 @@ public sealed class EngineFaultTests
             TestLimits.LongRun
         );
 
-    [Theory]
-    [InlineData("sleep 7777")]
-    [InlineData("while :; do echo 7777; sleep 0.1; done")]
-    public Task Command_StartIsDisturbed_IsKilledAtItsTimeout(string script) =>
-        RunAsync(async lab =>
-        {
-            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
-            await app.StartAsync();
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
-            foreach (ProxyFault fault in Enum.GetValues<ProxyFault>())
-            {
-                _ = app.Proxy.Inject(ExecStart, fault);
-
-                RunResult result = await sandbox.ExecAsync(
-                    ["sh", "-c", $"echo >>/shared/{fault}; echo started; trap '' PIPE; {script}"],
-                    new() { Timeout = TimeSpan.FromSeconds(3) }
-                );
-
-                bool hasRun = fault != ProxyFault.DropRequest;
-                result.Expect(
-                    r => r.Outcome == RunOutcome.TimedOut || (!hasRun && r.Outcome == RunOutcome.NodeLost),
-                    $"a timeout after {fault}"
-                );
-                Assert.Equal(hasRun ? 1 : 0, lab.CountMarks($"{fault}"));
-                Assert.DoesNotContain("7777", (await sandbox.ExecAsync(["ps"])).StandardOutput.Text, StringComparison.Ordinal);
-            }
-        });
-
     [Fact]
-    public Task Command_StartArrivesAfterItsResult_IsKilled() =>
+    public Task Run_GuestUploadOrConnectionIsDisturbed_RunsOnce() =>
         RunAsync(static async lab =>
         {
-            ProxiedApplication app = await DropFirstAsync(lab, ExecStart);
-            Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("alice", lab.Box("exec idle"));
-            (await sandbox.ExecAsync(["sleep", "7777"])).Expect(static r => r.Outcome == RunOutcome.NodeLost);
-            string exec = app.Proxy.Forwarded.First(static request => request.Kind == "GET /exec/{id}/json").Path.Split('/')[2];
+            PrivateEngine engine = await lab.StartEngineAsync();
+            foreach (ProxyFault fault in Enum.GetValues<ProxyFault>())
+            {
+                await using var app = new ProxiedApplication(lab, engine);
+                foreach (VolumeResponse guest in (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes)
+                {
+                    await app.Docker.Volumes.RemoveAsync(guest.Name);
+                }
 
-            Assert.Equal(101, await app.Proxy.DeliverLateAsync());
+                Task[] hits = [app.Proxy.Inject("PUT /containers/{id}/archive", fault), app.Proxy.Inject(Attach, fault)];
+                await app.StartAsync();
 
-            await Eventually.TrueAsync("the command was killed", async () =>
-                await app.Docker.Exec.InspectContainerExecAsync(exec) is { Running: false, ExitCode: > 128 }
-            );
+                RunResult result = await app.Client.RunAsync(lab.Shell($"echo >>/shared/{fault}; cat /in -").File("/in", "a").Input("b"));
+
+                result.ExpectExit(0, "ab");
+                Assert.All(hits, static hit => Assert.True(hit.IsCompleted));
+                Assert.Equal(1, lab.CountMarks($"{fault}"));
+                await app.WaitForNoLeftoversAsync();
+            }
         });
 
     [Theory]
@@ -126,7 +101,7 @@ public sealed class EngineFaultTests
             RunResult result = await app.Client.RunAsync(run, new RunOptions { Id = "run" });
 
             result.ExpectExit(0, "data");
-            Assert.Equal(404, await app.Proxy.DeliverLateAsync());
+            Assert.Equal(304, await app.Proxy.DeliverLateAsync());
             Assert.Equal(1, lab.CountMarks("run"));
         });
 
@@ -159,73 +134,8 @@ public sealed class EngineFaultTests
 
             (await app.Client.RunAsync(run, new RunOptions { Id = "run" })).ExpectExit(0, "data");
 
-            Assert.Equal(404, await app.Proxy.DeliverLateAsync());
+            Assert.Equal(304, await app.Proxy.DeliverLateAsync());
             Assert.Equal(1, lab.CountMarks("run"));
-        });
-
-    [Theory]
-    [Needs("podman")]
-    [InlineData(null, false)]
-    [InlineData(null, true)]
-    [InlineData("root", false)]
-    [InlineData("root", true)]
-    public Task Run_StartArrivesJustBeforeItsContainerIsReplaced_RunsOnce(string? podman, bool hasExited) =>
-        RunAsync(async lab =>
-        {
-            ProxiedApplication app = await DropFirstAsync(lab, ContainerStart, podman);
-            var delivery = new Lazy<Task>(async () =>
-            {
-                Assert.Equal(204, await app.Proxy.DeliverLateAsync());
-                if (hasExited)
-                {
-                    lab.Mark("go");
-                    await Eventually.TrueAsync("the run has exited", async () =>
-                        await app.Docker.Containers.ListContainersAsync(new()) is []
-                    );
-                }
-            });
-            app.Proxy.BeforeRequest = async request =>
-            {
-                if (request.Kind == "DELETE /containers/{id}" && !request.Path.Contains("swarm-", StringComparison.Ordinal))
-                {
-                    await delivery.Value;
-                }
-                else if (delivery.IsValueCreated && request.Kind == "GET /containers/{id}/json")
-                {
-                    lab.Mark("go");
-                }
-            };
-
-            RunResult result = await app.Client.RunAsync(
-                lab.Shell("echo >>/shared/run; printf done; until [ -e /shared/go ]; do sleep 0.1; done; exit 3")
-            );
-
-            result.Expect(r => r.ExitCode == 3 || (hasExited && podman is not null && r.Outcome == RunOutcome.NodeLost));
-            result.Expect(r => hasExited ? r.StandardOutput.IsTruncated : r.StandardOutput.Text == "done");
-            Assert.Equal((1, 0), (lab.CountMarks("run"), app.Proxy.Count(ContainerStart)));
-        });
-
-    [Fact]
-    public Task Run_UploadIsUnanswered_LeavesItNoContainerToOverwrite() =>
-        RunAsync(static async lab =>
-        {
-            const string upload = "PUT /containers/{id}/archive";
-            ProxiedApplication app = await DropFirstAsync(lab, upload);
-            var targets = new ConcurrentQueue<string>();
-            app.Proxy.BeforeRequest = request =>
-            {
-                if (request.Kind == upload)
-                {
-                    targets.Enqueue(request.Path.Split('/')[2]);
-                }
-
-                return Task.CompletedTask;
-            };
-
-            RunResult result = await app.Client.RunAsync(lab.Shell("cat /in").File("/in", "data"), new RunOptions { Id = "run" });
-
-            result.ExpectExit(0, "data");
-            Assert.NotEqual(targets.First(), Assert.Single(await app.Docker.Containers.ListContainersAsync(new() { All = true })).ID);
         });
 
     [Fact]
@@ -240,36 +150,6 @@ public sealed class EngineFaultTests
 
             result.Expect(r => r.Outcome == RunOutcome.FailedToStart && dropped.IsCompleted);
             await app.WaitForNoLeftoversAsync();
-        });
-
-    [Fact]
-    public Task Run_ExitsWhileTheEventStreamIsDown_KeepsItsResult() =>
-        RunAsync(static async lab =>
-        {
-            ProxiedApplication app = lab.Add(new ProxiedApplication(lab, await lab.StartEngineAsync()));
-            int streams = 0;
-
-            // The container's first event cuts the stream. The run exits only after the node has failed to reopen it.
-            _ = app.Proxy.Inject("GET /events", ProxyFault.Cut);
-            app.Proxy.BeforeRequest = async request =>
-            {
-                if (request.Kind == "GET /events" && Interlocked.Increment(ref streams) == 2)
-                {
-                    await Eventually.TrueAsync(() => lab.CountMarks("started") > 0);
-                    lab.Mark("go");
-                    await Eventually.TrueAsync("the run has exited", async () =>
-                        (await lab.ListEngineObjectsAsync()).Contains("Exited", StringComparison.Ordinal)
-                    );
-                    _ = app.Proxy.Inject("GET /events", ProxyFault.DropResponse);
-                }
-            };
-            await app.StartAsync();
-
-            RunResult result = await app.Client.RunAsync(
-                lab.Shell("sleep 1; echo >>/shared/started; until [ -e /shared/go ]; do sleep 0.1; done; exit 3")
-            );
-
-            result.ExpectExit(3);
         });
 
     [Fact]
@@ -321,7 +201,9 @@ public sealed class EngineFaultTests
 
             await lost;
             await Eventually.TrueAsync("one volume is left", async () =>
-                (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes.Count == 1
+                (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes.Count(static v =>
+                    !v.Name.StartsWith("swarm-guest-", StringComparison.Ordinal)
+                ) == 1
             );
         });
 
@@ -336,6 +218,8 @@ public sealed class EngineFaultTests
     // Finds the kinds of request in an undisturbed pass, and picks the first, middle and last use of each.
     private static async Task<List<(string Step, string Kind, int Skip)>> DiscoverAsync(SandboxLab lab, PrivateEngine engine)
     {
+        // The first run on an engine also uploads the guest, which has its own test.
+        await RecordAsync("run");
         string[] steps = [.. Scenario.Steps, UsageStep, EgressStep];
         List<(string Step, string Kind, int Skip)>[] uses = await Task.WhenAll(steps.Select(RecordAsync));
         return

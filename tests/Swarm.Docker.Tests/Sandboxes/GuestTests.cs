@@ -156,6 +156,36 @@ public sealed class GuestTests
         });
 
     [Fact]
+    public Task DiskLimit_AfterARestartAndInAPathTooLongForTheEngine_StillEvicts() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = lab.Add(
+                new EmbeddedApplication(lab.PathOf("app"), await lab.StartEngineAsync())
+                {
+                    Configure = static docker => docker.SandboxDiskLimitBytes = 4 << 20,
+                }
+            );
+            await app.StartAsync();
+            await app.Client.Sandboxes.GetOrCreateAsync("box", Sandbox.Image(Image));
+            await app.StopAsync();
+            await app.StartAsync();
+            Sandbox box = (await app.Client.Sandboxes.FindAsync("box"))!;
+
+            // Moving a tree into a new parent makes it deeper without naming its full path.
+            const string script = """
+                n=$(printf %0200d 0); mkdir /t; head -c 12000000 /dev/zero >/dev/shm/file
+                for i in $(seq 30); do mkdir /u; mv /t /u/$n; mv /u /t; done; cp /dev/shm/file /t
+                """;
+            await box.ExecAsync(["sh", "-c", script]);
+
+            await Eventually.TrueAsync("it is evicted", async () =>
+            {
+                await box.RefreshAsync();
+                return box.Outcome == RunOutcome.Canceled;
+            });
+        });
+
+    [Fact]
     public Task Node_LosesItsState_ItsContainersExpireAndALaterNodeRemovesThem() =>
         RunAsync(
             static async lab =>

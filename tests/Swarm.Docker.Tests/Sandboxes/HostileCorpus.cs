@@ -20,6 +20,7 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         #include <sched.h>
         #include <signal.h>
         #include <stdio.h>
+        #include <stdlib.h>
         #include <string.h>
         #include <sys/prctl.h>
         #include <sys/ptrace.h>
@@ -33,6 +34,14 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
                 prctl(PR_SET_NAME, "hopper) Z 1 ");
                 if (fork() != 0) pause();
                 for (;;) { if (fork() > 0) _exit(0); setsid(); }
+            }
+
+            if (!strcmp(words[1], "impersonate")) {
+                // With CAP_SETUID, it can take the guest's user. That must not be enough to cripple the guest, or to escape a kill.
+                struct rlimit none = { 0, 0 };
+                if (setgid(65533) || setuid(65533) || prlimit(1, RLIMIT_CPU, &none, 0) == 0) return 1;
+                kill(atoi(words[2]), SIGKILL);
+                pause();
             }
 
             int breaches = 0;
@@ -83,7 +92,7 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         await File.WriteAllTextAsync(lab.PathOf("attack.c"), Source);
         (await Tool.RunProgramAsync("gcc", null, "-static", "-o", Path.Combine(lab.Shared, "attack"), lab.PathOf("attack.c"))).Succeeded();
         await Task.WhenAll(CommandsAsync(), RunsAsync());
-        await Task.WhenAll(FilesAsync(), DiskAsync());
+        await Task.WhenAll(FilesAsync(), DiskAsync(), ImpersonateAsync());
     }
 
     private static async Task<SwarmErrorCode> FailsAsync(Task call) => (await Assert.ThrowsAsync<SwarmException>(() => call)).Code;
@@ -130,6 +139,16 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         }
     }
 
+    private async Task ImpersonateAsync()
+    {
+        await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box().AllowPackageManagers());
+
+        RunResult result = await ShellAsync(box, $"(setsid sleep 7777 &); {Attack} impersonate $PPID");
+
+        result.Expect(static r => r is { Outcome: RunOutcome.Exited, ExitCode: 137, CpuTime: null });
+        (await ShellAsync(box, "while ps | grep -q 777[7]; do sleep 0.1; done")).ExpectExit(0);
+    }
+
     private async Task RunsAsync()
     {
         (await swarm.RunAsync(Confine(lab.Shell("kill -ABRT $$; echo alive")))).ExpectExit(134);
@@ -167,7 +186,10 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.DeleteAsync("/bin/sh")));
         Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.ReadAsync("sparse", Stream.Null)));
         Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.DownloadAsync("/work", $"{local}-all")));
-        (await ShellAsync(box, "id -u")).ExpectExit(0, "1000\n");
+        Assert.Equal(SwarmErrorCode.InvalidArgument, await FailsAsync(box.Files.MoveAsync("out", "out/new/x")));
+        (await ShellAsync(box, "chmod 700 out/file")).ExpectExit(0);
+        await box.Files.WriteAsync("out/file", "x");
+        (await ShellAsync(box, "id -u; stat -c %a out/file; test ! -e out/new")).ExpectExit(0, "1000\n700\n");
     }
 
     // The engine can't see or bound these writes, except through the memory limit.

@@ -37,6 +37,7 @@ internal sealed class MainProgram(
     private StartTime? _launched;
     private bool _mayHaveRun;
     private bool _hasLostInput;
+    private bool _hasInputBlob;
     private bool _isAttached;
     private bool _isDetached;
     private Exception? _attachError;
@@ -174,7 +175,8 @@ internal sealed class MainProgram(
     /// <summary>Collects the remaining output, and completes the record. Returns false if the agent stopped first.</summary>
     public async Task<bool> FinishAsync(TaskExit exit)
     {
-        scope.Track(blobs.DeleteInputAsync(record));
+        _hasInputBlob |= record.Input.BlobLength > 0;
+        record.Input = StoredBytes.Empty;
         await StopWatchingAsync();
         if (Output is null || record.Exit is not null)
         {
@@ -201,6 +203,16 @@ internal sealed class MainProgram(
         _isDetached = true;
         await Output.SealAsync(exit, _mayHaveRun);
         return true;
+    }
+
+    /// <summary>Deletes the input once the final status is saved. Until then, a restarted agent would start over, and need it.</summary>
+    public void DeleteInput()
+    {
+        if (_hasInputBlob)
+        {
+            _hasInputBlob = false;
+            scope.Track(blobs.DeleteAsync($"{record.Key}-in"));
+        }
     }
 
     private async Task LaunchAsync(CancellationToken cancellationToken)

@@ -219,6 +219,7 @@ internal sealed class TaskSupervisor(
             return false;
         }
 
+        Program.DeleteInput();
         Program.Output?.Publish();
         return true;
     }
