@@ -36,6 +36,11 @@ public sealed class ProcessSandboxTests
         Assert.Equal(5, (await lab.Files.GetInfoAsync("a").WaitAsync(TestLimits.Hang))!.Length);
         Assert.Equal(1, await lab.Files.ListAsync(".").CountAsync().AsTask().WaitAsync(TestLimits.Hang));
 
+        await AssertFailsAsync(SwarmErrorCode.InvalidArgument, lab.Files.WriteAsync("new/", "text"));
+        await lab.ExecAsync(["chmod", "750", "a"]).WaitAsync(TestLimits.Hang);
+        await lab.Files.WriteAsync("a", "new").WaitAsync(TestLimits.Hang);
+        Assert.Equal((UnixFileMode)0b111_101_000, (await lab.Files.GetInfoAsync("a").WaitAsync(TestLimits.Hang))!.Mode);
+
         // Only the node can stop the main program, so wait for that before the cluster stops.
         await lab.RemoveAsync().WaitAsync(TestLimits.Hang);
         await cluster.WaitUntilAsync("the sandbox has stopped", static store => !store.All<ClusterTask>().Any(), TestLimits.Hang);
@@ -49,7 +54,9 @@ public sealed class ProcessSandboxTests
         RunHandle run = await cluster.Client.Runs.StartAsync(RunBuilder.Process("sleep", "1000")).WaitAsync(TestLimits.Hang);
 
         await AssertFailsAsync(SwarmErrorCode.Unimplemented, run.SignalAsync("SIGINT"));
-        await AssertFailsAsync(SwarmErrorCode.FailedPrecondition, run.WriteInputAsync("hello"));
+        SwarmException closed = await Assert.ThrowsAsync<SwarmException>(() => run.WriteInputAsync("hello").WaitAsync(TestLimits.Hang));
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, closed.Code);
+        Assert.DoesNotContain("OpenInput", closed.Message, StringComparison.Ordinal);
         await run.CancelAsync().WaitAsync(TestLimits.Hang);
 
         Assert.Equal(RunOutcome.Canceled, (await run.WaitAsync().WaitAsync(TestLimits.Hang)).Outcome);

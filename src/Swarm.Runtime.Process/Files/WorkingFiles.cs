@@ -23,6 +23,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
     // Each level of a download holds descriptors open.
     private const int MaxDepth = 128;
     private const UnixFileMode Permissions = (UnixFileMode)0b111_111_111;
+    private const UnixFileMode DefaultFileMode = (UnixFileMode)0b110_100_100;
     private const UnixFileMode ParentMode = (UnixFileMode)0b111_101_101;
 
     private static int PinFlags => Linux.O_PATH | ArchitectureConstants.Current.O_NOFOLLOW;
@@ -43,6 +44,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
                 else
                 {
                     Require(file.Kind == TaskFileKind.File && names.Length > 0, "it is not a regular file");
+                    Require(Path.GetFileName(file.Path) is not ("" or "."), "the path names a directory");
                     using SafeFileHandle parent = Walk(names[..^1], ParentMode);
                     await ReplaceAsync(parent, names[^1], file, cancellationToken);
                 }
@@ -136,7 +138,8 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
                 File.SetLastWriteTimeUtc(created, time.UtcDateTime);
             }
 
-            SetModeAndOwner(created, name, file.Mode & Permissions);
+            bool keepsMode = old.Kind == FileKind.Regular && file.Mode == DefaultFileMode;
+            SetModeAndOwner(created, name, (keepsMode ? old.Mode : file.Mode) & Permissions);
             Check(LibC.renameat2(parent, in temporary[0], parent, in LibC.ToCString(name)[0], 0) == 0, name);
         }
         catch

@@ -53,6 +53,7 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
         var command = new FakeProcess(this, [.. start.Program.Command], environment, input, start.MaxOutputBytes, start.OpenInput)
         {
             Id = start.Id,
+            Control = { HasTerminal = start.Program.TerminalSize is not null },
         };
         Monitor.Change(() =>
         {

@@ -9,13 +9,17 @@ namespace Swarm.Testing;
 /// <summary>A fake process's standard input and signals. Thread-safe.</summary>
 internal sealed class FakeControl(FakeProcess process, ReadOnlyMemory<byte> input, bool isOpen) : IProgramControl
 {
+    private const int SigInt = 2;
     private const int SigKill = 9;
+    private const byte CtrlC = 3;
 
     private readonly Queue<byte[]> _unread = new(input.IsEmpty ? [] : [input.ToArray()]);
     private readonly Dictionary<long, long> _writes = [];
     private bool _isOpen = isOpen;
 
     public ConcurrentDictionary<int, Action> Handlers { get; } = new();
+
+    public bool HasTerminal { get; set; }
 
     private FakeMonitor Monitor => process.Container.Monitor;
 
@@ -25,22 +29,31 @@ internal sealed class FakeControl(FakeProcess process, ReadOnlyMemory<byte> inpu
         return Monitor.Read(() => _unread.TryDequeue(out byte[]? data) ? data : []);
     }
 
-    public Task WriteInputAsync(long writeId, long offset, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
+    public async Task WriteInputAsync(long writeId, long offset, ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
+        int interrupts = 0;
         Monitor.Change(() =>
         {
             long written = _writes.GetValueOrDefault(writeId);
             if (written < offset + data.Length)
             {
-                _unread.Enqueue(
-                    _isOpen
-                        ? data[(int)Math.Max(0, written - offset)..].ToArray()
-                        : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the program's standard input is closed")
-                );
+                byte[] added = _isOpen
+                    ? data[(int)Math.Max(0, written - offset)..].ToArray()
+                    : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the program's standard input is closed");
+                byte[] text = HasTerminal ? Array.FindAll(added, static value => value != CtrlC) : added;
+                interrupts = added.Length - text.Length;
+                if (text.Length > 0)
+                {
+                    _unread.Enqueue(text);
+                }
+
                 _writes[writeId] = offset + data.Length;
             }
         });
-        return Task.CompletedTask;
+        for (int i = 0; i < interrupts; i++)
+        {
+            await SignalAsync(SigInt, cancellationToken);
+        }
     }
 
     public Task CloseInputAsync(CancellationToken cancellationToken = default)

@@ -7,6 +7,7 @@ namespace Swarm.Testing;
 /// <summary>The in-memory files of a fake container. Thread-safe.</summary>
 internal sealed class FakeFileSystem(string workingDirectory)
 {
+    private const UnixFileMode DefaultFileMode = (UnixFileMode)0b110_100_100;
     private const UnixFileMode DirectoryMode = (UnixFileMode)0b111_101_101;
 
     // Modes, empty directories and links, which Contents cannot express.
@@ -19,15 +20,22 @@ internal sealed class FakeFileSystem(string workingDirectory)
     public async Task WriteAsync(TaskFile file, CancellationToken cancellationToken)
     {
         string path = ResolveWithoutLinks(file.Path);
-        if (GetParents(path).Any(Contents.ContainsKey))
+        string action = $"write '{file.Path}'";
+        Require(!GetParents(path).Any(Contents.ContainsKey), action, "its parent is not a directory");
+        if (file.Kind == TaskFileKind.Directory)
         {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot write '{file.Path}' because its parent is not a directory");
+            Require(!Contents.ContainsKey(path), action, "it is not a directory");
+        }
+        else
+        {
+            Require(file.Path.Split('/')[^1] is not ("" or ".") && !IsDirectory(path), action, "the path names a directory");
         }
 
+        bool keepsMode = file.Mode == DefaultFileMode && Contents.ContainsKey(path);
         _metadata[path] = new TaskFile(path)
         {
             Kind = file.Kind,
-            Mode = file.Mode,
+            Mode = keepsMode ? Describe(path, "").Mode : file.Mode,
             ModifiedAt = file.ModifiedAt,
         };
         if (file.Kind == TaskFileKind.File)
@@ -43,16 +51,7 @@ internal sealed class FakeFileSystem(string workingDirectory)
     public IEnumerable<TaskFile> Read(string path)
     {
         string root = ResolveWithoutLinks(path);
-        string[] paths =
-        [
-            .. Contents
-                .Keys.Concat(_metadata.Where(static entry => entry.Value.Kind != TaskFileKind.File).Select(static entry => entry.Key))
-                .Append(Resolve("."))
-                .SelectMany(static item => GetParents(item).Append(item))
-                .Where(item => item == root || item.StartsWith($"{root}/", StringComparison.Ordinal))
-                .Distinct()
-                .Order(StringComparer.Ordinal),
-        ];
+        string[] paths = [.. GetTree(root).Order(StringComparer.Ordinal)];
         return paths.Length > 0
             ? paths.Select(item => Describe(item, item[root.Length..].TrimStart('/')))
             : throw new SwarmException(SwarmErrorCode.NotFound, $"'{path}' does not exist in the container");
@@ -62,7 +61,28 @@ internal sealed class FakeFileSystem(string workingDirectory)
     {
         string from = ResolveWithoutLinks(path);
         string to = ResolveWithoutLinks(newPath);
-        foreach (TaskFile file in Read(path).ToList())
+        List<TaskFile> files = [.. Read(path)];
+        string action = $"move '{path}' to '{newPath}'";
+        Require(from.Length > 0, action, "it is the root directory");
+        if (from == to)
+        {
+            return;
+        }
+
+        Require(!GetParents(to).Any(Contents.ContainsKey), action, "the new parent is not a directory");
+        if (files[0].Kind == TaskFileKind.Directory)
+        {
+            Require(!GetParents(to).Contains(from), action, "a directory cannot be moved into itself");
+            Require(GetTree(to).Count() == (IsDirectory(to) ? 1 : 0), action, "the new path exists, and is not an empty directory");
+        }
+        else
+        {
+            Require(!IsDirectory(to), action, "the new path is a directory");
+        }
+
+        KeepParent(from);
+        Contents.TryRemove(to, out _);
+        foreach (TaskFile file in files)
         {
             string suffix = file.Path.Length == 0 ? "" : $"/{file.Path}";
             _metadata.TryRemove(from + suffix, out _);
@@ -77,17 +97,14 @@ internal sealed class FakeFileSystem(string workingDirectory)
     public void Delete(string path, bool recursive)
     {
         string root = ResolveWithoutLinks(path);
+        Require(root.Length > 0, $"delete '{path}'", "it is the root directory");
         List<string> paths = [.. Read(path).Select(file => file.Path.Length == 0 ? root : $"{root}/{file.Path}")];
         if (paths.Count > 1 && !recursive)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot delete '{path}': directory not empty");
         }
 
-        // The parent may have been only implied.
-        _metadata.TryAdd(
-            root[..Math.Max(0, root.LastIndexOf('/'))],
-            new TaskFile("") { Kind = TaskFileKind.Directory, Mode = DirectoryMode }
-        );
+        KeepParent(root);
         foreach (string item in paths)
         {
             Contents.TryRemove(item, out _);
@@ -97,6 +114,28 @@ internal sealed class FakeFileSystem(string workingDirectory)
 
     private static IEnumerable<string> GetParents(string path) =>
         Enumerable.Range(0, path.Length).Where(at => path[at] == '/').Select(at => path[..at]);
+
+    private static void Require(bool condition, string action, string reason)
+    {
+        if (!condition)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot {action} because {reason}");
+        }
+    }
+
+    // A directory may be only implied by its contents.
+    private void KeepParent(string path) =>
+        _metadata.TryAdd(path[..path.LastIndexOf('/')], new TaskFile("") { Kind = TaskFileKind.Directory, Mode = DirectoryMode });
+
+    private IEnumerable<string> GetTree(string root) =>
+        Contents
+            .Keys.Concat(_metadata.Where(static entry => entry.Value.Kind != TaskFileKind.File).Select(static entry => entry.Key))
+            .Append(Resolve("."))
+            .SelectMany(static item => GetParents(item).Append(item))
+            .Where(item => item == root || item.StartsWith($"{root}/", StringComparison.Ordinal))
+            .Distinct();
+
+    private bool IsDirectory(string path) => Describe(path, "").Kind == TaskFileKind.Directory && GetTree(path).Any();
 
     /// <summary>Gets the absolute path without a trailing slash, so the root is empty.</summary>
     private string Resolve(string path)

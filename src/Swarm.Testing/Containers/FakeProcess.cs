@@ -85,7 +85,7 @@ public sealed class FakeProcess
     public Task<ReadOnlyMemory<byte>> ReadInputAsync() => Control.ReadAsync();
 
     /// <summary>Handles a signal. Without a handler, any signal ends the process with 128 plus the signal's number.</summary>
-    /// <param name="signal">A name such as <c>SIGINT</c>. SIGKILL can't be handled.</param>
+    /// <param name="signal">A name such as <c>SIGINT</c>. SIGKILL can't be handled. Ctrl+C in a terminal raises SIGINT.</param>
     /// <param name="handler">Called for each such signal.</param>
     public void OnSignal(string signal, Action handler) =>
         Control.Handlers[Core.Internal.Signals.GetNumber(signal) ?? throw new ArgumentException("Unknown signal.", nameof(signal))] =

@@ -230,7 +230,12 @@ internal sealed class TaskSupervisor(
         bool hasOpenInput = isMain ? TaskSettings.HasOpenInput(machine.Task) : program.Record.HasOpenInput;
         if (!hasOpenInput && (request.WriteId != 0 || request.CloseInput))
         {
-            string fix = isMain ? "Call OpenInput when you build the run" : "Start the command with StartAsync";
+            string fix = isMain switch
+            {
+                false => "Start the command with StartAsync",
+                true when machine.Task.Spec.Container is null => "Pass the input when you build the run, or start a command in a sandbox",
+                true => "Call OpenInput when you build the run",
+            };
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the program's standard input is not open. {fix}");
         }
 
