@@ -51,13 +51,16 @@ public class RunOperations
     /// <param name="id">The exact ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">There is no such run, or its result has expired (NotFound).</exception>
-    public virtual async Task<RunHandle> GetAsync(string id, CancellationToken cancellationToken = default) =>
-        await _sandboxes.FindSessionAsync(id, cancellationToken) is { Info.IsRun: true } session
+    public virtual async Task<RunHandle> GetAsync(string id, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        return await _sandboxes.FindSessionAsync(id, cancellationToken) is { Info.IsRun: true } session
             ? new RunHandle(_client, session)
             : throw new SwarmException(
                 SwarmErrorCode.NotFound,
                 $"run '{id}' does not exist. It may have been removed, or its result has expired"
             );
+    }
 
     internal Task<RunResult> RunAsync(RunBuilder run, RunOptions options, CancellationToken cancellationToken) =>
         _sandboxes.RejectIfOverloaded() is { } overloaded

@@ -144,9 +144,12 @@ public class Sandbox
         {
             try
             {
-                if (await channel.ReadAsync(cancellationToken) is { Exit: { } exit })
+                switch (await channel.ReadAsync(cancellationToken))
                 {
-                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, exit.Message);
+                    case { Exit: { } exit }:
+                        throw new SwarmException(SwarmErrorCode.FailedPrecondition, exit.Message);
+                    case { Command: { } finished }:
+                        return new SandboxCommand(Session, finished);
                 }
             }
             catch (SwarmException e) when (SandboxSession.IsInterruption(e))
@@ -281,6 +284,11 @@ public class Sandbox
     private CommandStart CreateCommand(IReadOnlyList<string> command, CommandSettings options)
     {
         ArgumentNullException.ThrowIfNull(command);
+        if (command.Any(static argument => argument is null))
+        {
+            throw new ArgumentException("The program and its arguments must not be null.", nameof(command));
+        }
+
         return new CommandStart
         {
             Id = options.Id is ""

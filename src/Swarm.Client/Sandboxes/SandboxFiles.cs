@@ -12,6 +12,7 @@ namespace Swarm.Client;
 /// A path is absolute or relative to the working directory, and can't contain <c>..</c>. Symbolic links are never followed. Files can be
 /// read even after the main program has exited. Calls throw <see cref="SwarmException"/> with NotFound, PermissionDenied, InvalidArgument
 /// for the wrong kind of file, ResourceExhausted for a full disk or an exceeded limit, or Unavailable if a read was interrupted.
+/// Overwriting a file keeps its permissions, unless you upload a file whose mode isn't 0644.
 /// </remarks>
 public class SandboxFiles
 {
@@ -32,11 +33,11 @@ public class SandboxFiles
 
     /// <summary>Writes a text file, as UTF-8. Missing directories are created. If canceled, the file may be left incomplete.</summary>
     public virtual Task WriteAsync(string path, string content, CancellationToken cancellationToken = default) =>
-        WriteAsync(path, Encoding.UTF8.GetBytes(content), cancellationToken);
+        WriteAsync(path, Encoding.UTF8.GetBytes(content ?? throw new ArgumentNullException(nameof(content))), cancellationToken);
 
     /// <summary>Writes a file. Missing directories are created. If canceled, the file may be left incomplete.</summary>
     public virtual Task WriteAsync(string path, byte[] content, CancellationToken cancellationToken = default) =>
-        WriteAsync(path, new MemoryStream(content), cancellationToken);
+        WriteAsync(path, new MemoryStream(content ?? throw new ArgumentNullException(nameof(content))), cancellationToken);
 
     /// <summary>Writes a file of any size. Missing directories are created.</summary>
     /// <param name="path">The file's path.</param>
@@ -158,6 +159,10 @@ public class SandboxFiles
     /// <param name="recursive">Whether to include subdirectories' contents, each after its directory.</param>
     /// <param name="cancellationToken">Stops the listing.</param>
     /// <returns>The items. A sandbox can have millions, so limit how many you keep.</returns>
+    /// <remarks>
+    /// A recursive listing reports a directory that it can't enter as <see cref="TaskFileKind.Other"/>: one that is unreadable, is over 128
+    /// levels deep, or has a path of over 3,500 bytes.
+    /// </remarks>
     public virtual async IAsyncEnumerable<SandboxFile> ListAsync(
         string path,
         bool recursive = false,

@@ -17,6 +17,10 @@ public enum SandboxState
     Unreachable,
 
     /// <summary>The main program has exited or could not start.</summary>
+    /// <remarks>
+    /// A container sandbox stops with its main program only if it sets a command, arguments or <c>ReadyOnPort</c>. Otherwise it keeps
+    /// running after the image's default command exits.
+    /// </remarks>
     Stopped,
 
     /// <summary>The node rebooted, was removed or stayed down.</summary>

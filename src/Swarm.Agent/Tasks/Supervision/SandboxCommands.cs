@@ -72,7 +72,7 @@ internal sealed class SandboxCommands
         Running.ToList().ForEach(command => _scope.Track(ResumeAsync(command)));
     }
 
-    /// <summary>Starts a command unless it exists, and sends an End frame. Then follows it, or reports a failed start.</summary>
+    /// <summary>Starts a command unless it exists, and sends an End frame. Then follows it, or reports that it has ended.</summary>
     public async Task StartAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
     {
         ProgramRecord record = CreateRecord(start);
@@ -86,7 +86,8 @@ internal sealed class SandboxCommands
 
         // Callers with the same ID upload concurrently so that a stalled one cannot block the others. The first to finish starts the
         // command.
-        if (CanStart(start.Id, record))
+        bool isNew = CanStart(start.Id, record);
+        if (isNew)
         {
             _commands.Add(record.Key, new ProgramOutput(_scope, _blobs, record));
             _scope.Track(LaunchAsync(_commands[record.Key], start, input));
@@ -100,6 +101,10 @@ internal sealed class SandboxCommands
         {
             await command.ServeAsync(new OutputPosition(), channel, closed);
         }
+        else if (!isNew && command.Result is not null)
+        {
+            await channel.SendAsync(new TaskFrame { Command = Describe(command) }, closed);
+        }
     }
 
     public ProgramOutput Get(string id) =>
@@ -112,16 +117,7 @@ internal sealed class SandboxCommands
 
     public ITaskCommand? FindHandle(ProgramOutput command) => _handles.GetValueOrDefault(command);
 
-    public List<CommandStatus> List() =>
-        [
-            .. _commands.Values.Select(static command => new CommandStatus
-            {
-                Id = command.Record.CommandId,
-                CommandLine = command.Record.CommandLine,
-                MaxOutputBytes = command.Record.MaxOutput,
-                Exit = command.Result,
-            }),
-        ];
+    public List<CommandStatus> List() => [.. _commands.Values.Select(Describe)];
 
     public void Cancel(string id)
     {
@@ -142,6 +138,15 @@ internal sealed class SandboxCommands
         _scope.Notify();
     }
 
+    private static CommandStatus Describe(ProgramOutput command) =>
+        new()
+        {
+            Id = command.Record.CommandId,
+            CommandLine = command.Record.CommandLine,
+            MaxOutputBytes = command.Record.MaxOutput,
+            Exit = command.Result,
+        };
+
     private static string Hash(byte[] data) => Convert.ToHexStringLower(SHA256.HashData(data), 0, 16);
 
     private static string GetKey(string id) => Hash(Encoding.UTF8.GetBytes(id));
@@ -161,6 +166,9 @@ internal sealed class SandboxCommands
         );
         CommandStart identity = start.Clone();
         identity.Follow = false;
+
+        // A terminal can be resized, so only its presence identifies the command.
+        identity.Program.TerminalSize = start.Program.TerminalSize is null ? null : new TerminalSize();
         return new ProgramRecord
         {
             Key = GetKey(start.Id),

@@ -86,6 +86,7 @@ public static partial class WorkloadBuilderExtensions
             .Network("bridge");
 
     /// <summary>Sets other container options, such as mounts, capabilities, the runtime or the pull policy.</summary>
+    /// <remarks>Like <c>Configure</c>, this exposes low-level settings, some of which use the cluster API's protobuf types.</remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="configure">Changes the options.</param>
     [Pure]
