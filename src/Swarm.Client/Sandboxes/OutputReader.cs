@@ -21,6 +21,12 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
     /// <summary>Gets or sets a stream that is already delivering the output. The reader closes it.</summary>
     public TaskChannel? Channel { get; set; }
 
+    /// <summary>Gets the outcome, once the output has ended.</summary>
+    public RunOutcome? FinalOutcome => (RunOutcome?)_exit?.Outcome;
+
+    /// <summary>Gets why the node's result is unavailable, if the outcome did not come from the node.</summary>
+    public SandboxStoppedException? Interruption { get; private set; }
+
     public async IAsyncEnumerable<OutputChunk> ReadChunksAsync([EnumeratorCancellation] CancellationToken cancellationToken)
     {
         Decoder[] decoders = [Encoding.UTF8.GetDecoder(), Encoding.UTF8.GetDecoder()];
@@ -29,7 +35,20 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
         {
             int length = decoders[stream].GetChars(data.Span, text, flush: false);
             yield return new OutputChunk(stream == 1, data.Memory, new string(text, 0, length));
+
+            // The node reports truncation only at the exit, which is too late for a live reader.
+            if (_offsets[stream] == maxBytes)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.ResourceExhausted,
+                    $"the program's standard {(stream == 0 ? "output" : "error")} has reached its limit of {maxBytes} bytes, and the rest "
+                        + $"is discarded. Start it with a higher {(commandId.Length == 0 ? "MaxOutput" : "MaxOutputBytes")}, "
+                        + "or have it write to a file"
+                );
+            }
         }
+
+        ThrowIfIncomplete();
     }
 
     public async Task<RunResult> ReadResultAsync(Stream? outputCopy, Stream? errorCopy, CancellationToken cancellationToken)
@@ -96,11 +115,11 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
         }
         catch (SandboxStoppedException e)
         {
-            Interrupt(e.Outcome, e.Message);
+            Interrupt(e);
         }
         catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
         {
-            Interrupt(RunOutcome.NodeLost, "the command's sandbox was lost");
+            Interrupt(new SandboxStoppedException("the command's sandbox was lost", e) { Outcome = RunOutcome.NodeLost });
         }
 
         return _exit is null ? frame : null;
@@ -144,14 +163,31 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
         session.ThrowIfGone();
     }
 
-    private void Interrupt(RunOutcome outcome, string message)
+    private void ThrowIfIncomplete()
     {
-        bool isTruncated = outcome != RunOutcome.FailedToStart;
+        if (Interruption is not null)
+        {
+            throw Interruption;
+        }
+
+        if (_exit is { Outcome: Outcome.FailedToStart } or { Outcome: Outcome.NodeLost, OutputTruncated: true })
+        {
+            // A command can fail or be lost while its sandbox keeps running.
+            throw commandId.Length == 0
+                ? new SandboxStoppedException(_exit.Message) { Outcome = (RunOutcome)_exit.Outcome }
+                : new SwarmException(SwarmErrorCode.FailedPrecondition, _exit.Message);
+        }
+    }
+
+    private void Interrupt(SandboxStoppedException cause)
+    {
+        Interruption = cause;
+        bool isTruncated = cause.Outcome != RunOutcome.FailedToStart;
         _exit = new TaskExit
         {
-            Outcome = (Outcome)outcome,
+            Outcome = (Outcome)cause.Outcome,
             ExitCode = -1,
-            Message = message,
+            Message = cause.Message,
             OutputTruncated = isTruncated,
             ErrorTruncated = isTruncated,
         };

@@ -15,12 +15,15 @@ public abstract class ProgramHandle
 {
     private readonly string _commandId = "";
     private readonly long _maxOutputBytes;
+    private readonly Lock _gate = new();
+    private RunOutcome? _seenOutcome;
 
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
     protected ProgramHandle() { }
 
-    private protected ProgramHandle(SandboxSession session, string commandId, long maxOutputBytes)
+    private protected ProgramHandle(SandboxSession session, string commandId, long maxOutputBytes, TaskExit? exit = null)
     {
+        _seenOutcome = (RunOutcome?)exit?.Outcome;
         Session = session;
         _commandId = commandId;
         _maxOutputBytes = maxOutputBytes;
@@ -34,21 +37,29 @@ public abstract class ProgramHandle
     /// <summary>Streams the output from its first byte, up to the output limit. It ends when the program exits.</summary>
     /// <param name="cancellationToken">Stops reading. The program keeps running.</param>
     /// <returns>The chunks. The order is kept within each of the two streams, but not between them.</returns>
+    /// <exception cref="SandboxStoppedException">The run or sandbox failed to start, expired, was removed or was lost.</exception>
+    /// <exception cref="SwarmException">
+    /// A stream has reached the output limit, which doesn't stop the program (ResourceExhausted), or the command failed to start or was
+    /// lost (FailedPrecondition).
+    /// </exception>
     public virtual async IAsyncEnumerable<OutputChunk> ReadOutputAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
         using IDisposable use = Session.KeepAlive();
-        await foreach (OutputChunk chunk in CreateReader().ReadChunksAsync(cancellationToken))
+        OutputReader reader = CreateReader();
+        await foreach (OutputChunk chunk in reader.ReadChunksAsync(cancellationToken))
         {
             yield return chunk;
         }
+
+        Remember(reader.FinalOutcome);
     }
 
     /// <summary>Writes text to standard input or the terminal, as UTF-8 and without adding a line break.</summary>
     /// <inheritdoc cref="WriteInputAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
     public virtual Task WriteInputAsync(string text, CancellationToken cancellationToken = default) =>
-        WriteInputAsync(Encoding.UTF8.GetBytes(text), cancellationToken);
+        WriteInputAsync(Encoding.UTF8.GetBytes(text ?? throw new ArgumentNullException(nameof(text))), cancellationToken);
 
     /// <summary>Writes to standard input or the terminal, exactly once. Waits while the program is not reading.</summary>
     /// <exception cref="SwarmException">The input is closed (FailedPrecondition).</exception>
@@ -60,11 +71,14 @@ public abstract class ProgramHandle
         return ControlAsync(new ProgramControl { WriteId = id }, data, cancellationToken);
     }
 
-    /// <summary>Closes standard input. With a terminal, this sends Ctrl+D instead.</summary>
+    /// <summary>Closes standard input. With a terminal, this sends Ctrl+D, which ends input only at the start of a line.</summary>
     public virtual Task CloseInputAsync(CancellationToken cancellationToken = default) =>
         ControlAsync(new ProgramControl { CloseInput = true }, default, cancellationToken);
 
     /// <summary>Sends a signal to the program's process group, at most once. Only containers support this.</summary>
+    /// <remarks>
+    /// The signal goes to the program itself, not to a terminal's foreground job. To interrupt that job, write <c>"\x03"</c> (Ctrl+C).
+    /// </remarks>
     /// <param name="signal">A Linux signal, such as <c>SIGINT</c>, <c>TERM</c> or <c>10</c>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SwarmException">The connection was lost, so the signal may or may not have been sent (Unavailable).</exception>
@@ -77,13 +91,44 @@ public abstract class ProgramHandle
         await SendAsync(new ProgramControl { Signal = number }, default, cancellationToken);
     }
 
-    private protected OutputReader CreateReader() => new(Session, _commandId, _maxOutputBytes);
+    /// <summary>Reads the result. Throws instead of reporting a result that is gone as the outcome of a program that has ended.</summary>
+    private protected async Task<RunResult> ReadResultAsync(Stream? outputCopy, Stream? errorCopy, CancellationToken cancellationToken)
+    {
+        bool isRun = _commandId.Length == 0;
+        bool hasEnded = isRun && Session.Info.Exit is { Outcome: not TaskExit.Types.Outcome.Canceled };
+        OutputReader reader = CreateReader();
+        RunResult result = await reader.ReadResultAsync(outputCopy, errorCopy, cancellationToken);
+        bool isRemoved = reader.Interruption?.InnerException is SwarmException { Code: SwarmErrorCode.NotFound };
+        RunOutcome? seen = Remember(isRemoved ? null : result.Outcome);
+        if (isRemoved ? seen is null && !hasEnded : seen == result.Outcome)
+        {
+            return result;
+        }
+
+        throw !isRun && reader.Interruption is { } stopped
+            ? stopped
+            : new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"{(isRun ? "run" : "command")} '{Id}' has ended, but its result was removed, has expired or was lost with its node"
+            );
+    }
 
     private protected async Task ControlAsync(ProgramControl control, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
         using IDisposable use = Session.KeepAlive();
         await Session.WaitForNodeAsync(progress: null, cancellationToken);
         await Session.OnNodeAsync(() => SendAsync(control, data, cancellationToken), cancellationToken);
+    }
+
+    private OutputReader CreateReader() => new(Session, _commandId, _maxOutputBytes);
+
+    // Returns the first outcome that this handle has seen.
+    private RunOutcome? Remember(RunOutcome? outcome)
+    {
+        lock (_gate)
+        {
+            return _seenOutcome ??= outcome;
+        }
     }
 
     private async Task SendAsync(ProgramControl control, ReadOnlyMemory<byte> data, CancellationToken cancellationToken)

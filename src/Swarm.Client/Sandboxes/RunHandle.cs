@@ -22,6 +22,7 @@ public class RunHandle : ProgramHandle
     /// <param name="options">Where to send output and files.</param>
     /// <param name="cancellationToken">Cancels the wait. The run continues.</param>
     /// <returns>The outcome, exit code, output and files. A nonzero exit code is not an exception.</returns>
+    /// <exception cref="SwarmException">This handle has seen the run end, but the result is no longer available (NotFound).</exception>
     public virtual Task<RunResult> WaitAsync(RunResultOptions? options = null, CancellationToken cancellationToken = default)
     {
         options ??= new RunResultOptions();
@@ -69,7 +70,7 @@ public class RunHandle : ProgramHandle
             // The reader turns this into a result.
         }
 
-        RunResult result = await CreateReader().ReadResultAsync(options.StandardOutput, options.StandardError, cancellationToken);
+        RunResult result = await ReadResultAsync(options.StandardOutput, options.StandardError, cancellationToken);
         if (paths.Count > 0 && result.Outcome != RunOutcome.FailedToStart)
         {
             try

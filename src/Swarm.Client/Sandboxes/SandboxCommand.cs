@@ -11,7 +11,8 @@ public class SandboxCommand : ProgramHandle
     protected SandboxCommand() { }
 
     internal SandboxCommand(SandboxSession session, CommandStatus status)
-        : base(session, status.Id, Math.Min(status.MaxOutputBytes, Core.Internal.TaskSettings.MaxOutputBytes)) => Status = status;
+        : base(session, status.Id, Math.Min(status.MaxOutputBytes, Core.Internal.TaskSettings.MaxOutputBytes), status.Exit) =>
+        Status = status;
 
     /// <summary>Gets the first 256 characters of the program and its arguments, for display.</summary>
     public virtual string CommandLine => Status.CommandLine;
@@ -23,10 +24,11 @@ public class SandboxCommand : ProgramHandle
 
     /// <summary>Waits for the result, which includes the output from its first byte. Any number of callers can wait.</summary>
     /// <param name="cancellationToken">Cancels the wait. The command keeps running.</param>
+    /// <exception cref="SandboxStoppedException">This handle has seen the command end, but its sandbox is now gone.</exception>
     public virtual async Task<RunResult> WaitAsync(CancellationToken cancellationToken = default)
     {
         using IDisposable use = Session.KeepAlive();
-        return await CreateReader().ReadResultAsync(null, null, cancellationToken);
+        return await ReadResultAsync(null, null, cancellationToken);
     }
 
     /// <summary>Resizes the command's terminal. Does nothing if it has none.</summary>

@@ -118,6 +118,93 @@ public sealed class ProgramHandleTests
         Assert.Throws<ArgumentException>(() => world.Call(() => command.SignalAsync("SIGNOTHING")));
     }
 
+    [Fact]
+    public void Run_Expired_ThrowsInsteadOfReportingAnotherOutcome()
+    {
+        using var world = Create();
+        RunHandle run = world.Call(static c => c.Runs.StartAsync(BoxRun.Command("sleep", "1").KeepResult(Seconds(5)), "job"));
+        RunHandle streamed = world.Call(static c => c.Runs.GetAsync("job"));
+        world.Call(_ => ReadAsync(streamed));
+        RunAssert.Slept(world.Call(_ => run.WaitAsync()));
+        world.RunFor(1);
+        RunHandle late = world.Call(static c => c.Runs.GetAsync("job"));
+
+        world.AssertCleansUp(seconds: 90);
+
+        RunAssert.Stopped(RunOutcome.Canceled, () => world.Call(_ => ReadAsync(run)));
+        Assert.All([run, streamed, late], handle => RunAssert.Fails(SwarmErrorCode.NotFound, () => world.Call(_ => handle.WaitAsync())));
+    }
+
+    [Fact]
+    public void ReadOutput_OfARunThatFailedToStart_Throws()
+    {
+        using var world = Create();
+        RunHandle run = world.Call(static c => c.Runs.StartAsync(RunBuilder.Image("missing")));
+
+        RunAssert.Stopped(RunOutcome.FailedToStart, () => world.Call(_ => ReadAsync(run)));
+        RunAssert.Is(RunOutcome.FailedToStart, world.Call(_ => run.WaitAsync()), "");
+    }
+
+    [Fact]
+    public void Command_OfARemovedSandbox_Throws()
+    {
+        using var world = Create();
+        Sandbox lab = world.Open(Box);
+        SandboxCommand command = world.Call(_ => lab.StartAsync(["sleep", "1"]));
+        RunAssert.Slept(world.Call(_ => command.WaitAsync()));
+
+        world.Call(() => lab.RemoveAsync());
+        world.AssertCleansUp();
+
+        RunAssert.Stopped(RunOutcome.Canceled, () => world.Call(_ => ReadAsync(command)));
+        RunAssert.Stopped(RunOutcome.Canceled, () => world.Call(_ => command.WaitAsync()));
+    }
+
+    [Fact]
+    public void ReadOutput_AtTheLimit_ThrowsWhileTheCommandRuns()
+    {
+        using var world = Create();
+        Sandbox lab = world.Open(Box);
+        SandboxCommand command = world.Call(_ => lab.StartAsync(["sleep", "99"], new() { MaxOutputBytes = 4 }));
+
+        RunAssert.Fails(SwarmErrorCode.ResourceExhausted, () => world.Call(_ => ReadAsync(command)));
+
+        Assert.Null(world.Started[^1].Exit);
+        RunOutput output = world.Call(_ => command.WaitAsync()).StandardOutput;
+        Assert.Equal(("befo", true), (output.Text, output.IsTruncated));
+    }
+
+    [Fact]
+    public void Terminal_IsReattachedWithAnotherSize_AndInterruptedByCtrlC()
+    {
+        using var world = Create();
+        Sandbox lab = world.Open(Box);
+        Start(columns: 80);
+
+        SandboxCommand command = Start(columns: 100);
+        world.Call(() => command.WriteInputAsync("\x03"));
+
+        Assert.True(command.WasRunning);
+        Assert.Equal(130, world.Call(_ => command.WaitAsync()).ExitCode);
+        Assert.False(Start(columns: 80).WasRunning);
+        RunAssert.Fails(SwarmErrorCode.AlreadyExists, () => world.Call(_ => lab.StartAsync(["sleep", "99"], new() { Id = "shell" })));
+
+        SandboxCommand Start(int columns) =>
+            world.Call(_ => lab.StartAsync(["sleep", "99"], new() { Id = "shell", Terminal = (columns, 24) }));
+    }
+
+    [Fact]
+    public void NullArguments_AreReportedByName()
+    {
+        using var world = Create();
+        Sandbox lab = world.Open(Box);
+
+        Assert.Throws<ArgumentNullException>("id", () => world.Call(static c => c.Runs.GetAsync(null!)));
+        Assert.Throws<ArgumentNullException>("content", () => world.Call(() => lab.Files.WriteAsync("a", (string)null!)));
+        Assert.Throws<ArgumentNullException>("content", () => world.Call(() => lab.Files.WriteAsync("a", (byte[])null!)));
+        Assert.Throws<ArgumentException>("command", () => world.Call(_ => lab.ExecAsync(["echo", null!])));
+    }
+
     private static async Task<int> EchoAsync(FakeProcess process)
     {
         while (await process.ReadInputAsync() is { IsEmpty: false } data)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Testing;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
 
@@ -241,20 +242,40 @@ internal sealed partial class SandboxWorkload
         }
     }
 
-    private async Task<RunResult> StreamAsync(ProgramHandle handle, Operation operation)
+    private async Task<RunResult?> StreamAsync(ProgramHandle handle, Operation operation)
     {
         DateTimeOffset began = Now;
         byte[][] written = [operation.Input, operation.File];
         int[] offsets = [0, 0];
-        await foreach (OutputChunk chunk in handle.ReadOutputAsync())
+        bool isInterrupted = false;
+        try
         {
-            int stream = chunk.IsError ? 1 : 0;
-            bool isNext = written[stream].AsSpan(offsets[stream]).StartsWith(chunk.Bytes.Span);
-            Require(isNext, operation, $"streamed a gap or a repeat after byte {offsets[stream]} of stream {stream}");
-            offsets[stream] += chunk.Bytes.Length;
+            await foreach (OutputChunk chunk in handle.ReadOutputAsync())
+            {
+                int stream = chunk.IsError ? 1 : 0;
+                bool isNext = written[stream].AsSpan(offsets[stream]).StartsWith(chunk.Bytes.Span);
+                Require(isNext, operation, $"streamed a gap or a repeat after byte {offsets[stream]} of stream {stream}");
+                offsets[stream] += chunk.Bytes.Length;
+            }
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.FailedPrecondition)
+        {
+            isInterrupted = true;
         }
 
-        RunResult result = await (handle is RunHandle run ? run.WaitAsync() : ((SandboxCommand)handle).WaitAsync());
+        RunResult result;
+        try
+        {
+            result = await (handle is RunHandle run ? run.WaitAsync() : ((SandboxCommand)handle).WaitAsync());
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && MayBeLost(operation))
+        {
+            // The node was lost after the handle had seen the end.
+            return null;
+        }
+
+        bool hasFinished = result.Outcome is RunOutcome.Exited or RunOutcome.TimedOut;
+        Require(!isInterrupted || !hasFinished, operation, "could not be streamed, but has a result");
         RunOutput[] outputs = [result.StandardOutput, result.StandardError];
         for (int stream = 0; stream < outputs.Length; stream++)
         {

@@ -287,7 +287,8 @@ internal sealed partial class SandboxWorkload(SandboxWorld world, SeededRandom r
             case SandboxStoppedException stopped when attempt.Kind is CallKind.Write or CallKind.Cancel:
                 Require(HasCause(operation, stopped.Outcome), operation, $"was reported as {stopped.Outcome} without a cause");
                 break;
-            case SwarmException { Code: SwarmErrorCode.NotFound } when operation.Starter is not null && MayHaveExpired(operation):
+            case SwarmException { Code: SwarmErrorCode.NotFound }
+                when (operation.Starter is not null || operation.Session is null) && MayHaveExpired(operation):
                 break;
             case SwarmException { Code: SwarmErrorCode.FailedPrecondition } when MayHaveExpired(operation) && !attempt.Caller.Crashed:
                 break;
