@@ -43,6 +43,9 @@ internal sealed class ProgramRecord
 
     public StoredBytes Error { get; set; } = StoredBytes.Empty;
 
+    // Keeps the later fields in place, so that a node can read what the previous version stored.
+    private int Unused { get; init; }
+
     public static ProgramRecord Decode(ByteString data)
     {
         using var input = new CodedInputStream(data.ToByteArray());
@@ -59,9 +62,10 @@ internal sealed class ProgramRecord
             Input = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Output = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
             Error = new StoredBytes(input.ReadInt64(), input.ReadBytes()),
-            HasOpenInput = input.ReadBool(),
-            CommandId = input.ReadString(),
-            CommandLine = input.ReadString(),
+            Unused = input.ReadEnum(),
+            HasOpenInput = !input.IsAtEnd && input.ReadBool(),
+            CommandId = input.IsAtEnd ? "" : input.ReadString(),
+            CommandLine = input.IsAtEnd ? "" : input.ReadString(),
         };
     }
 
@@ -96,6 +100,7 @@ internal sealed class ProgramRecord
             output.WriteBytes(bytes.Tail);
         }
 
+        output.WriteEnum(Unused);
         output.WriteBool(HasOpenInput);
         output.WriteString(CommandId);
         output.WriteString(CommandLine);
