@@ -314,7 +314,8 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
         {
             if (!_isFlushing)
             {
-                (_unsent, _spare) = (new(), new());
+                _unsent = new ArrayBufferWriter<byte>();
+                _spare = new ArrayBufferWriter<byte>();
             }
         }
     }
