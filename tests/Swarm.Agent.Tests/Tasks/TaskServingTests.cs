@@ -82,6 +82,31 @@ public sealed class TaskServingTests
     }
 
     [Fact]
+    public void Run_AgentCrashesBeforeItSavesTheExit_KeepsTheResult()
+    {
+        string input = new('x', 5000);
+        _disk.FailFrom(2);
+        Assign("echo", isRun: true);
+        _mailbox.Post(() => _mailbox.Observe(SendAsync()));
+        _loop.RunFor(TimeSpan.FromSeconds(1));
+        Assert.Equal((1, TaskState.Starting), (_starts, _store.Tasks.Single().Status!.State));
+        _disk.Heal();
+
+        Restart();
+
+        (string text, TaskExit exit) = Read();
+        Assert.Equal((Outcome.Exited, input, 1), (exit.Outcome, text, _starts));
+
+        async Task SendAsync()
+        {
+            TaskChannel channel = await OpenAsync(new() { Start = true });
+            await channel.ReadAsync(None);
+            await channel.SendFilesAsync(AsyncEnumerable.Empty<TaskFile>(), None);
+            await channel.SendInputAsync(Encoding.UTF8.GetBytes(input), None);
+        }
+    }
+
+    [Fact]
     public void Start_FirstUploaderStalls_SecondTakesOver()
     {
         Assign("echo", isRun: true);
