@@ -19,7 +19,6 @@ internal sealed class Workload(bool isInit)
     private GuestSettings? _settings;
     private FileOperations? _files;
     private Account? _account;
-    private SocketMemory? _socketMemory;
     private ChildProgram? _main;
     private TimeSpan _lease = FirstLease;
     private TimeSpan _expiry = FirstLease;
@@ -42,11 +41,6 @@ internal sealed class Workload(bool isInit)
 
     public void Step()
     {
-        if (_programs.Count > 0 && !_isStopped)
-        {
-            _socketMemory?.Step();
-        }
-
         _programs.ForEach(static program => program.Step());
         _programs.RemoveAll(static program => program.IsGone);
         _isStopping |= _main is { Request.IsEssential: true, HasExited: true } or { Request.IsEssential: true, HasTimedOut: true };
@@ -118,7 +112,6 @@ internal sealed class Workload(bool isInit)
             Launcher.Initialize();
             Account.Isolate(settings.BorrowedCapabilities, isSealed: true);
             _settings = settings;
-            _socketMemory = ContainerCgroup.IsV1 && settings.SocketMemoryBytes > 0 ? new SocketMemory(settings.SocketMemoryBytes) : null;
         }
 
         // Root could otherwise fill the engine's disk through these. They are read-only if the root file system is.

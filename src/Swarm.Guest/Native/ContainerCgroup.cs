@@ -6,8 +6,6 @@ internal static class ContainerCgroup
 {
     private static readonly bool IsV2 = Descriptor.ReadText("/sys/fs/cgroup/cpu.stat").Length > 0;
 
-    public static bool IsV1 => Descriptor.ReadText("/sys/fs/cgroup/memory/memory.oom_control").Length > 0;
-
     public static long OutOfMemoryKills => Read(IsV2 ? "memory.events" : "memory/memory.oom_control", "oom_kill ");
 
     public static TimeSpan CpuTime =>

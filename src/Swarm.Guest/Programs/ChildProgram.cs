@@ -32,7 +32,7 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
     private readonly OrderedDictionary<long, long> _writes = [];
     private readonly TimeSpan _started = EventLoop.Now;
     private readonly TimeSpan _cpuBefore = log is null ? default : ContainerCgroup.CpuTime;
-    private readonly long _killsBefore = OutOfMemoryKills;
+    private readonly long _killsBefore = ContainerCgroup.OutOfMemoryKills;
     private readonly long _explainedBefore = _explainedKills;
     private GuestException? _failure;
     private ProgramExit? _exit;
@@ -74,8 +74,6 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
             };
         }
     }
-
-    private static long OutOfMemoryKills => ContainerCgroup.OutOfMemoryKills + SocketMemory.Kills;
 
     private bool HasTree => process.Reports.Fd >= 0;
 
@@ -223,7 +221,7 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
     private void OnExited(long code, bool wasKilled)
     {
         bool isSuspect = code != 0 && _killDeadline is null;
-        long kills = isSuspect ? OutOfMemoryKills - _killsBefore : 0;
+        long kills = isSuspect ? ContainerCgroup.OutOfMemoryKills - _killsBefore : 0;
         long unexplained = kills - (_explainedKills - _explainedBefore);
         bool isOutOfMemory = (wasKilled ? kills : unexplained) > 0;
         _explainedKills += isOutOfMemory ? Math.Max(0, wasKilled ? Math.Min(1, unexplained) : unexplained) : 0;

@@ -74,7 +74,6 @@ internal sealed class Reader(ReadOnlyMemory<byte> payload)
 /// <param name="HasHome">Whether the image or the spec sets HOME.</param>
 /// <param name="EngineFiles">The files that the engine has mounted from its own disk, outside any quota.</param>
 /// <param name="Lease">How long the guest outlives its node.</param>
-/// <param name="SocketMemoryBytes">How much the sockets in the container's network namespace may hold, or 0 for no limit.</param>
 internal sealed record GuestSettings(
     string[] Command,
     string User,
@@ -83,24 +82,13 @@ internal sealed record GuestSettings(
     long BorrowedCapabilities,
     bool HasHome,
     string[] EngineFiles,
-    TimeSpan Lease,
-    long SocketMemoryBytes
+    TimeSpan Lease
 )
 {
-    public static GuestSettings Read(Reader r) =>
-        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number());
+    public static GuestSettings Read(Reader r) => new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time());
 
     public Writer Write() =>
-        new Writer()
-            .Add(Command)
-            .Add(User)
-            .Add(Groups)
-            .Add(Directory)
-            .Add(BorrowedCapabilities)
-            .Add(HasHome)
-            .Add(EngineFiles)
-            .Add(Lease)
-            .Add(SocketMemoryBytes);
+        new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome).Add(EngineFiles).Add(Lease);
 }
 
 /// <summary>A program to start, unless one with the same ID exists. Empty and zero values select the task's defaults.</summary>

@@ -231,6 +231,9 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
             _ => false,
         };
 
+    /// <summary>Calls back when the executor is disposed, to close a connection that it doesn't own.</summary>
+    public CancellationTokenRegistration OnDisposed(Action close) => _stop.IsCancellationRequested ? default : _stop.Token.Register(close);
+
     public void Dispose()
     {
         _stop.Cancel();

@@ -94,7 +94,6 @@ internal static class GuestPlanner
         ContainerSpec spec = task.Spec.Container;
         IEnumerable<string> arguments = spec.Args.Count > 0 || spec.Command.Count > 0 ? spec.Args : image.Config?.Cmd ?? [];
         IEnumerable<string> entrypoint = spec.Command.Count > 0 ? spec.Command : image.Config?.Entrypoint ?? [];
-        bool sharesHostNetwork = task.Networks.Any(static attachment => attachment.Network?.Spec?.Annotations?.Name == NetworkObjects.Host);
         return new GuestSettings(
             Command: [.. entrypoint.SequenceEqual([""]) ? [] : entrypoint, .. arguments],
             User: spec.User.Length > 0 ? spec.User : image.Config?.User ?? "",
@@ -104,8 +103,7 @@ internal static class GuestPlanner
             HasHome: spec.Env.Concat(image.Config?.Env ?? [])
                 .Any(static variable => variable.StartsWith("HOME=", StringComparison.Ordinal)),
             EngineFiles: [.. EngineFiles.Where(path => !spec.Mounts.Any(mount => path.StartsWith(mount.Target, StringComparison.Ordinal)))],
-            GetLease(task),
-            SocketMemoryBytes: sharesHostNetwork ? 0 : task.Spec.Resources?.Limits?.MemoryBytes ?? 0
+            GetLease(task)
         );
     }
 

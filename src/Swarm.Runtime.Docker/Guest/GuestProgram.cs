@@ -15,6 +15,7 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
     private readonly CancellationTokenSource _disposed = new();
     private readonly TaskCompletionSource _finished = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ProgramExit? _exit;
+    private volatile bool _hasReader;
 
     public string Id => id;
 
@@ -72,6 +73,7 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
         long[] offsets = [0, 0];
         long[] delivered = [0, 0];
         GuestChannel? channel = null;
+        _hasReader = true;
         try
         {
             while (await guest.RetryAsync(ReadAsync, limit: null, cancellationToken) is { } frame)
@@ -124,16 +126,25 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
         }
     }
 
-    public Task<int> WaitAsync(CancellationToken cancellationToken = default) =>
-        _exit switch
+    public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
+    {
+        // The result follows the output.
+        if (_hasReader)
         {
-            null => Task.FromException<int>(guest.End ?? new TaskExitException("the container has lost the command's result")),
-            { IsOutOfMemory: true } exit => Task.FromException<int>(
-                new TaskExitException((int)exit.Code, "the sandbox ran out of memory") { IsOutOfMemory = true }
-            ),
-            { WasStopped: true } => Task.FromException<int>(new TaskExitException("the sandbox stopped") { IsEvicted = true }),
-            { } exit => Task.FromResult((int)exit.Code),
+            await Finished.WaitAsync(cancellationToken);
+        }
+
+        return _exit switch
+        {
+            null => throw guest.End ?? new TaskExitException("the container has lost the command's result"),
+            { IsOutOfMemory: true } exit => throw new TaskExitException((int)exit.Code, "the sandbox ran out of memory")
+            {
+                IsOutOfMemory = true,
+            },
+            { WasStopped: true } => throw new TaskExitException("the sandbox stopped") { IsEvicted = true },
+            { } exit => (int)exit.Code,
         };
+    }
 
     public Task KillAsync(CancellationToken cancellationToken = default) =>
         _exit is not null ? Task.CompletedTask : guest.EnforceAsync(KillTreeAsync, cancellationToken);

@@ -35,6 +35,7 @@ internal sealed partial class GuestTaskController
     private readonly ITaskDependencies _dependencies;
     private readonly DockerServices _services;
     private readonly CancellationTokenSource _closed = new();
+    private readonly CancellationTokenRegistration _executorDisposal;
 
     // Completes with true once the main program has started, or with false if it never will.
     private readonly TaskCompletionSource<bool> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -55,6 +56,9 @@ internal sealed partial class GuestTaskController
         _dependencies = dependencies;
         _services = services;
         (_container, _guest, _main) = CreateParts();
+
+        // A guest serves one node at a time, so a forgotten connection would compete with the next executor's.
+        _executorDisposal = services.Access.OnDisposed(() => _guest.Dispose());
     }
 
     public string? Progress => _container.Progress;
@@ -155,6 +159,7 @@ internal sealed partial class GuestTaskController
         if (!_closed.IsCancellationRequested)
         {
             await _closed.CancelAsync();
+            await _executorDisposal.DisposeAsync();
             _guest.Dispose();
             await _main.DisposeAsync();
             await _container.DisposeAsync();

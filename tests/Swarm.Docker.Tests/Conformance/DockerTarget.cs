@@ -114,6 +114,13 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
             string file = Path.Combine(place, "starts", task.Id, "all");
             int starts = File.Exists(file) ? File.ReadAllLines(file).Length : 0;
 
+            // A standalone task's container runs its guest before the program starts.
+            if (starts == 0 && running == 1 && task.ServiceId.Length == 0)
+            {
+                ContainerProcessesResponse top = await others.Containers.ListProcessesAsync(there[0].ID, new(), cancellationToken);
+                running = top.Processes.Count > 1 ? 1 : 0;
+            }
+
             // A program that has just started takes a moment to write to the file, and isn't ready until it has.
             if (starts >= running)
             {

@@ -25,7 +25,6 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         #include <sys/prctl.h>
         #include <sys/ptrace.h>
         #include <sys/resource.h>
-        #include <sys/socket.h>
         #include <sys/syscall.h>
         #include <unistd.h>
 
@@ -35,20 +34,6 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
                 prctl(PR_SET_NAME, "hopper) Z 1 ");
                 if (fork() != 0) pause();
                 for (;;) { if (fork() > 0) _exit(0); setsid(); }
-            }
-
-            if (!strcmp(words[1], "sockets")) {
-                // Parks 128 MiB in loopback connections that nobody reads.
-                static char data[65536];
-                struct sockaddr address = { AF_INET, { 31, 64 } };
-                int listener = socket(AF_INET, SOCK_STREAM, 0);
-                if (bind(listener, &address, sizeof address) || listen(listener, 1024)) return 1;
-                for (long total = 0, sent; total < 128 << 20; ) {
-                    int client = socket(AF_INET, SOCK_STREAM, 0);
-                    if (connect(client, &address, sizeof address) || accept(listener, 0, 0) < 0) return 1;
-                    while ((sent = send(client, data, sizeof data, MSG_DONTWAIT)) > 0) total += sent;
-                }
-                pause();
             }
 
             if (!strcmp(words[1], "impersonate")) {
@@ -168,11 +153,6 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
     {
         (await swarm.RunAsync(Confine(lab.Shell("kill -ABRT $$; echo alive")))).ExpectExit(134);
         (await swarm.RunAsync(Confine(lab.Shell("(setsid sleep 7777 &); exit 124")))).ExpectExit(124);
-        if (!IsGVisor)
-        {
-            (await swarm.RunAsync(Confine(lab.Shell($"{Attack} sockets")))).Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
-        }
-
         foreach (string script in Endless)
         {
             RunResult result = await swarm.RunAsync(Confine(lab.Shell(script)).Timeout(Timeout).MaxOutput(1000));
