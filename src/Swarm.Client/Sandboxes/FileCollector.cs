@@ -7,13 +7,18 @@ namespace Swarm.Client;
 internal sealed class FileCollector(RunResultOptions options)
 {
     private const int MaxEntries = 10_000;
+    private const int MaxPathCharacters = 4_000_000;
 
     private long _bytes;
     private int _entries;
+    private int _pathCharacters;
 
     public Dictionary<string, byte[]> Files { get; } = new(StringComparer.Ordinal);
 
     public Dictionary<string, string> Skipped { get; } = new(StringComparer.Ordinal);
+
+    public static TimeSpan GetTimeout(RunResultOptions options) =>
+        TimeSpan.FromSeconds(Math.Min((10 * TimeSpan.SecondsPerMinute) + (options.MaxCollectedBytes >> 20), TimeSpan.SecondsPerDay));
 
     public static void Check(RunResultOptions options, IEnumerable<string> roots)
     {
@@ -38,7 +43,7 @@ internal sealed class FileCollector(RunResultOptions options)
             await foreach (TaskFile file in files)
             {
                 string path = LocalFiles.Join(root, file.Path);
-                if (FindExceededLimit(file) is { } limit)
+                if (FindExceededLimit(file, tree?.ImpliedDirectories ?? 0) is { } limit)
                 {
                     // Skipping ahead would still transfer the file, and a sparse one can be terabytes long.
                     Skipped[root] = $"collection stopped at '{path}', which exceeds {limit}";
@@ -47,6 +52,7 @@ internal sealed class FileCollector(RunResultOptions options)
                 }
 
                 _entries++;
+                _pathCharacters += file.Path.Length;
                 _bytes += file.Length;
                 string? reason = tree is null
                     ? await StoreAsync(path, file, cancellationToken)
@@ -69,10 +75,11 @@ internal sealed class FileCollector(RunResultOptions options)
 
     private static string GetLocalName(string root) => Path.GetFileName(root.TrimEnd('/'));
 
-    private string? FindExceededLimit(TaskFile file) =>
+    private string? FindExceededLimit(TaskFile file, int impliedDirectories) =>
         file switch
         {
-            _ when _entries >= MaxEntries => $"the limit of {MaxEntries} entries",
+            _ when _entries + impliedDirectories >= MaxEntries => $"the limit of {MaxEntries} entries",
+            _ when file.Path.Length > MaxPathCharacters - _pathCharacters => $"the limit of {MaxPathCharacters} characters for all paths",
             _ when file.Length > options.MaxCollectedBytes - _bytes => $"RunOptions.MaxCollectedBytes ({options.MaxCollectedBytes})",
             _ when file.Length > Array.MaxLength && options.OutputDirectory is null =>
                 "the maximum array size. Set RunOptions.OutputDirectory",

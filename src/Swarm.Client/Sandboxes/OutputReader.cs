@@ -21,6 +21,9 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
     /// <summary>Gets or sets a stream that is already delivering the output. The reader closes it.</summary>
     public TaskChannel? Channel { get; set; }
 
+    /// <summary>Gets how much of each stream a result holds in memory. The rest is dropped, and reported as truncation.</summary>
+    public long MaxResultBytes { get; init; } = long.MaxValue;
+
     /// <summary>Gets the outcome, once the output has ended.</summary>
     public RunOutcome? FinalOutcome => (RunOutcome?)_exit?.Outcome;
 
@@ -56,7 +59,7 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
         ArrayBufferWriter<byte>[] buffers = [new(), new()];
         await foreach ((int stream, ByteString data) in ReadAsync(cancellationToken))
         {
-            buffers[stream].Write(data.Span);
+            buffers[stream].Write(data.Span[..(int)Math.Min(data.Length, MaxResultBytes - buffers[stream].WrittenCount)]);
             if ((stream == 0 ? outputCopy : errorCopy) is { } copy)
             {
                 await copy.WriteAsync(data.Memory, cancellationToken);
@@ -72,8 +75,16 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
             Duration = _exit.Duration?.ToTimeSpan() ?? TimeSpan.Zero,
             CpuTime = _exit.CpuTime?.ToTimeSpan(),
             PeakMemoryBytes = _exit.PeakMemoryBytes > 0 ? _exit.PeakMemoryBytes : null,
-            StandardOutput = new RunOutput { Bytes = buffers[0].WrittenMemory, IsTruncated = _exit.OutputTruncated },
-            StandardError = new RunOutput { Bytes = buffers[1].WrittenMemory, IsTruncated = _exit.ErrorTruncated },
+            StandardOutput = new RunOutput
+            {
+                Bytes = buffers[0].WrittenMemory,
+                IsTruncated = _exit.OutputTruncated || _offsets[0] > MaxResultBytes,
+            },
+            StandardError = new RunOutput
+            {
+                Bytes = buffers[1].WrittenMemory,
+                IsTruncated = _exit.ErrorTruncated || _offsets[1] > MaxResultBytes,
+            },
         };
     }
 
@@ -176,6 +187,14 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
             throw commandId.Length == 0
                 ? new SandboxStoppedException(_exit.Message) { Outcome = (RunOutcome)_exit.Outcome }
                 : new SwarmException(SwarmErrorCode.FailedPrecondition, _exit.Message);
+        }
+
+        if (_exit!.OutputTruncated || _exit.ErrorTruncated)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "the program has finished, but its node could not capture all of its output. Call WaitAsync for the outcome"
+            );
         }
     }
 

@@ -32,6 +32,9 @@ public abstract class ProgramHandle
     /// <summary>Gets the ID, with which any host can find the program again.</summary>
     public virtual string Id => _commandId.Length > 0 ? _commandId : Session.Info.Id;
 
+    /// <inheritdoc cref="OutputReader.MaxResultBytes"/>
+    private protected long MaxResultBytes { get; init; } = long.MaxValue;
+
     private protected SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
 
     /// <summary>Streams the output from its first byte, up to the output limit. It ends when the program exits.</summary>
@@ -39,8 +42,8 @@ public abstract class ProgramHandle
     /// <returns>The chunks. The order is kept within each of the two streams, but not between them.</returns>
     /// <exception cref="SandboxStoppedException">The run or sandbox failed to start, expired, was removed or was lost.</exception>
     /// <exception cref="SwarmException">
-    /// A stream has reached the output limit, which doesn't stop the program (ResourceExhausted), or the command failed to start or was
-    /// lost (FailedPrecondition).
+    /// A stream has reached the output limit, which doesn't stop the program (ResourceExhausted). Or the command failed to start or was
+    /// lost, or the node could not capture all of the output (FailedPrecondition).
     /// </exception>
     public virtual async IAsyncEnumerable<OutputChunk> ReadOutputAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default
@@ -120,7 +123,7 @@ public abstract class ProgramHandle
         await Session.OnNodeAsync(() => SendAsync(control, data, cancellationToken), cancellationToken);
     }
 
-    private OutputReader CreateReader() => new(Session, _commandId, _maxOutputBytes);
+    private OutputReader CreateReader() => new(Session, _commandId, _maxOutputBytes) { MaxResultBytes = MaxResultBytes };
 
     // Returns the first outcome that this handle has seen.
     private RunOutcome? Remember(RunOutcome? outcome)

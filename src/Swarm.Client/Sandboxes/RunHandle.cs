@@ -73,29 +73,31 @@ public class RunHandle : ProgramHandle
         RunResult result = await ReadResultAsync(options.StandardOutput, options.StandardError, cancellationToken);
         if (paths.Count > 0 && result.Outcome != RunOutcome.FailedToStart)
         {
+            // A hostile container could send its files one byte at a time, or keep breaking the connection.
+            TimeSpan limit = FileCollector.GetTimeout(options);
+            using var timeout = new CancellationTokenSource(limit, Session.Calls.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
             try
             {
-                await Session.OnNodeAsync(CollectAsync, cancellationToken);
+                await Session.OnNodeAsync(() => CollectAsync(either.Token), either.Token);
             }
-            catch (SwarmException e)
+            catch (Exception e)
+                when (e is SwarmException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
             {
                 // Files that can't be collected must not cost the rest of the result.
-                result.SetFiles(new Dictionary<string, byte[]>(), paths.Distinct().ToDictionary(static path => path, _ => e.Message));
+                string reason = timeout.IsCancellationRequested ? $"the files did not arrive within {limit.TotalSeconds:0} s" : e.Message;
+                result.SetFiles(new Dictionary<string, byte[]>(), paths.Distinct().ToDictionary(static path => path, _ => reason));
             }
         }
 
         return result;
 
-        async Task CollectAsync()
+        async Task CollectAsync(CancellationToken stop)
         {
             var files = new FileCollector(options);
             foreach (string path in paths)
             {
-                await files.CollectAsync(
-                    path,
-                    _client!.Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken),
-                    cancellationToken
-                );
+                await files.CollectAsync(path, _client!.Tasks.ReadFilesAsync(Session.Info.TaskId, path, stop), stop);
             }
 
             result.SetFiles(files.Files, files.Skipped);

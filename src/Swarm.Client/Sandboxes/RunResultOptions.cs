@@ -20,5 +20,6 @@ public class RunResultOptions
     public string? OutputDirectory { get; set; }
 
     /// <summary>Gets or sets the limit for the total size of collected files, in bytes. Default: 64 MiB.</summary>
+    /// <remarks>Collection may take 10 minutes plus one second per MiB of this limit, up to a day. Then the files are skipped.</remarks>
     public long MaxCollectedBytes { get; set; } = 64 << 20;
 }

@@ -80,7 +80,7 @@ public class Sandbox
 
     private SwarmClient Client => field ?? throw TestDoubles.NotOverridden();
 
-    private SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
+    internal SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
 
     /// <summary>Describes a container with no network, no capabilities, no new privileges, and memory and process limits.</summary>
     /// <param name="image">The image, which is pulled if the node does not have it.</param>
@@ -149,7 +149,7 @@ public class Sandbox
                     case { Exit: { } exit }:
                         throw new SwarmException(SwarmErrorCode.FailedPrecondition, exit.Message);
                     case { Command: { } finished }:
-                        return new SandboxCommand(Session, finished);
+                        return new SandboxCommand(Session, finished, start.MaxOutputBytes);
                 }
             }
             catch (SwarmException e) when (SandboxSession.IsInterruption(e))
@@ -165,7 +165,8 @@ public class Sandbox
                     Id = start.Id,
                     CommandLine = line,
                     MaxOutputBytes = start.MaxOutputBytes,
-                }
+                },
+                start.MaxOutputBytes
             );
         }
     }
@@ -185,7 +186,7 @@ public class Sandbox
             await using TaskChannel channel = await Session.OpenAsync(new TaskRequest { ListCommands = true }, cancellationToken);
             while (commands.Count < maxCommands && await channel.ReadAsync(cancellationToken) is { Command: { } status })
             {
-                commands.Add(new SandboxCommand(Session, status));
+                commands.Add(new SandboxCommand(Session, status, WorkloadBuilder.DefaultMaxOutput));
             }
         }
     }

@@ -10,9 +10,13 @@ public class SandboxCommand : ProgramHandle
     /// <inheritdoc cref="ProgramHandle()"/>
     protected SandboxCommand() { }
 
-    internal SandboxCommand(SandboxSession session, CommandStatus status)
-        : base(session, status.Id, Math.Min(status.MaxOutputBytes, Core.Internal.TaskSettings.MaxOutputBytes), status.Exit) =>
+    // The status comes from the node, which must not decide how much memory the application uses.
+    internal SandboxCommand(SandboxSession session, CommandStatus status, long maxResultBytes)
+        : base(session, status.Id, Math.Min(status.MaxOutputBytes, Core.Internal.TaskSettings.MaxOutputBytes), status.Exit)
+    {
         Status = status;
+        MaxResultBytes = maxResultBytes;
+    }
 
     /// <summary>Gets the first 256 characters of the program and its arguments, for display.</summary>
     public virtual string CommandLine => Status.CommandLine;
@@ -25,6 +29,10 @@ public class SandboxCommand : ProgramHandle
     /// <summary>Waits for the result, which includes the output from its first byte. Any number of callers can wait.</summary>
     /// <param name="cancellationToken">Cancels the wait. The command keeps running.</param>
     /// <exception cref="SandboxStoppedException">This handle has seen the command end, but its sandbox is now gone.</exception>
+    /// <remarks>
+    /// If you found or listed this command, the result holds at most 16 MiB of each stream. To get more, stream the output, or call
+    /// <see cref="Sandbox.StartAsync"/> again with the same ID and options.
+    /// </remarks>
     public virtual async Task<RunResult> WaitAsync(CancellationToken cancellationToken = default)
     {
         using IDisposable use = Session.KeepAlive();

@@ -141,6 +141,7 @@ public class SandboxFiles
     /// <param name="maxBytes">The limit for the total size, in which each item counts as at least 4 KiB. Default: 1 GiB.</param>
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
     /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
+    /// <remarks>The result holds up to 8 million characters. An entry for the path itself counts any further items.</remarks>
     public virtual Task<IReadOnlyDictionary<string, string>> DownloadAsync(
         string path,
         string localPath,

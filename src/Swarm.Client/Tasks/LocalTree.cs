@@ -10,12 +10,17 @@ internal sealed class LocalTree(string root)
 
     private const int MinItemBytes = 4096;
     private const int MaxDepth = 256;
+    private const int MaxRememberedDirectories = 1024;
+    private const int MaxSkippedCharacters = 8_000_000;
     private const UnixFileMode OwnerAccess = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     private readonly string _root = Path.TrimEndingDirectorySeparator(Path.GetFullPath(root));
 
-    // Checking each directory only once keeps the cost of a deep tree linear.
+    // Remembering the directories that were checked recently keeps the cost of a deep tree linear.
     private readonly HashSet<string> _directories = new(StringComparer.Ordinal);
+
+    /// <summary>Gets how many directories were created only because an item's path named them. One item can imply hundreds.</summary>
+    public int ImpliedDirectories { get; private set; }
 
     /// <summary>Saves a whole download, and returns the paths that were skipped.</summary>
     public async Task<IReadOnlyDictionary<string, string>> SaveAllAsync(
@@ -27,10 +32,12 @@ internal sealed class LocalTree(string root)
     {
         var skipped = new SortedDictionary<string, string>(StringComparer.Ordinal);
         long left = maxBytes;
+        long skippedCharacters = 0;
+        long unlisted = 0;
         await foreach (TaskFile file in files)
         {
             left -= Math.Max(file.Length, MinItemBytes);
-            if (left < 0)
+            if (left < (long)ImpliedDirectories * MinItemBytes)
             {
                 throw new SwarmException(
                     SwarmErrorCode.ResourceExhausted,
@@ -40,7 +47,16 @@ internal sealed class LocalTree(string root)
 
             if (await SaveAsync(file, cancellationToken) is { } reason)
             {
-                skipped[LocalFiles.Join(path, file.Path)] = reason;
+                string name = LocalFiles.Join(path, file.Path);
+                skippedCharacters += name.Length + reason.Length;
+                if (skippedCharacters <= MaxSkippedCharacters)
+                {
+                    skipped[name] = reason;
+                }
+                else
+                {
+                    skipped[path] = $"{++unlisted} more items below it were skipped, which are too many to list";
+                }
             }
         }
 
@@ -53,7 +69,7 @@ internal sealed class LocalTree(string root)
         try
         {
             string? problem = file.Path.AsSpan().Count('/') > MaxDepth ? "it is nested too deeply" : LocalFiles.FindSkipReason(file);
-            problem ??= file.Kind == TaskFileKind.Directory ? CreateDirectory(file.Path) : Prepare(file.Path);
+            problem ??= file.Kind == TaskFileKind.Directory ? CreateDirectory(file.Path, isImplied: false) : Prepare(file.Path);
             string target = Path.Join(_root, file.Path);
             if (problem is null && Directory.Exists(target) && file.Kind == TaskFileKind.File)
             {
@@ -95,7 +111,7 @@ internal sealed class LocalTree(string root)
         }
     }
 
-    private string? CreateDirectory(string path)
+    private string? CreateDirectory(string path, bool isImplied)
     {
         if (_directories.Contains(path))
         {
@@ -113,7 +129,13 @@ internal sealed class LocalTree(string root)
             return "its local path is a file";
         }
 
+        ImpliedDirectories += isImplied && path.Length > 0 && !Directory.Exists(target) ? 1 : 0;
         Directory.CreateDirectory(target);
+        if (_directories.Count >= MaxRememberedDirectories)
+        {
+            _directories.Clear();
+        }
+
         _directories.Add(path);
         return null;
     }
@@ -132,7 +154,7 @@ internal sealed class LocalTree(string root)
         int slash = path.LastIndexOf('/');
         string target = Path.Join(_root, path.Replace('/', Path.DirectorySeparatorChar));
         bool isValid = path.AsSpan(slash + 1).IndexOfAny(Path.GetInvalidFileNameChars()) < 0 && Path.GetFullPath(target) == target;
-        if (CreateDirectory(path[..Math.Max(0, slash)]) is { } problem)
+        if (CreateDirectory(path[..Math.Max(0, slash)], isImplied: true) is { } problem)
         {
             return problem;
         }

@@ -73,6 +73,7 @@ public partial class TaskOperations
     /// <param name="maxBytes">The limit for the total size, in which each item counts as at least 4 KiB. Default: 1 GiB.</param>
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
     /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
+    /// <remarks>The result holds up to 8 million characters. An entry for the path itself counts any further items.</remarks>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
     public virtual Task<IReadOnlyDictionary<string, string>> CopyFromAsync(
         string id,

@@ -175,6 +175,73 @@ public sealed class ProgramHandleTests
     }
 
     [Fact]
+    public void ReadOutput_NodeLostSomeOfIt_ThrowsAtTheEnd()
+    {
+        using var world = Create();
+        world.Worker.Spool.Quota = 1 << 16;
+        ContainerRunBuilder chatty = world.Script(static process => process.Write(new byte[1 << 18]));
+        RunHandle run = world.Call(c => c.Runs.StartAsync(chatty));
+
+        RunAssert.Fails(SwarmErrorCode.FailedPrecondition, () => world.Call(_ => ReadAsync(run)));
+
+        Assert.True(world.Call(_ => run.WaitAsync()).IsSuccess);
+    }
+
+    [Fact]
+    public void Command_NodeSendsMoreThanTheLimit_Throws()
+    {
+        using var world = Create();
+        Sandbox lab = world.Open(Box);
+        SandboxCommand started = world.Call(_ => lab.StartAsync(["sleep", "1"]));
+        var command = new SandboxCommand(lab.Session, new() { Id = started.Id, MaxOutputBytes = 4 }, maxResultBytes: 4);
+
+        RunAssert.Fails(SwarmErrorCode.Internal, () => world.Call(_ => command.WaitAsync()));
+    }
+
+    [Fact]
+    public void Command_Found_HoldsOnlyTheDefaultAmountOfOutput_WhateverItsNodeSays()
+    {
+        using var world = Create();
+        string program = world.Install(static process =>
+        {
+            process.Write(new byte[(16 << 20) + 1]);
+            return Task.FromResult(0);
+        });
+        Sandbox lab = world.Open(Anywhere.Constraint("node.hostname==host-1"));
+        var options = new StartCommandOptions { Id = "large", MaxOutputBytes = 1 << 30 };
+        world.Call(_ => lab.StartAsync([program], options));
+
+        SandboxCommand found = world.Call(_ => lab.FindCommandAsync("large"))!;
+        RunOutput capped = world.Call(_ => found.WaitAsync()).StandardOutput;
+        SandboxCommand own = world.Call(_ => lab.StartAsync([program], options));
+        RunOutput whole = world.Call(_ => own.WaitAsync()).StandardOutput;
+
+        Assert.Equal((16 << 20, true), (capped.Bytes.Length, capped.IsTruncated));
+        Assert.Equal(((16 << 20) + 1, false), (whole.Bytes.Length, whole.IsTruncated));
+    }
+
+    [Fact]
+    public void Run_WhoseFilesTrickle_ReturnsItsResultWithoutThem()
+    {
+        using var world = Create();
+        ContainerRunBuilder many = world.Script(static process =>
+        {
+            for (int i = 0; i < 100; i++)
+            {
+                process.Files[$"/out/{i}"] = [];
+            }
+        });
+        RunHandle run = world.Call(c => c.Runs.StartAsync(many.Collect("/out")));
+        world.Call(_ => ReadAsync(run));
+        world.Worker.Engine.Latency = Seconds(50);
+
+        RunResult result = world.Call(_ => run.WaitAsync());
+
+        Assert.True(result.IsSuccess);
+        Assert.Equal("/out", Assert.Single(result.SkippedFiles).Key);
+    }
+
+    [Fact]
     public void Terminal_IsReattachedWithAnotherSize_AndInterruptedByCtrlC()
     {
         using var world = Create();

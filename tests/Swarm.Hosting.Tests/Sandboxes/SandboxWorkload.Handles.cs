@@ -275,7 +275,8 @@ internal sealed partial class SandboxWorkload
         }
 
         bool hasFinished = result.Outcome is RunOutcome.Exited or RunOutcome.TimedOut;
-        Require(!isInterrupted || !hasFinished, operation, "could not be streamed, but has a result");
+        bool isTruncated = result.StandardOutput.IsTruncated || result.StandardError.IsTruncated;
+        Require(!isInterrupted || !hasFinished || isTruncated, operation, "could not be streamed, but has a complete result");
         RunOutput[] outputs = [result.StandardOutput, result.StandardError];
         for (int stream = 0; stream < outputs.Length; stream++)
         {
