@@ -181,7 +181,7 @@ internal sealed class Workload(bool isInit)
 
         Account account = request.User.Length > 0 ? Account.Resolve(request.User, _settings!.Groups) : _account!;
         bool isMain = request.Id == GuestProtocol.Main;
-        var program = new ChildProgram(request, Launcher.Launch(request, account, _settings!), isMain ? _log : null);
+        var program = new ChildProgram(request, Launcher.Launch(request, account, _settings!), isMain ? _log : null, _settings!.StopSignal);
         _programs.Add(program);
         _main = isMain ? program : _main;
         EventLoop.OnProgress();
@@ -226,6 +226,6 @@ internal sealed class Workload(bool isInit)
         ProgramExit exit = _main is { Request.IsEssential: true }
             ? _main.Exit
             : new ProgramExit(ChildProgram.KilledCode, false, true, default, default, 0);
-        channel.Result = exit.Write().Add(_isStarted);
+        channel.Result = (exit with { WasStarted = _isStarted }).Write();
     }
 }

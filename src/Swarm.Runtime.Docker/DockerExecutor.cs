@@ -107,6 +107,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override INodeImages Images { get; }
 
+    internal DockerServices Services => _services;
+
     /// <inheritdoc/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override void UseNetworks(ITaskNetworks networks)

@@ -35,6 +35,9 @@ public sealed class TaskExitException : Exception
     /// <summary>Gets whether the task was killed for exceeding its memory limit. The default is false.</summary>
     public bool IsOutOfMemory { get; init; }
 
+    /// <summary>Gets whether the executor itself killed the program at its timeout. The default is false.</summary>
+    public bool IsTimedOut { get; init; }
+
     /// <summary>
     /// Gets whether the executor killed the task to protect its node. An evicted run is reported as canceled. The default is false.
     /// </summary>

@@ -38,11 +38,16 @@ internal sealed class FileOperations
         const int blockBytes = 512;
         long bytes = 0;
         int items = 0;
-        bool isComplete = true;
         byte[] root = ToNative("/");
         foreach (TreeItem item in TreeWalker.Walk(AT_FDCWD, root, int.MaxValue, FileStatus.Of(AT_FDCWD, root)?.Device))
         {
-            isComplete &= !item.IsSkipped;
+            if (item.IsSkipped)
+            {
+                // The directory could hide any amount.
+                bytes = long.MaxValue;
+                break;
+            }
+
             bytes += !item.IsLeaving && item.Status.ChangedSeconds >= StartedSeconds ? item.Status.Blocks * blockBytes : 0;
             if (++items % ItemsPerStep == 0)
             {
@@ -51,7 +56,7 @@ internal sealed class FileOperations
             }
         }
 
-        channel.Result = new Writer().Add(isComplete ? bytes : long.MaxValue);
+        channel.Result = new Writer().Add(bytes);
     }
 
     /// <param name="isTrusted">Whether to use the guest's own permissions, and follow links to directories.</param>

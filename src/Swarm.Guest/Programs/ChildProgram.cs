@@ -5,7 +5,7 @@ using static Swarm.Guest.LibC;
 namespace Swarm.Guest;
 
 /// <summary>A program, its process tree and its streams. The guest keeps its output and result until the node releases it.</summary>
-internal sealed class ChildProgram(ProgramRequest request, Launched process, MainLog? log)
+internal sealed class ChildProgram(ProgramRequest request, Launched process, MainLog? log, long stopSignal)
 {
     public const int KilledCode = 128 + SIGKILL;
 
@@ -71,6 +71,7 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
             {
                 CpuTime = cpuTime > _exit.CpuTime ? cpuTime : _exit.CpuTime,
                 PeakMemoryBytes = _usage.PeakKibibytes * 1024,
+                HasTimedOut = HasTimedOut,
             };
         }
     }
@@ -189,7 +190,7 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
                 break;
             case Operation.Signal when !HasExited && _pid > 0:
                 long signal = arguments.Number();
-                _ = kill(arguments.Flag() ? -_pid : _pid, (int)signal);
+                _ = kill(arguments.Flag() ? -_pid : _pid, (int)(signal == GuestProtocol.StopSignal ? stopSignal : signal));
                 break;
             case Operation.Resize when HasTerminal:
                 Launcher.Resize(process.Input, arguments.Number(), arguments.Number());

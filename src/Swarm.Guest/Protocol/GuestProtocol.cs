@@ -16,6 +16,9 @@ internal static class GuestProtocol
     /// <summary>The ID of a task's main program.</summary>
     public const string Main = "";
 
+    /// <summary>The signal number that stands for the task's own stop signal.</summary>
+    public const int StopSignal = -1;
+
     public const int MaxDataBytes = 32 * 1024;
     public const int MaxRequestBytes = 512 * 1024;
 

@@ -74,6 +74,7 @@ internal sealed class Reader(ReadOnlyMemory<byte> payload)
 /// <param name="HasHome">Whether the image or the spec sets HOME.</param>
 /// <param name="EngineFiles">The files that the engine has mounted from its own disk, outside any quota.</param>
 /// <param name="Lease">How long the guest outlives its node.</param>
+/// <param name="StopSignal">The signal that asks the main program to stop. The guest keeps it for a node that has restarted.</param>
 internal sealed record GuestSettings(
     string[] Command,
     string User,
@@ -82,13 +83,18 @@ internal sealed record GuestSettings(
     long BorrowedCapabilities,
     bool HasHome,
     string[] EngineFiles,
-    TimeSpan Lease
+    TimeSpan Lease,
+    long StopSignal
 )
 {
-    public static GuestSettings Read(Reader r) => new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time());
+    public static GuestSettings Read(Reader r) =>
+        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number());
 
-    public Writer Write() =>
-        new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome).Add(EngineFiles).Add(Lease);
+    public Writer Write()
+    {
+        Writer writer = new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome);
+        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal);
+    }
 }
 
 /// <summary>A program to start, unless one with the same ID exists. Empty and zero values select the task's defaults.</summary>
@@ -127,9 +133,24 @@ internal sealed record ProgramRequest(
 /// <param name="WasStopped">Whether the program was killed because its task stopped.</param>
 internal sealed record ProgramExit(long Code, bool IsOutOfMemory, bool WasStopped, TimeSpan RunTime, TimeSpan CpuTime, long PeakMemoryBytes)
 {
-    public static ProgramExit Read(Reader r) => new(Math.Clamp(r.Number(), 0, 255), r.Flag(), r.Flag(), r.Time(), r.Time(), r.Number());
+    /// <summary>Gets whether the program was started. A task can be stopped before that.</summary>
+    public bool WasStarted { get; init; } = true;
 
-    public Writer Write() => new Writer().Add(Code).Add(IsOutOfMemory).Add(WasStopped).Add(RunTime).Add(CpuTime).Add(PeakMemoryBytes);
+    /// <summary>Gets whether the guest killed the program at its timeout.</summary>
+    public bool HasTimedOut { get; init; }
+
+    public static ProgramExit Read(Reader r) =>
+        new(Math.Clamp(r.Number(), 0, 255), r.Flag(), r.Flag(), r.Time(), r.Time(), r.Number())
+        {
+            WasStarted = r.Flag(),
+            HasTimedOut = r.Flag(),
+        };
+
+    public Writer Write()
+    {
+        Writer writer = new Writer().Add(Code).Add(IsOutOfMemory).Add(WasStopped).Add(RunTime).Add(CpuTime).Add(PeakMemoryBytes);
+        return writer.Add(WasStarted).Add(HasTimedOut);
+    }
 }
 
 /// <summary>The payload of a <see cref="FrameKind.File"/> frame. If the content was requested, data frames with exactly its length follow.</summary>

@@ -81,9 +81,12 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
             }
 
             IsConfigured = hello.Flag();
-            _ = RenewAsync();
+
+            // A guest that only greets would otherwise count as responsive.
+            await RenewAsync(cancellationToken);
+            _ = KeepRenewingAsync();
         }
-        catch (Exception e) when (e is TimeoutException or OperationCanceledException)
+        catch (Exception e) when (e is not SwarmException { Code: SwarmErrorCode.Unavailable })
         {
             SwarmException silence = Close("it did not answer", SilentReason);
             cancellationToken.ThrowIfCancellationRequested();
@@ -320,23 +323,30 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
         }
     }
 
-    private async Task RenewAsync()
+    private async Task RenewAsync(CancellationToken cancellationToken)
+    {
+        using GuestChannel channel = Open(Operation.Renew, new Writer().Add(getLease()));
+        channel.StallTimeout = AnswerTimeout;
+        OnRenewed((await channel.ReadResultAsync(cancellationToken)).Number());
+    }
+
+    private async Task KeepRenewingAsync()
     {
         try
         {
-            do
+            await Task.Delay(RenewalInterval, time, _closing.Token);
+            while (!ClosesWhenIdle || _channels.Count > 0)
             {
-                Task<Reader> renewal = CallAsync(Operation.Renew, new Writer().Add(getLease()), _closing.Token);
-                OnRenewed((await renewal.WaitAsync(AnswerTimeout, time)).Number());
+                await RenewAsync(_closing.Token);
                 TrimBuffers();
                 await Task.Delay(RenewalInterval, time, _closing.Token);
-            } while (!ClosesWhenIdle || _channels.Count > 0);
+            }
 
             Dispose();
         }
-        catch (Exception e)
+        catch (Exception)
         {
-            Close("it stopped answering", e is TimeoutException ? SilentReason : null);
+            Close("it stopped answering", SilentReason);
         }
     }
 }

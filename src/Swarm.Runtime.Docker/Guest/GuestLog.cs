@@ -11,22 +11,23 @@ internal static class GuestLog
 {
     private const int MaxStoredBytes = 2 << 20;
 
+    // The smallest honest frame has three fields and one byte. Counting smaller ones as this much limits the number of frames, too.
+    private const int MinFrameBytes = (3 * sizeof(long)) + 1;
+
     public static async IAsyncEnumerable<TaskLogLine> ReadAsync(
         GuestChannel channel,
         LogSubscriptionOptions options,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
-        var stored = new List<byte[]>();
-        var kinds = new List<FrameKind>();
+        var stored = new List<(FrameKind Kind, byte[] Payload)>();
         for (int bytes = 0; await channel.ReadAsync(cancellationToken) is { Kind: not FrameKind.End } frame; )
         {
-            bytes += frame.Payload.Length;
-            stored.Add(bytes <= MaxStoredBytes && frame.Payload.Length > 0 ? frame.Payload : throw channel.Reject("its log is too large"));
-            kinds.Add(frame.Kind);
+            bytes += Math.Max(frame.Payload.Length, MinFrameBytes);
+            stored.Add(bytes <= MaxStoredBytes ? frame : throw channel.Reject("its log is too large"));
         }
 
-        IEnumerable<TaskLogLine> lines = kinds.Zip(stored).SelectMany(write => Split(write, options)).Skip(LogSelection.Skip(options));
+        IEnumerable<TaskLogLine> lines = stored.SelectMany(write => Split(write, options)).Skip(LogSelection.Skip(options));
         int older = LogSelection.Tail(options) is { } tail ? lines.Count() - tail : 0;
         foreach (TaskLogLine line in lines.Skip(older))
         {

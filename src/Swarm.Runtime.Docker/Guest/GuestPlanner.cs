@@ -17,6 +17,7 @@ internal static class GuestPlanner
     // The guest, its runtime's second thread, and the main program's reaper.
     private const int OwnPids = 3;
     private const int HostnameLength = 12;
+    private const int SigTerm = 15;
 
     // Long enough to outlast a restart of the application, or an extension that is still on its way.
     private static readonly TimeSpan MinLease = TimeSpan.FromSeconds(30);
@@ -103,7 +104,8 @@ internal static class GuestPlanner
             HasHome: spec.Env.Concat(image.Config?.Env ?? [])
                 .Any(static variable => variable.StartsWith("HOME=", StringComparison.Ordinal)),
             EngineFiles: [.. EngineFiles.Where(path => !spec.Mounts.Any(mount => path.StartsWith(mount.Target, StringComparison.Ordinal)))],
-            GetLease(task)
+            GetLease(task),
+            StopSignal: Signals.GetNumber(spec.StopSignal.Length > 0 ? spec.StopSignal : image.Config?.StopSignal ?? "") ?? SigTerm
         );
     }
 

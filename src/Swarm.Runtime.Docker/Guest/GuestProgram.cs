@@ -23,9 +23,6 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
 
     public TaskResourceUsage? Usage => _exit is { PeakMemoryBytes: > 0 } exit ? GetUsage(exit) : null;
 
-    /// <summary>Gets a task that completes when the output has been read to its end.</summary>
-    public Task Finished => _finished.Task;
-
     public static TaskResourceUsage GetUsage(ProgramExit exit) =>
         new() { CpuTime = exit.CpuTime, MemoryBytes = Math.Max(0, exit.PeakMemoryBytes) };
 
@@ -99,9 +96,10 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
         {
             try
             {
+                bool isFirst = channel is null;
                 channel ??= connection.Open(Operation.ReadOutput, Arguments());
                 (FrameKind Kind, byte[] Payload)? frame = await channel.ReadAsync(cancellationToken);
-                if (frame is { Kind: FrameKind.Accepted } accepted)
+                if (isFirst && frame is { Kind: FrameKind.Accepted } accepted)
                 {
                     var start = new Reader(accepted.Payload);
                     offsets = [Math.Max(0, start.Number()), Math.Max(0, start.Number())];
@@ -126,12 +124,25 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
         }
     }
 
+    /// <summary>Waits until an exited program's output has been read. An honest guest has only a few megabytes left to send.</summary>
+    public async Task DrainAsync(TimeSpan limit, TimeProvider time, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _finished.Task.WaitAsync(limit, time, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            // The agent flags the output as truncated.
+        }
+    }
+
     public async Task<int> WaitAsync(CancellationToken cancellationToken = default)
     {
         // The result follows the output.
         if (_hasReader)
         {
-            await Finished.WaitAsync(cancellationToken);
+            await _finished.Task.WaitAsync(cancellationToken);
         }
 
         return _exit switch
@@ -141,6 +152,7 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
             {
                 IsOutOfMemory = true,
             },
+            { HasTimedOut: true } exit => throw new TaskExitException((int)exit.Code, "the program timed out") { IsTimedOut = true },
             { WasStopped: true } => throw new TaskExitException("the sandbox stopped") { IsEvicted = true },
             { } exit => (int)exit.Code,
         };

@@ -83,7 +83,8 @@ internal sealed class DiskEviction
             if (bytes > limit)
             {
                 isFreeingSpace = true;
-                layer.Eviction = EvictAsync(layer, $"it exceeded the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)");
+                string cause = bytes == long.MaxValue ? "its files are too many or nested too deeply to check against" : "it exceeded";
+                layer.Eviction = EvictAsync(layer, $"{cause} the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)");
             }
         }
 
@@ -126,9 +127,10 @@ internal sealed class DiskEviction
         }
     }
 
-    private static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
+    internal static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
     {
         var parameters = new ContainerInspectParameters { IncludeSize = true };
+        long started = services.Time.GetTimestamp();
         ContainerInspectResponse? state;
         try
         {
@@ -137,10 +139,18 @@ internal sealed class DiskEviction
                 CancellationToken.None
             );
         }
-        catch (DockerApiException)
+        catch (Exception e) when (e is DockerApiException || services.Time.GetElapsedTime(started) > services.Options.CallTimeout / 2)
         {
-            // A path that is too long defeats the engine. The guest counts a tree that it can't walk either as over the limit.
-            return await measureInside();
+            // A path that is too long defeats the engine, and too many files make it time out.
+            try
+            {
+                return await measureInside();
+            }
+            catch (Core.SwarmException failure) when (failure.Code != Core.SwarmErrorCode.Unavailable)
+            {
+                // The guest is reachable, but can't walk the tree either, which counts as over the limit.
+                return long.MaxValue;
+            }
         }
 
         // A quota replaces the default limit.

@@ -184,7 +184,13 @@ internal sealed partial class GuestTaskController
         {
             bool isStarting = untilHealthy && _services.Time.GetElapsedTime(begun) < Or(check.StartPeriod, seconds: 0);
             await Task.Delay(isStarting ? Or(check.StartInterval, Math.Min(5, interval.TotalSeconds)) : interval, _services.Time, stop);
-            _unhealthy = await ProbeAsync(start, Or(check.Timeout, seconds: 30), stop);
+            _unhealthy = await ProbeAsync(
+                request => LaunchAsync(request, stop),
+                start,
+                Or(check.Timeout, seconds: 30),
+                _services.Time,
+                stop
+            );
             if (_unhealthy is null && untilHealthy)
             {
                 return;
@@ -202,25 +208,35 @@ internal sealed partial class GuestTaskController
     }
 
     // Returns the reason if the check fails. Once the task has stopped, it counts as passed, so that its exit is reported instead.
-    private async Task<string?> ProbeAsync(ExecStart start, TimeSpan timeout, CancellationToken stop)
+    internal static async Task<string?> ProbeAsync(
+        Func<ProgramRequest, Task<GuestProgram>> launch,
+        ExecStart start,
+        TimeSpan timeout,
+        TimeProvider time,
+        CancellationToken stop
+    )
     {
         const int maxOutputBytes = 200;
-        ProgramRequest request = GuestProgram.CreateRequest(SystemIdGenerator.Instance.NewId(), start);
-        try
+        while (true)
         {
-            request = request with { Timeout = timeout, MaxOutputBytes = maxOutputBytes, HasInput = false, IsTransient = true };
-            await using var exec = new GuestExec(await LaunchAsync(request, stop), _services.Time);
-            string output = await exec.ReadOutputAsync(stop) is { } chunk ? $": {Encoding.UTF8.GetString(chunk.Data.Span).Trim()}" : "";
-            int code = await exec.WaitAsync(stop);
-            return code == 0 ? null : UntrustedText.Sanitize($"the health check exited with code {code}{output}");
-        }
-        catch (TaskControllerException e)
-        {
-            return e.InnerException is SwarmException { Code: not SwarmErrorCode.FailedPrecondition } ? e.Message : null;
-        }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
-        {
-            return await ProbeAsync(start, timeout, stop);
+            ProgramRequest request = GuestProgram.CreateRequest(SystemIdGenerator.Instance.NewId(), start);
+            try
+            {
+                request = request with { Timeout = timeout, MaxOutputBytes = maxOutputBytes, HasInput = false, IsTransient = true };
+                await using var exec = new GuestExec(await launch(request), time);
+                string output = await exec.ReadOutputAsync(stop) is { } chunk ? $": {Encoding.UTF8.GetString(chunk.Data.Span).Trim()}" : "";
+                int code = await exec.WaitAsync(stop);
+                return code == 0 ? null : UntrustedText.Sanitize($"the health check exited with code {code}{output}");
+            }
+            catch (TaskControllerException e)
+            {
+                return e.InnerException is SwarmException { Code: not SwarmErrorCode.FailedPrecondition } ? e.Message : null;
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
+            {
+                // An engine outage says nothing about the task's health.
+                await Task.Delay(TimeSpan.FromSeconds(1), time, stop);
+            }
         }
     }
 

@@ -214,7 +214,7 @@ internal sealed partial class GuestTaskController
         catch (TaskExitException e) when (e.ExitCode == GuestProtocol.ExitedAfterTimeout && TaskSettings.GetTimeout(_task) is { } timeout)
         {
             _exit ??= new ProgramExit(ContainerExitStatus.Killed, false, false, timeout, default, 0);
-            return new TaskExitException(ContainerExitStatus.Killed, "the program timed out while its node was away");
+            return new TaskExitException(ContainerExitStatus.Killed, "the program timed out while its node was away") { IsTimedOut = true };
         }
         catch (TaskExitException e) when (e.ExitCode == GuestProtocol.ExitedAfterLease)
         {
@@ -445,6 +445,7 @@ internal sealed partial class GuestTaskController
             throw new TaskExitException((int)exit.Code, $"task: non-zero exit ({exit.Code}){reason}")
             {
                 IsOutOfMemory = exit.IsOutOfMemory,
+                IsTimedOut = exit.HasTimedOut,
             };
         }
     }
@@ -479,9 +480,7 @@ internal sealed partial class GuestTaskController
 
         async Task AskToStopAsync(CancellationToken token)
         {
-            const int sigTerm = 15;
-            string name = Spec.StopSignal.Length > 0 ? Spec.StopSignal : _image?.Config?.StopSignal ?? "";
-            await _main.SignalAsync(Signals.GetNumber(name) ?? sigTerm, toGroup: false, token);
+            await _main.SignalAsync(GuestProtocol.StopSignal, toGroup: false, token);
             if (IsMainEssential)
             {
                 await _guest.WaitAsync(Operation.Wait, null, token);
@@ -493,13 +492,12 @@ internal sealed partial class GuestTaskController
     private async Task RecordExitAsync(Reader result, CancellationToken stop)
     {
         ProgramExit exit = ProgramExit.Read(result);
-        bool wasStarted = result.Flag();
-        _started.TrySetResult(wasStarted);
+        _started.TrySetResult(exit.WasStarted);
         if (_task.Volumes.Count > 0)
         {
-            if (_isAttached && wasStarted)
+            if (_isAttached && exit.WasStarted)
             {
-                await _main.Finished.WaitAsync(stop);
+                await _main.DrainAsync(_services.Options.CallTimeout, _services.Time, stop);
             }
 
             await _container.TerminateAsync(stop);
@@ -509,7 +507,7 @@ internal sealed partial class GuestTaskController
             await _container.DisconnectAsync(stop);
         }
 
-        _exit = wasStarted ? exit : null;
+        _exit = exit.WasStarted ? exit : null;
     }
 
     private async Task<IDisposable?> WatchDiskAsync(CancellationToken stop)

@@ -129,6 +129,26 @@ public sealed class GuestTests
         });
 
     [Fact]
+    public Task Image_StopSignal_StillAppliesAfterARestart() =>
+        RunAsync(static async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync();
+            await ImportAsync(engine, "tar -C image -c . | docker import -c 'STOPSIGNAL SIGUSR1' - signaled");
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+            ContainerRunBuilder run = RunBuilder
+                .Image("signaled")
+                .Command("sh", "-c", "trap 'printf stopped; exit' USR1; printf 'up '; sleep 999 & wait")
+                .Container(static c => c.StopGracePeriod(TimeSpan.FromSeconds(20)));
+            await (await app.Client.Runs.StartAsync(run, "run")).ReadOutputAsync().FirstAsync();
+
+            await app.RestartAsync();
+            RunHandle found = await app.Client.Runs.GetAsync("run");
+            await found.CancelAsync();
+
+            (await found.WaitAsync()).Expect(static r => r.StandardOutput.Text == "up stopped");
+        });
+
+    [Fact]
     public Task Guest_DeletedFromItsVolume_IsInstalledAgain() =>
         RunAsync(static async lab =>
         {

@@ -102,6 +102,116 @@ public sealed class LyingGuestTests
         Assert.True(guest.Removed.Task.IsCompleted);
     }
 
+    [Theory]
+    [InlineData(GuestProtocol.Version + 1, FrameKind.Result)]
+    [InlineData(GuestProtocol.Version, FrameKind.Error)]
+    [InlineData(GuestProtocol.Version, null)]
+    internal async Task Greeting_WithAnotherVersionOrWithoutARenewal_RemovesTheContainer(int version, FrameKind? renewal)
+    {
+        await using var guest = new Liar(static (_, _) => { }) { Version = version, Renewal = renewal };
+
+        await guest.RunAsync(
+            Assert.ThrowsAsync<TaskExitException>(() => guest.Client.WaitAsync(Operation.Wait, null, CancellationToken.None))
+        );
+
+        Assert.True(guest.Removed.Task.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Output_RewoundWithinASession_RemovesTheContainer()
+    {
+        await using var guest = new Liar(
+            static (_, send) =>
+            {
+                for (int i = 0; i < 2; i++)
+                {
+                    send(FrameKind.Accepted, default);
+                    send(FrameKind.Data, new byte[1000]);
+                }
+
+                send(FrameKind.Result, default);
+            }
+        );
+        await using var program = new GuestProgram(guest.Client, "a", maxOutputBytes: 1000);
+
+        await guest.RunAsync(Assert.ThrowsAsync<TaskExitException>(() => program.ReadOutputAsync().ToListAsync().AsTask()));
+
+        Assert.True(guest.Removed.Task.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Output_ThatNeverEnds_IsAwaitedOnlyForALimitedTime()
+    {
+        await using var guest = new Liar(static (_, _) => { });
+        await using var program = new GuestProgram(guest.Client, "a", maxOutputBytes: 1000);
+        Task reading = program.ReadOutputAsync().ToListAsync().AsTask();
+
+        await guest.RunAsync(program.DrainAsync(TimeSpan.FromSeconds(1), guest.Time, CancellationToken.None));
+
+        Assert.False(reading.IsCompleted);
+    }
+
+    [Fact]
+    public async Task Timeout_ReportedByTheGuest_ReachesTheWaiter()
+    {
+        var exit = new ProgramExit(137, false, false, default, default, 0) { HasTimedOut = true };
+        await using var guest = new Liar((_, send) => send(FrameKind.Result, exit.Write().Payload));
+        await using var program = new GuestProgram(guest.Client, "a", maxOutputBytes: 1000);
+        await guest.RunAsync(program.ReadOutputAsync().ToListAsync().AsTask());
+
+        TaskExitException error = await Assert.ThrowsAsync<TaskExitException>(() => program.WaitAsync());
+
+        Assert.Equal((137, true), (error.ExitCode, error.IsTimedOut));
+    }
+
+    // The guest's log holds at most 61,680 writes of one byte, and sends each in a frame of 25 bytes.
+    [Theory]
+    [InlineData(61_680, 25, false)]
+    [InlineData(100_000, 1, true)]
+    public async Task Log_InTinyFrames_IsRejectedOnlyBeyondWhatAGuestStores(int frames, int length, bool isRejected)
+    {
+        await using var guest = new Liar(
+            (request, send) =>
+            {
+                long credit =
+                    request.Kind == FrameKind.Open ? GuestProtocol.GetWindow(Operation.ReadLog) : new Reader(request.Payload).Number();
+                for (; credit >= length + GuestProtocol.FrameCost && frames >= 0; credit -= length + GuestProtocol.FrameCost)
+                {
+                    send(frames-- > 0 ? FrameKind.Data : FrameKind.Result, new byte[length]);
+                }
+            }
+        );
+        GuestConnection connection = await guest.Client.ConnectAsync(CancellationToken.None);
+        using GuestChannel channel = connection.Open(Operation.ReadLog);
+
+        Exception? error = await Record.ExceptionAsync(() =>
+            GuestLog
+                .ReadAsync(channel, new LogSubscriptionOptions(), CancellationToken.None)
+                .ToListAsync()
+                .AsTask()
+                .WaitAsync(TestLimits.Hang)
+        );
+
+        Assert.Equal(isRejected ? GuestConnection.HostileReason : null, error is SwarmException known ? known.Reason : error?.Message);
+    }
+
+    [Fact]
+    public async Task HealthCheck_ThatIsInterrupted_IsRetriedOnlyAfterADelay()
+    {
+        var time = new FakeTimeProvider();
+        int launches = 0;
+
+        Task<string?> probe = GuestTaskController.ProbeAsync(Launch, new(), TimeSpan.FromSeconds(1), time, CancellationToken.None);
+        Assert.Equal(1, launches);
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Null(await probe.WaitAsync(TestLimits.Hang));
+        Assert.Equal(2, launches);
+
+        Task<GuestProgram> Launch(ProgramRequest request) =>
+            throw (++launches == 1 ? new SwarmException(SwarmErrorCode.Unavailable, "lost") : new TaskControllerException("stopped"));
+    }
+
     [Fact]
     public void Frames_CutAtAnyByte_NeverYieldAPartialOneOrHideTheNext()
     {
@@ -120,7 +230,7 @@ public sealed class LyingGuestTests
         }
     }
 
-    // Answers greetings and renewals honestly, and everything else as told.
+    // Answers greetings and renewals honestly by default, and everything else as told.
     private sealed class Liar : IGuestContainer, IAsyncDisposable
     {
         private readonly FakeTimeProvider _time = new();
@@ -134,6 +244,12 @@ public sealed class LyingGuestTests
         }
 
         public GuestClient Client { get; }
+
+        public TimeProvider Time => _time;
+
+        public int Version { get; init; } = GuestProtocol.Version;
+
+        public FrameKind? Renewal { get; init; } = FrameKind.Result;
 
         public bool IsSilent { get; init; }
 
@@ -216,11 +332,14 @@ public sealed class LyingGuestTests
             {
                 if (frame.Kind == FrameKind.Hello)
                 {
-                    Send(frame, FrameKind.Hello, new Writer().Add(GuestProtocol.Version).Payload);
+                    Send(frame, FrameKind.Hello, new Writer().Add(liar.Version).Payload);
                 }
                 else if (frame.Kind == FrameKind.Open && frame.Payload.Span[0] == (byte)Operation.Renew)
                 {
-                    Send(frame, FrameKind.Result, default);
+                    if (liar.Renewal is { } kind)
+                    {
+                        Send(frame, kind, default);
+                    }
                 }
                 else if (liar.Flood is { } flood)
                 {

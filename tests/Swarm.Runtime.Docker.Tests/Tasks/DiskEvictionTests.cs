@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
+using Swarm.Core;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
@@ -42,6 +44,32 @@ public sealed class DiskEvictionTests
         await EnforceAsync(free, seconds: 1);
 
         Assert.Equal(expected, string.Join(' ', _evicted));
+    }
+
+    [Theory]
+    [InlineData(false, SwarmErrorCode.DeadlineExceeded, long.MaxValue)]
+    [InlineData(true, SwarmErrorCode.DeadlineExceeded, long.MaxValue)]
+    [InlineData(false, SwarmErrorCode.Unavailable, null)]
+    public async Task Measure_EngineAndGuestBothFail_ExceedsAnyLimitUnlessTheGuestIsUnreachable(
+        bool hangs,
+        SwarmErrorCode code,
+        long? expected
+    )
+    {
+        var time = new FakeTimeProvider();
+        await using var fake = new FakeEngine(call =>
+        {
+            time.Advance(hangs ? new DockerExecutorOptions().CallTimeout : TimeSpan.Zero);
+            return hangs ? call.HangAsync() : call.RejectAsync(500, "file name too long");
+        });
+        await using var executor = new DockerExecutor(fake.Options(), time);
+        long? bytes = null;
+
+        Exception? error = await Record.ExceptionAsync(async () =>
+            bytes = await DiskEviction.GetSizeAsync(executor.Services, "c1", () => throw new SwarmException(code, "no answer"))
+        );
+
+        Assert.Equal((expected, expected is null), (bytes, error is SwarmException));
     }
 
     private void Add(string id, Func<Task<long>> measure)

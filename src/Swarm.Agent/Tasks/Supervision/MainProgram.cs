@@ -27,6 +27,7 @@ internal sealed class MainProgram(
     // A start can include a health check that never passes, so it is limited to the timeout plus this allowance.
     private static readonly TimeSpan StartAllowance = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan OutputTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan CanceledOutputTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MinProbeDelay = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan MaxProbeDelay = TimeSpan.FromMilliseconds(250);
@@ -188,11 +189,9 @@ internal sealed class MainProgram(
         exit.CpuTime = Exit?.CpuTime;
         exit.PeakMemoryBytes = Exit?.PeakMemoryBytes ?? 0;
         exit.Message = exit.Outcome == Outcome.Exited ? "" : exit.Message;
-        long length = -1;
-        while (_mayHaveRun && length != Output.Length)
+        if (_mayHaveRun)
         {
-            length = Output.Length;
-            await scope.UntilAsync(() => _capturing.IsCompleted, exit.Outcome == Outcome.Canceled ? CanceledOutputTimeout : OutputTimeout);
+            await DrainAsync(Output, exit.Outcome == Outcome.Canceled ? CanceledOutputTimeout : OutputTimeout);
         }
 
         if (scope.IsStopped)
@@ -212,6 +211,18 @@ internal sealed class MainProgram(
         {
             _hasInputBlob = false;
             scope.Track(blobs.DeleteAsync($"{record.Key}-in"));
+        }
+    }
+
+    // Progress alone can't extend the wait, because a hostile container could send one byte at a time. Each mebibyte adds a second.
+    private async Task DrainAsync(ProgramOutput output, TimeSpan stallTimeout)
+    {
+        long started = scope.Time.GetTimestamp();
+        long length = -1;
+        while (length != output.Length && scope.Time.GetElapsedTime(started) < DrainTimeout + TimeSpan.FromSeconds(output.Length >> 20))
+        {
+            length = output.Length;
+            await scope.UntilAsync(() => _capturing.IsCompleted, stallTimeout);
         }
     }
 

@@ -107,7 +107,8 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
 
         // A kill can arrive after the program has exited by itself, especially after a restart.
         bool wasKilled = exit.ExitCode is > 128 or < 0 || (_runTime is null && IsGraceful);
-        bool isOverdue = _runTime >= record.Timeout && exit.Outcome != Outcome.NodeLost;
+        bool isOverdue =
+            Error is TaskExitException { IsTimedOut: true } || (_runTime >= record.Timeout && exit.Outcome != Outcome.NodeLost);
         if (isOverdue || (wasKilled && record.KillReason is not null && exit.Outcome != Outcome.OutOfMemory))
         {
             exit = Describe(exit.ExitCode);
