@@ -18,6 +18,9 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     /// <summary>The number of bytes after which the disk is full.</summary>
     public long FreeBytes { get; set; } = long.MaxValue;
 
+    /// <summary>The ID of every image.</summary>
+    public string ImageId { get; set; } = "sha256:1";
+
     /// <summary>The digest of the last complete archive.</summary>
     public string Digest { get; private set; } = "";
 
@@ -73,10 +76,10 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "this executor runs no tasks");
 
-    private static NodeImage Create(string name) =>
+    private NodeImage Create(string name) =>
         new()
         {
-            Id = "sha256:1",
+            Id = ImageId,
             Names = { name },
             Size = 1024,
         };

@@ -6,7 +6,9 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
+using Swarm.Manager;
 
 namespace Swarm.Testing.Tests;
 
@@ -41,6 +43,28 @@ public sealed class NodeImagesTests : IAsyncLifetime
         if (_cluster is not null)
         {
             await _cluster.DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task SetPool_AfterARebuildOnAnyNode_OutdatesItsInstances()
+    {
+        await Cluster.Client.Images.LoadAsync(new MemoryStream([1]), cancellationToken: Cancel).ToArrayAsync(Cancel);
+        List<string> hashes = [await SetPoolAsync()];
+        Assert.Equal(hashes[0], await SetPoolAsync());
+
+        foreach (ImageExecutor node in _executors.Values)
+        {
+            node.ImageId = "sha256:2";
+            hashes.Add(await SetPoolAsync());
+        }
+
+        Assert.Equal(5, hashes.Distinct().Count());
+
+        async Task<string> SetPoolAsync()
+        {
+            await Cluster.Client.Sandboxes.SetPoolAsync("pool", Sandbox.Image("web:1.4"), size: 0, Cancel);
+            return SandboxRecords.ReadPool(Cluster.State.Get<Resource>(SandboxRecords.GetPoolKey("pool"))!).SpecHash;
         }
     }
 

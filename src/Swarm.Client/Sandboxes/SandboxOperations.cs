@@ -134,7 +134,10 @@ public class SandboxOperations
         (await CallAsync(_calls.Sandboxes.RemoveSandboxAsync(new() { Id = id }, cancellationToken: cancellationToken))).Existed;
 
     /// <summary>Creates or updates a warm pool, which fills in the background. Claimed sandboxes are never affected.</summary>
-    /// <remarks>Unclaimed instances are replaced if the spec has changed, or if the nodes now have another image under its name.</remarks>
+    /// <remarks>
+    /// Unclaimed instances are replaced if the spec has changed, or if a node now has another image under its name. Nothing else checks the
+    /// image, so call this method again after you rebuild it.
+    /// </remarks>
     /// <param name="name">From 1 to 256 characters, without control characters.</param>
     /// <param name="sandbox">What each instance runs. It cannot have input files.</param>
     /// <param name="size">How many unclaimed instances to keep, from 0 to 10,000.</param>
@@ -226,6 +229,7 @@ public class SandboxOperations
     private async Task<string> GetImageVersionAsync(string image, CancellationToken cancellationToken)
     {
         var ids = new SortedSet<string>(StringComparer.Ordinal);
+        var idsOnNodes = new SortedSet<string>(StringComparer.Ordinal);
         using var timeout = new CancellationTokenSource(SandboxSession.BestEffortTimeout, _calls.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
@@ -233,6 +237,7 @@ public class SandboxOperations
             await foreach (NodeImagesResult node in _client.Images.ListAsync(image, nodeIds: null, either.Token))
             {
                 ids.UnionWith(node.Images.Select(static found => found.Id));
+                idsOnNodes.UnionWith(node.Images.Select(found => $"{node.NodeId} {found.Id}"));
             }
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
@@ -240,7 +245,9 @@ public class SandboxOperations
             Activity.Current?.AddException(e);
         }
 
-        return ids.Count == 0 ? "" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(string.Concat(ids))));
+        // If nodes have different images, a rebuild can leave the set of IDs unchanged. If they agree, a new node must not cause a refill.
+        string version = string.Concat(ids.Count > 1 ? idsOnNodes : ids);
+        return ids.Count == 0 ? "" : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(version)));
     }
 
     private Task<SandboxSession> OpenAsync(
