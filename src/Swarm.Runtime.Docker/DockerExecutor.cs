@@ -46,6 +46,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     private volatile string[] _nodeIds;
     private volatile string? _networksNodeId;
     private volatile bool _isFull;
+    private bool _hasWarnedAboutCgroups;
     private bool _disposed;
 
     // The value of _nodeIds when a scan last found no containers left over from a former ID.
@@ -228,6 +229,12 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         if (task.Status?.State.IsTerminal() == true && !hasGuest)
         {
             _services.FinishedTasks.Add(task.Id);
+        }
+
+        // Engines before 20.10 don't report a version, and support only cgroup v1.
+        if (hasGuest && _services.Info is { CgroupVersion: not "2" } && !Interlocked.Exchange(ref _hasWarnedAboutCgroups, true))
+        {
+            DockerLog.SocketBuffersNotLimited(_logger);
         }
 
         _services.Egress.Track(task, dependencies);

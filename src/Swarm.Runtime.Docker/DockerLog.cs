@@ -146,4 +146,12 @@ internal static partial class DockerLog
         Message = "Cannot attach to container {Container}, so logging its output may take more CPU than its limit: {Error}"
     )]
     public static partial void OutputNotPaced(ILogger logger, string container, string error);
+
+    [LoggerMessage(
+        EventId = 626,
+        Level = LogLevel.Warning,
+        Message = "The Docker Engine uses cgroup v1, so socket buffers don't count toward the memory limit of runs and sandboxes. "
+            + "Run hostile code only on a host with cgroup v2."
+    )]
+    public static partial void SocketBuffersNotLimited(ILogger logger);
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -110,6 +112,28 @@ public class EngineCapabilitiesTests
         }
     }
 
+    [Theory]
+    [InlineData("1", "", 1)]
+    [InlineData("2", "", 0)]
+    [InlineData("1", "service", 0)]
+    public async Task RunsOnCgroupV1_LogOneWarning(string version, string serviceId, int warnings)
+    {
+        await using FakeEngine fake = CreateEngine($$"""{"CgroupVersion":"{{version}}"}""");
+        var log = new EventLog();
+        await using var executor = new DockerExecutor(fake.Options(), logger: log);
+        await executor.DescribeAsync(Cancel);
+
+        foreach (string id in (string[])["first", "second"])
+        {
+            ClusterTask task = OneContainer.Task(static _ => { });
+            task.Id = id;
+            task.ServiceId = serviceId;
+            await OneContainer.ControllerOf(executor, task).DisposeAsync();
+        }
+
+        Assert.Equal(warnings, log.Events.Count(static e => e.Name == nameof(DockerLog.SocketBuffersNotLimited)));
+    }
+
     private static async Task PrepareAsync(FakeEngine fake, Action<ContainerBuilder> configure)
     {
         ClusterTask task = OneContainer.Task(spec => configure(new ContainerBuilder(spec)));
@@ -141,4 +165,22 @@ public class EngineCapabilitiesTests
                 _ => call.RejectAsync(404, "No such container"),
             }
         );
+
+    private sealed class EventLog : ILogger<DockerExecutor>
+    {
+        public ConcurrentQueue<EventId> Events { get; } = new();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel,
+            EventId eventId,
+            TState state,
+            Exception? exception,
+            Func<TState, Exception?, string> formatter
+        ) => Events.Enqueue(eventId);
+    }
 }
