@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+// In a fresh clone, first run 'eng/release/guest.sh' to compile the guest process that sandboxes need.
 // Start with 'dotnet run --project samples/Playground', and open http://localhost:5000.
 // To run it in a container, publish it to bin/publish and use compose.yaml.
 // To use another image that has BusyBox's sh and httpd, append '--Playground:Image IMAGE'.
