@@ -315,7 +315,7 @@ need_for_long_tests() {
   need_sandbox_programs
   need_btrfs
   need_podman
-  need socat socat
+  need socat socat musl-tools musl-gcc
 }
 
 # need_dotnet: checks that the .NET SDK specified in global.json is installed.

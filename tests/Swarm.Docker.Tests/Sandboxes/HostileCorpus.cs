@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.EndToEnd.Testing;
@@ -22,10 +23,13 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         #include <stdio.h>
         #include <stdlib.h>
         #include <string.h>
+        #include <sys/mman.h>
         #include <sys/prctl.h>
         #include <sys/ptrace.h>
         #include <sys/resource.h>
+        #include <sys/socket.h>
         #include <sys/syscall.h>
+        #include <time.h>
         #include <unistd.h>
 
         int main(int count, char **words) {
@@ -34,6 +38,34 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
                 prctl(PR_SET_NAME, "hopper) Z 1 ");
                 if (fork() != 0) pause();
                 for (;;) { if (fork() > 0) _exit(0); setsid(); }
+            }
+
+            if (!strcmp(words[1], "burn")) {
+                while (clock() < CLOCKS_PER_SEC / 5) { }
+                return 0;
+            }
+
+            if (!strcmp(words[1], "wide")) {
+                // Declares 200 MiB of untouched memory as its environment, which anyone who reads /proc/PID/environ then receives.
+                unsigned long size = 200 << 20, at = (unsigned long)mmap(0, size, PROT_READ, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+                struct prctl_mm_map map = { at, at + 1, at, at, at, at, at, at, at, at, at + size, .exe_fd = -1 };
+                if (prctl(PR_SET_MM, PR_SET_MM_MAP, &map, sizeof map, 0) || daemon(0, 0)) return 1;
+                pause();
+            }
+
+            if (!strcmp(words[1], "sockets")) {
+                // Parks up to 128 MiB in loopback connections that nobody reads, and prints the total so far in MiB.
+                static char data[65536];
+                struct sockaddr address = { AF_INET, { 31, 64 } };
+                int listener = socket(AF_INET, SOCK_STREAM, 0);
+                if (bind(listener, &address, sizeof address) || listen(listener, 1024)) return 1;
+                for (long connections = 0, total = 0, sent; connections < 400 && total < 128 << 20; connections++) {
+                    int client = socket(AF_INET, SOCK_STREAM, 0);
+                    if (connect(client, &address, sizeof address) || accept(listener, 0, 0) < 0) return 1;
+                    while ((sent = send(client, data, sizeof data, MSG_DONTWAIT)) > 0) total += sent;
+                    dprintf(1, "%ld\n", total >> 20);
+                }
+                return 0;
             }
 
             if (!strcmp(words[1], "impersonate")) {
@@ -70,6 +102,9 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
 
     private const string Attack = "/shared/attack";
 
+    // It stops at 2,047 processes, so that a missing limit fails the test instead of the machine.
+    private const string ForkBomb = "f() { [ $1 = 0 ] || { f $(($1-1)) & f $(($1-1)) & }; exec sleep 7777; }; f 10 & exec sleep 7777";
+
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     // Each leaves processes named "sleep 7777" or "hopper" behind unless its whole tree is killed.
@@ -89,10 +124,33 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
 
     public async Task RunAsync()
     {
-        await File.WriteAllTextAsync(lab.PathOf("attack.c"), Source);
-        (await Tool.RunProgramAsync("gcc", null, "-static", "-o", Path.Combine(lab.Shared, "attack"), lab.PathOf("attack.c"))).Succeeded();
+        await CompileAsync();
         await Task.WhenAll(CommandsAsync(), RunsAsync());
-        await Task.WhenAll(FilesAsync(), DiskAsync(), ImpersonateAsync());
+        await Task.WhenAll(FilesAsync(), DiskAsync(), ImpersonateAsync(), ForkBombAsync());
+    }
+
+    /// <summary>Runs the attacks that depend on cgroups, one at a time, and one that only cgroup v2 stops.</summary>
+    public async Task RunOnCgroupV2Async()
+    {
+        await CompileAsync();
+        await CommandsAsync();
+        await ForkBombAsync();
+        await DiskAsync();
+        await SocketsAsync();
+    }
+
+    /// <summary>Kills a command next to a process with a huge environment, and returns how much the measured value grew.</summary>
+    public async Task<long> MeasureWideEnvironmentAsync(Func<long> measure)
+    {
+        await CompileAsync();
+        await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box());
+        await TimeOutAsync();
+        long before = measure();
+        (await box.ExecAsync([Attack, "wide"])).ExpectExit(0);
+        await TimeOutAsync();
+        return measure() - before;
+
+        async Task TimeOutAsync() => (await ShellAsync(box, "sleep 7777", Timeout)).Expect(static r => r.Outcome == RunOutcome.TimedOut);
     }
 
     private static async Task<SwarmErrorCode> FailsAsync(Task call) => (await Assert.ThrowsAsync<SwarmException>(() => call)).Code;
@@ -105,6 +163,12 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         builder.Limit(memory: IsGVisor ? "192m" : "64m").Container(c => c.Runtime(runtime));
 
     private ContainerSandboxBuilder Box() => Confine(Sandbox.Image(Image).Container(c => c.Bind(lab.Shared, "/shared", readOnly: true)));
+
+    private async Task CompileAsync()
+    {
+        await File.WriteAllTextAsync(lab.PathOf("attack.c"), Source);
+        (await Tool.RunProgramAsync("gcc", null, "-static", "-o", Path.Combine(lab.Shared, "attack"), lab.PathOf("attack.c"))).Succeeded();
+    }
 
     private async Task CommandsAsync()
     {
@@ -129,6 +193,9 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         );
         (await ShellAsync(box, "killall cat; ! head -c 1 /dev/zero >>/etc/hostname && hostname -i")).ExpectExit(0, "127.0.0.1\n");
 
+        // The work is done by a child process, for 200 ms of CPU time.
+        (await ShellAsync(box, $"{Attack} burn; exit 0")).Expect(static r => r.CpuTime >= TimeSpan.FromMilliseconds(150));
+
         // Under gVisor, the whole sandbox runs out of memory.
         (await ShellAsync(box, "dd if=/dev/zero of=/dev/null bs=400M count=1 || exit 2")).Expect(static r =>
             r.Outcome == RunOutcome.OutOfMemory
@@ -137,6 +204,42 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         {
             (await ShellAsync(box, "exit 137")).ExpectExit(137);
         }
+    }
+
+    private async Task ForkBombAsync()
+    {
+        if (IsGVisor)
+        {
+            (await swarm.RunAsync(Confine(lab.Shell(ForkBomb)).Timeout(3 * Timeout))).Expect(static r =>
+                !r.IsSuccess && r.Outcome != RunOutcome.FailedToStart
+            );
+            return;
+        }
+
+        await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box().MaxProcesses(32));
+        SandboxCommand command = await box.StartAsync(["sh", "-c", ForkBomb]);
+        await WaitForTheLimitAsync(command);
+        await command.CancelAsync();
+        (await command.WaitAsync()).Expect(static r => r.Outcome == RunOutcome.Canceled);
+        (await box.ExecAsync(["ps"])).Expect(static r => r.IsSuccess && !r.StandardOutput.Text.Contains("7777", StringComparison.Ordinal));
+
+        RunHandle run = await swarm.Runs.StartAsync(Confine(lab.Shell(ForkBomb)).MaxProcesses(32));
+        await WaitForTheLimitAsync(run);
+        await run.CancelAsync();
+        (await run.WaitAsync()).Expect(static r => r.Outcome == RunOutcome.Canceled);
+        await run.RemoveAsync();
+
+        static async Task WaitForTheLimitAsync(ProgramHandle bomb) =>
+            await bomb.ReadOutputAsync().FirstAsync(static chunk => chunk.Text.Contains("can't fork", StringComparison.Ordinal));
+    }
+
+    private async Task SocketsAsync()
+    {
+        RunResult result = await swarm.RunAsync(Confine(lab.Shell($"exec {Attack} sockets")));
+
+        // The kernel either refuses more data or kills the program. It lets each connection overdraw the limit of 64 MiB by a packet.
+        result.Expect(static r => r.IsSuccess || r.Outcome == RunOutcome.OutOfMemory);
+        Assert.InRange(int.Parse(result.StandardOutput.Text.TrimEnd().Split('\n')[^1], CultureInfo.InvariantCulture), 16, 66);
     }
 
     private async Task ImpersonateAsync()
@@ -190,18 +293,45 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         (await ShellAsync(box, "chmod 700 out/file")).ExpectExit(0);
         await box.Files.WriteAsync("out/file", "x");
         (await ShellAsync(box, "id -u; stat -c %a out/file; test ! -e out/new")).ExpectExit(0, "1000\n700\n");
+
+        await new GeneratedTree(seed: 1).CheckDownloadAsync(box, $"{local}-generated");
+        await SwapDuringDownloadAsync(box);
+    }
+
+    // Each file is larger than all buffers on its way, so the guest can't open the second one until the test has read the first.
+    private async Task SwapDuringDownloadAsync(Sandbox box)
+    {
+        const string tree = "mkdir -p race/x elsewhere && truncate -s 8M race/x/a race/x/b && echo secret | tee elsewhere/a >elsewhere/b";
+        (await ShellAsync(box, tree)).ExpectExit(0);
+        var lengths = new List<long>();
+
+        await foreach (TaskFile file in swarm.Tasks.ReadFilesAsync(box.TaskId, "/work/race"))
+        {
+            if (file.Kind == TaskFileKind.File)
+            {
+                (await ShellAsync(box, "test -L race/x || { mv race/x moved && ln -s /work/elsewhere race/x; }")).ExpectExit(0);
+                lengths.Add(file.Length);
+            }
+        }
+
+        Assert.Equal([8 << 20, 8 << 20], lengths);
     }
 
     // The engine can't see or bound these writes, except through the memory limit.
     private async Task DiskAsync()
     {
         const string script = """
-            for path in /file /etc/hosts /bin/file /.swarm/file; do (echo >$path) 2>/dev/null && echo $path; done
+            for path in /file /etc/hostname /etc/hosts /etc/resolv.conf /bin/file /.swarm/file; do
+              (echo >$path) 2>/dev/null && echo $path
+            done
             echo >/data/file && grep -q ' /data tmpfs' /proc/mounts && echo >/work/file && cp /bin/busybox /tmp/true && /tmp/true &&
             ! head -c 150000000 /dev/zero >/tmp/fill
             """;
 
-        RunResult result = await swarm.RunAsync(Confine(lab.Shell(script)).InMemory("/work").File("/work/in", "a").Collect("/work/in"));
+        // With these capabilities, only the read-only mounts protect the files in /etc.
+        ContainerRunBuilder run = Confine(lab.Shell(script)).AllowPackageManagers().InMemory("/work");
+
+        RunResult result = await swarm.RunAsync(run.File("/work/in", "a").Collect("/work/in"));
 
         result.ExpectExit(0).Expect(static r => r.HasFile("/work/in", [.. "a"u8]));
     }

@@ -49,6 +49,45 @@ public sealed class OrdinaryProgramTests
             TestLimits.LongRun
         );
 
+    // Like Alpine, this image has BusyBox and musl's dynamic loader, and no glibc.
+    [Theory]
+    [Needs("musl-gcc")]
+    [InlineData(null)]
+    [InlineData("runsc")]
+    public Task MuslProgram_InAnImageWithoutGlibc_Works(string? runtime) =>
+        RunAsync(async lab =>
+        {
+            const string source = """
+                #include <netdb.h>
+                #include <pwd.h>
+                #include <stdio.h>
+                #include <unistd.h>
+
+                int main(void) {
+                    char host[256];
+                    if (gethostname(host, sizeof host) || !gethostbyname(host)) return 1;
+                    puts(getpwuid(getuid())->pw_name);
+                }
+                """;
+            await File.WriteAllTextAsync(lab.PathOf("program.c"), source);
+            PrivateEngine engine = await lab.StartEngineAsync(new() { HasRuntimes = true });
+            await GuestTests.ImportAsync(
+                engine,
+                $"""
+                musl-gcc -o image/bin/program '{lab.PathOf("program.c")}'
+                mkdir -p image/lib; cp -L /lib/ld-musl-*.so.1 image/lib
+                tar -C image -c . | docker import - musl
+                """
+            );
+            EmbeddedApplication app = await lab.StartApplicationAsync(engine);
+
+            RunResult result = await app.Client.RunAsync(
+                RunBuilder.Image("musl").Command("program").User("nobody").Container(c => c.Runtime(runtime))
+            );
+
+            result.ExpectExit(0, "nobody\n");
+        });
+
     [Fact]
     public Task JupyterLab_ThroughTheProxy_StartsAKernelAndRunsACell() =>
         RunAsync(

@@ -11,8 +11,6 @@ namespace Swarm.Docker.Tests.Sandboxes;
 /// <summary>Each case must get a clear outcome, leave nothing behind, and spare a bystander's command and connection.</summary>
 public sealed class SandboxBadInputTests
 {
-    // It stops at 2,047 processes, so that a missing limit fails the test instead of the machine.
-    private const string ForkBomb = "f() { [ $1 = 0 ] || { f $(($1-1)) & f $(($1-1)) & }; exec sleep 3600; }; f 10 & exec sleep 3600";
     private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(3);
 
     [Fact]
@@ -43,22 +41,6 @@ public sealed class SandboxBadInputTests
                 slow.Expect(static r => r is { Outcome: RunOutcome.TimedOut, StandardOutput.Text: "partial" });
                 greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
                 plain.ExpectExit(137);
-            }
-        );
-
-    [Fact]
-    public Task ForkBomb_InARunOrACommand_HitsTheLimitAndIsKilled() =>
-        WithBystanderAsync(
-            static async (lab, app) =>
-            {
-                RunResult run = await app.Client.RunAsync(lab.Shell(ForkBomb).Timeout(ShortTimeout));
-                run.Expect(static r => r.Outcome == RunOutcome.TimedOut && Has(r.StandardError.Text, "can't fork"));
-
-                Sandbox sandbox = await app.Client.Sandboxes.GetOrCreateAsync("bomb", Sandbox.Image(Image));
-                RunResult command = await sandbox.ExecAsync(["sh", "-c", ForkBomb], new() { Timeout = ShortTimeout });
-                command.Expect(static r => r.Outcome == RunOutcome.TimedOut && Has(r.StandardError.Text, "can't fork"));
-                (await sandbox.ExecAsync(["ps"])).Expect(static r => r.IsSuccess && !Has(r.StandardOutput.Text, "sleep 3600"));
-                await sandbox.RemoveAsync();
             }
         );
 
