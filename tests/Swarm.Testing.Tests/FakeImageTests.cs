@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.IO.Pipelines;
+using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Client;
@@ -69,6 +70,48 @@ public sealed class FakeImageTests
         Assert.Equal("source", await File.ReadAllTextAsync(local.At("results/out/app")));
         Assert.Equal("/evil", Assert.Single(result.SkippedFiles).Key);
         Assert.False(File.Exists(local.At("escaped")));
+    }
+
+    [Fact]
+    public async Task Collect_NameClashInTheOutputDirectory_SkipsOnlyThatItem()
+    {
+        using var local = new TemporaryDirectory();
+        Directory.CreateDirectory(local.At("out/was-directory"));
+        await File.WriteAllTextAsync(local.At("out/was-file"), "earlier");
+        await using TestCluster cluster = await StartAsync(static process =>
+        {
+            process.Files["/out/was-directory"] = [1];
+            process.Files["/out/was-file/inner"] = [2];
+            process.Files["/out/z"] = [3];
+            return Task.FromResult(7);
+        });
+
+        RunResult result = await cluster
+            .Client.RunAsync(App.Collect("/out"), new RunOptions { OutputDirectory = local.Root })
+            .WaitAsync(TestLimits.Hang);
+
+        Assert.Equal(7, result.ExitCode);
+        Assert.Contains("/out/was-directory", result.SkippedFiles);
+        Assert.Contains("/out/was-file/inner", result.SkippedFiles);
+        Assert.Equal("earlier", await File.ReadAllTextAsync(local.At("out/was-file")));
+        Assert.Equal([3], await File.ReadAllBytesAsync(local.At("out/z")));
+    }
+
+    [Fact]
+    public async Task Run_FoundByItsId_HasAnAddressOnItsOverlayNetwork()
+    {
+        await using TestCluster cluster = await StartAsync(static process => process.RunUntilKilledAsync());
+        await cluster.Client.Networks.CreateAsync(Core.NetworkBuilder.Overlay("back").Subnet("10.9.0.0/24"));
+        RunHandle run = await cluster.Client.Runs.StartAsync(App.Network("back"));
+        Sandbox server = (await cluster.Client.Sandboxes.FindAsync(run.Id))!;
+
+        // Fake nodes have no overlay networks, but the leader assigns the address before it looks for a node.
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(1));
+
+        (string network, IPAddress address) = Assert.Single(await server.GetAddressesAsync());
+
+        Assert.Equal("back", network);
+        Assert.True(IPNetwork.Parse("10.9.0.0/24").Contains(address));
     }
 
     [Fact]

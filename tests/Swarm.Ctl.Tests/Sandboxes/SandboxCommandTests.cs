@@ -86,6 +86,29 @@ public sealed class SandboxCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Copy_FromAMissingSandbox_DoesNotMatchTheStartOfAnotherTaskId()
+    {
+        using var local = new TemporaryDirectory();
+        Sandbox alice = await CreateAsync("alice");
+        await alice.Files.WriteAsync("/notes", "private");
+
+        (await CtlAsync("cp", $"{alice.TaskId[..4]}:/notes", local.At("copy"))).FailedWith("no sandbox, task or service");
+
+        Assert.False(File.Exists(local.At("copy")));
+    }
+
+    [Fact]
+    public async Task Copy_AboveTheMaximumSize_Fails()
+    {
+        using var local = new TemporaryDirectory();
+        await (await CreateAsync("alice")).Files.WriteAsync("/big", new string('x', 10_000));
+
+        (await CtlAsync("cp", "--max-size", "8k", "alice:/big", local.At("copy"))).FailedWith("8192");
+
+        Assert.False(File.Exists(local.At("copy")));
+    }
+
+    [Fact]
     [Needs(TestMachine.Linux)]
     public async Task Copy_ToALink_IsRejected()
     {

@@ -231,6 +231,59 @@ public sealed class SandboxOnEngineTests
             Assert.Equal(1, lab.CountMarks("starts"));
         });
 
+    [Fact]
+    public Task Trusted_GetsWhatDockerRunGives_ButKeepsItsLimits() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            const string script = "grep -E 'CapEff|CapBnd|NoNewPrivs' /proc/self/status; ls /sys/class/net";
+            string[] dockerRun = ["-H", app.Engine.Endpoint.OriginalString, "run", "--rm", Image, "sh", "-c", script];
+            string expected = (await Tool.RunProgramAsync("docker", null, dockerRun)).Succeeded().Output;
+
+            RunResult trusted = await app.Client.RunAsync(lab.Shell(script).Trusted());
+            RunResult greedy = await app.Client.RunAsync(
+                lab.Shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1").Limit(memory: "32m").Trusted()
+            );
+
+            trusted.ExpectExit(0, expected);
+            greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
+        });
+
+    [Fact]
+    public Task Run_FoundByItsId_AcceptsConnections() =>
+        RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            RunHandle run = await swarm.Runs.StartAsync(lab.Shell($"exec nc -l -p {EchoPort} -e cat"));
+            Sandbox server = (await swarm.Sandboxes.FindAsync(run.Id))!;
+            await server.ExecAsync(["sh", "-c", "until netstat -ltn | grep -q LISTEN; do sleep 0.1; done"]);
+
+            await using (Stream connection = await server.ConnectAsync(EchoPort))
+            {
+                await connection.ExpectEchoAsync();
+            }
+
+            (await run.WaitAsync()).ExpectExit(0);
+        });
+
+    [Fact]
+    public Task Pool_SetAgainAfterARebuild_ServesTheNewImage() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            SandboxOperations sandboxes = app.Client.Sandboxes;
+            foreach (string version in (string[])["old", "new"])
+            {
+                await GuestTests.ImportAsync(app.Engine, $"printf {version} >image/version; tar -C image -c . | docker import - rebuilt");
+                await sandboxes.SetPoolAsync("pool", Sandbox.Image("rebuilt"), size: 1);
+                await Eventually.TrueAsync("the pool is full", async () => (await sandboxes.ListPoolsAsync()).Single().Ready == 1);
+            }
+
+            Sandbox claimed = await sandboxes.ClaimAsync("pool", "alice");
+
+            (await claimed.ExecAsync(["cat", "/version"])).ExpectExit(0, "new");
+        });
+
     private static async Task UseBareSandboxAsync(SandboxLab lab, SwarmClient swarm, SandboxBuilder? server = null)
     {
         Sandbox sandbox = await swarm.Sandboxes.GetOrCreateAsync("alice", server ?? EchoServer);
