@@ -5,6 +5,7 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>A run that has an ID. Get one from <see cref="SwarmClient.Runs"/>.</summary>
+/// <remarks>To connect to the run's ports or get its addresses, pass its ID to <see cref="SandboxOperations.FindAsync"/>.</remarks>
 public class RunHandle : ProgramHandle
 {
     private readonly SwarmClient? _client;

@@ -196,7 +196,10 @@ public class Sandbox
         (await ListCommandsAsync(cancellationToken)).FirstOrDefault(command => command.Id == id);
 
     /// <summary>Gets the sandbox's IP address on each overlay network that it has joined, by network name.</summary>
-    /// <remarks>Most sandboxes have no network. <see cref="ConnectAsync"/> doesn't need one.</remarks>
+    /// <remarks>
+    /// The result is complete once the sandbox is ready, and omits the engine's <c>bridge</c> network. Most sandboxes have no network.
+    /// <see cref="ConnectAsync"/> doesn't need one.
+    /// </remarks>
     public virtual async Task<IReadOnlyDictionary<string, IPAddress>> GetAddressesAsync(CancellationToken cancellationToken = default) =>
         (await Client.Tasks.GetAsync(TaskId, cancellationToken))
             .Networks.Where(static attachment => attachment.Addresses.Count > 0)

@@ -91,6 +91,14 @@ public sealed class SandboxGuideTests
             (await swarm.RunAsync(RunBuilder.Image(SandboxLab.Image), new RunOptions { Id = "report-2027-01" })).ExpectExit(0);
             await swarm.Sandboxes.RemoveAsync("report-2027-01");
 
+            await DocumentedCode.RunAsync(
+                Document,
+                "ConnectAsync(8080)",
+                client,
+                ("\"python\", \"-u\", \"-m\", \"http.server\", \"8080\"", "\"sh\", \"-c\", \"httpd -p 8080 && echo up && sleep 999\""),
+                PythonImage
+            );
+
             await DocumentedCode.RunAsync(Document, "SetPoolAsync", client, PythonImage);
             await Eventually.TrueAsync("the pool is full", async () => await swarm.Sandboxes.ListPoolsAsync() is [{ Ready: 5 }]);
             Sandbox claimed = await swarm.Sandboxes.ClaimAsync("python", "bob");
