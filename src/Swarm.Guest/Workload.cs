@@ -139,7 +139,9 @@ internal sealed class Workload(bool isInit)
         long bytes = 0;
         foreach (string path in _settings?.EngineFiles ?? [])
         {
-            bytes += FileStatus.Of(AT_FDCWD, ToNative(path))?.Length ?? 0;
+            // Space can be allocated without changing a file's length.
+            FileStatus status = FileStatus.Of(AT_FDCWD, ToNative(path)) ?? default;
+            bytes += Math.Max(status.Length, status.AllocatedBytes);
         }
 
         return bytes;

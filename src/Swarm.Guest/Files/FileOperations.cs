@@ -35,7 +35,6 @@ internal sealed class FileOperations
     /// <summary>Adds up the disk space of the files that have changed since the container started. Holes take no space.</summary>
     public static IEnumerable<Pause> MeasureDisk(Channel channel)
     {
-        const int blockBytes = 512;
         long bytes = 0;
         int items = 0;
         byte[] root = ToNative("/");
@@ -48,7 +47,7 @@ internal sealed class FileOperations
                 break;
             }
 
-            bytes += !item.IsLeaving && item.Status.ChangedSeconds >= StartedSeconds ? item.Status.Blocks * blockBytes : 0;
+            bytes += !item.IsLeaving && item.Status.ChangedSeconds >= StartedSeconds ? item.Status.AllocatedBytes : 0;
             if (++items % ItemsPerStep == 0)
             {
                 EventLoop.OnProgress();

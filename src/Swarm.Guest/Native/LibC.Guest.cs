@@ -233,6 +233,8 @@ internal struct FileStatus
     [FieldOffset(136)]
     public long Device;
 
+    public readonly long AllocatedBytes => Blocks * 512;
+
     public readonly bool IsLink => (Mode & 0xF000) == 0xA000;
 
     public readonly EntryKind Kind =>
