@@ -1,15 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Guest;
 
-// "init" is process 1 of a run or sandbox. The engine executes the others as helpers: "lend" there, and the rest in a service.
+// "init" is process 1 of a run or sandbox, and starts "work". The engine executes "lend" there, and the other helpers in a service.
 _ = LibC.prctl(LibC.PR_SET_DUMPABLE, 0);
 _ = LibC.signal(LibC.SIGPIPE, LibC.SIG_IGN);
 switch (args)
 {
     case ["init"] when LibC.getpid() == 1:
+        return Watchdog.Run();
+    case [Watchdog.ChildArgument]:
+        Watchdog.Connect();
         using (var session = new Session(new Workload(isInit: true)))
         {
-            return session.Run();
+            Watchdog.SendExitCode(session.Run());
+            return 0;
         }
 
     case [GuestProtocol.Lend]:

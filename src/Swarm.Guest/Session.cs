@@ -45,6 +45,7 @@ internal sealed class Session(Workload workload) : IDisposable
             workload.Step();
             StepChannels();
             Flush();
+            Watchdog.SendHeartbeat();
             EventLoop.Wait();
         }
 

@@ -106,6 +106,9 @@ internal static unsafe class LibC
     public static extern int socket(int domain, int type, int protocol);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int socketpair(int domain, int type, int protocol, int* fds);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int connect(int fd, byte[] address, int length);
 
     [DllImport(Library, SetLastError = true)]
@@ -155,6 +158,9 @@ internal static unsafe class LibC
 
     [DllImport(Library, SetLastError = true)]
     public static extern int execve(nint path, nint[] arguments, nint[] environment);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int execv(nint path, nint[] arguments);
 
     [DllImport(Library, SetLastError = true)]
     public static extern void _exit(int code);

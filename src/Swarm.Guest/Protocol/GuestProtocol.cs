@@ -31,6 +31,12 @@ internal static class GuestProtocol
     /// <summary>The guest's exit code if its lease expired for any other reason.</summary>
     public const int ExitedAfterLease = 123;
 
+    /// <summary>The guest's exit code if its working process was killed or has crashed.</summary>
+    public const int ExitedAfterKill = 122;
+
+    /// <summary>The guest's exit code if its working process was blocked or stopped for at least 30 seconds.</summary>
+    public const int ExitedAfterSilence = 121;
+
     /// <summary>Gets the initial credit in each direction. A sender may overdraw it by one frame.</summary>
     public static int GetWindow(Operation operation) =>
         operation switch

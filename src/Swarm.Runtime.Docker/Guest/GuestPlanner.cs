@@ -14,8 +14,8 @@ namespace Swarm.Runtime.Docker.Guest;
 /// <summary>Makes the guest a container's process 1, and tells it what Docker would have run instead.</summary>
 internal static class GuestPlanner
 {
-    // The guest, its runtime's second thread, and the main program's reaper.
-    private const int OwnPids = 3;
+    // The guest's two processes with two threads each, and the main program's reaper.
+    private const int OwnPids = 5;
     private const int HostnameLength = 12;
     private const int SigTerm = 15;
 

@@ -220,9 +220,13 @@ internal sealed partial class GuestTaskController
         {
             return new TaskExitException("the container expired while its node was away");
         }
-        catch (TaskExitException e) when (e.ExitCode == ContainerExitStatus.Killed && e.IsOutOfMemory)
+        catch (TaskExitException e) when (e.ExitCode is ContainerExitStatus.Killed or GuestProtocol.ExitedAfterKill && e.IsOutOfMemory)
         {
-            return new TaskExitException(e.ExitCode, "the container ran out of memory") { IsOutOfMemory = true };
+            return new TaskExitException(ContainerExitStatus.Killed, "the container ran out of memory") { IsOutOfMemory = true };
+        }
+        catch (TaskExitException e) when (e.ExitCode is GuestProtocol.ExitedAfterKill or GuestProtocol.ExitedAfterSilence)
+        {
+            return new TaskExitException("evicted: its guest process was killed or blocked") { IsEvicted = true };
         }
         catch (TaskExitException e) when (e.ExitCode != TaskExitException.UnknownExitCode)
         {

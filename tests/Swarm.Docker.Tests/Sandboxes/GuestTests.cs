@@ -162,17 +162,18 @@ public sealed class GuestTests
         });
 
     [Fact]
-    public Task Guest_Frozen_IsRemovedAndItsCallerGetsAResult() =>
+    public Task Guest_Frozen_EndsItsContainerAndItsCallerGetsAResult() =>
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync();
             Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Sandbox.Image(Image));
             SandboxCommand command = await box.StartAsync(["sleep", "999"], new() { Timeout = TimeSpan.FromSeconds(3) });
 
-            await ImportAsync(app.Engine, "docker kill --signal STOP $(docker ps -q)");
+            await ImportAsync(app.Engine, "docker exec $(docker ps -q) kill -STOP -1");
 
             (await command.WaitAsync()).Expect(static r => r.Outcome is RunOutcome.TimedOut or RunOutcome.Canceled);
-            Assert.Equal("", await lab.ListEngineObjectsAsync());
+            using DockerClient docker = new DockerClientBuilder().WithEndpoint(app.Engine.Endpoint).Build();
+            Assert.Empty(await docker.Containers.ListContainersAsync(new()));
         });
 
     [Fact]

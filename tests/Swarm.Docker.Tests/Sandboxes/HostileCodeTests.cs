@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using Docker.DotNet;
 using Swarm.Client;
 using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
@@ -65,6 +66,23 @@ public sealed class HostileCodeTests
             });
 
             Assert.True(growth < 64 << 20, $"The application's peak memory grew by {growth} bytes.");
+        });
+
+    [Fact]
+    [Needs("gcc")]
+    public Task BlockedGuest_EndsItsContainer_WithOrWithoutItsNode() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication present = await lab.StartApplicationAsync();
+            EmbeddedApplication away = await lab.StartApplicationAsync(present.Engine);
+            await new HostileCorpus(lab, away.Client).BlockGuestAsync("abandoned");
+            await away.StopAsync();
+
+            SandboxCommand command = await new HostileCorpus(lab, present.Client).BlockGuestAsync("watched");
+
+            (await command.WaitAsync()).Expect(static r => r.Outcome == RunOutcome.Canceled);
+            using DockerClient docker = new DockerClientBuilder().WithEndpoint(present.Engine.Endpoint).Build();
+            await Eventually.TrueAsync("both have exited", async () => (await docker.Containers.ListContainersAsync(new())).Count == 0);
         });
 
     // The engine mounts these files from its own disk, outside the quota.

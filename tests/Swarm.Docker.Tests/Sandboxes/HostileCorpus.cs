@@ -68,6 +68,15 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
                 return 0;
             }
 
+            if (!strcmp(words[1], "splice")) {
+                // Sleeps on an idle socket while it holds the lock of its output pipe. The next call on that pipe blocks, even past SIGKILL.
+                struct sockaddr address = { AF_INET, { 31, 65 } };
+                int listener = socket(AF_INET, SOCK_STREAM, 0), client = socket(AF_INET, SOCK_STREAM, 0);
+                if (bind(listener, &address, sizeof address) || listen(listener, 1) || connect(client, &address, sizeof address)) return 1;
+                if (fork() == 0) splice(client, 0, 1, 0, 100, 0);
+                return sleep(1);
+            }
+
             if (!strcmp(words[1], "impersonate")) {
                 // With CAP_SETUID, it can take the guest's user. That must not be enough to cripple the guest, or to escape a kill.
                 struct rlimit none = { 0, 0 };
@@ -77,10 +86,13 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
             }
 
             int breaches = 0;
-            int targets[] = { 1, getppid() };
-            for (int i = 0; i < 2; i++) {
+            int targets[] = { 1, getppid(), 0 };
+            char path[64];
+            snprintf(path, sizeof path, "/proc/%d/stat", getppid());
+            FILE *reaper = fopen(path, "r");
+            if (fscanf(reaper, "%*d %*s %*s %d", &targets[2]) != 1 || fclose(reaper)) return 1;
+            for (int i = 0; i < 3; i++) {
                 int pid = targets[i];
-                char path[64];
                 struct rlimit none = { 0, 0 };
                 for (int signal = 1; signal < 64; signal++) {
                     if (signal != SIGCONT && (kill(pid, signal) == 0 || syscall(SYS_tgkill, pid, pid, signal) == 0)) breaches += puts("signal");
@@ -151,6 +163,14 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         return measure() - before;
 
         async Task TimeOutAsync() => (await ShellAsync(box, "sleep 7777", Timeout)).Expect(static r => r.Outcome == RunOutcome.TimedOut);
+    }
+
+    /// <summary>Creates a sandbox, and starts a command that blocks its guest.</summary>
+    public async Task<SandboxCommand> BlockGuestAsync(string id)
+    {
+        await CompileAsync();
+        Sandbox box = await swarm.Sandboxes.GetOrCreateAsync(id, Box().InMemory("/work").User("1000"));
+        return await box.StartAsync([Attack, "splice"]);
     }
 
     private static async Task<SwarmErrorCode> FailsAsync(Task call) => (await Assert.ThrowsAsync<SwarmException>(() => call)).Code;

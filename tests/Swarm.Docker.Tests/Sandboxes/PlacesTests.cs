@@ -216,7 +216,7 @@ public sealed class PlacesTests
         RunResult result = await swarm.RunAsync(run);
         RunResult greedy = await swarm.RunAsync(lab.Shell("exec dd if=/dev/zero of=/dev/null bs=100M count=1").Limit(memory: "32m"));
 
-        result.ExpectExit(0, "67108864 53 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n0\n");
+        result.ExpectExit(0, "67108864 55 50000 100000\nlo CapBnd: 0000000000000000 NoNewPrivs: 1 99\n1024 read-only\n0\n");
 
         greedy.Expect(static r => r.Outcome == RunOutcome.OutOfMemory);
     }
