@@ -19,6 +19,7 @@ internal sealed class Workload(bool isInit)
     private GuestSettings? _settings;
     private FileOperations? _files;
     private Account? _account;
+    private Descriptor? _proxy;
     private ChildProgram? _main;
     private TimeSpan _lease = FirstLease;
     private TimeSpan _expiry = FirstLease;
@@ -78,6 +79,8 @@ internal sealed class Workload(bool isInit)
                 return _log.Serve(arguments.Flag(), () => _isStopped && _main?.IsDrained != false, channel);
             case Operation.Connect:
                 return Tunnel.Serve((int)arguments.Number(), channel);
+            case Operation.Accept:
+                return Tunnel.Accept(_proxy ?? throw Restarted(), channel);
             case Operation.WriteFiles:
                 // No untrusted code has run before the start, so input files can go anywhere.
                 return Files.Write(isTrusted: !_isStarted, channel);
@@ -126,6 +129,12 @@ internal sealed class Workload(bool isInit)
         if (root is not null && FileStatus.Of(root.Fd) is { } status && (status.Mode & ownerCanWrite) == 0)
         {
             _ = fchmod(root.Fd, (int)status.Mode | ownerCanWrite);
+        }
+
+        // The port stays open while the node is away, so programs wait for it instead of failing.
+        if (settings.HasProxy)
+        {
+            _proxy ??= Tunnel.Listen(GuestProtocol.ProxyPort);
         }
 
         _lease = settings.Lease;

@@ -136,8 +136,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             IReadOnlyList<string> capabilities = await _services.Capabilities.UpdateAsync(info, either.Token);
             NodeDescription described = EngineDescriptions.Of(info, await ListLocalVolumesAsync(either.Token), version);
             string[] networks = await _services.Egress.IsSupportedAsync(either.Token)
-                ? [NodeCapabilities.NoNetwork, NodeCapabilities.Egress]
-                : [NodeCapabilities.NoNetwork];
+                ? [NodeCapabilities.NoNetwork, NodeCapabilities.Domains, NodeCapabilities.Egress]
+                : [NodeCapabilities.NoNetwork, NodeCapabilities.Domains];
             foreach (string capability in capabilities.Concat(networks))
             {
                 described.Engine.Labels[NodeCapabilities.Label(capability)] = "true";

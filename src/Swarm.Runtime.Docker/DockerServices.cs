@@ -38,6 +38,12 @@ internal sealed record DockerServices(
     /// <summary>Enforces egress policies.</summary>
     public required EgressNetworks Egress { get; init; }
 
+    /// <summary>The addresses that an allowed domain must not lead to.</summary>
+    public ClusterRanges ClusterRanges { get; } = new(Networks, Time);
+
+    /// <summary>Limits the connections that the node makes for runs and sandboxes.</summary>
+    public SemaphoreSlim ProxyConnections { get; } = new(ProxyHost.MaxConnections);
+
     /// <summary>The executor's logger.</summary>
     public ILogger Logger { get; init; } = NullLogger.Instance;
 

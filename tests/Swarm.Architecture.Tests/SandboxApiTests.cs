@@ -24,6 +24,7 @@ public sealed class SandboxApiTests
             [
                 "AllowInternet()",
                 "AllowEgress()",
+                "AllowDomains()",
                 "AllowPackageManagers()",
                 "Container(c => { })",
                 "InMemory()",

@@ -79,6 +79,7 @@ internal static class RunCommand
     private static async Task<int> ReportAsync(Invocation run, RunResult result)
     {
         await TaskTarget.WarnAboutSkippedAsync(run, result.SkippedFiles);
+        await run.WarnAsync([.. result.RefusedConnections.Select(static c => $"refused a connection to {c.Host}:{c.Port} ({c.Reason})")]);
         if (result.StandardOutput.IsTruncated || result.StandardError.IsTruncated)
         {
             await run.WarnAsync(["the output is incomplete because it exceeded --max-output or the run was interrupted"]);

@@ -28,6 +28,7 @@ internal sealed class RunFlags
     private readonly Option<string?> _runtime = Flag.Text("--runtime", "Container runtime, such as runsc", "name");
     private readonly Option<bool> _internet = Switch("--allow-internet", "Let the container reach the public internet");
     private readonly Option<string[]> _egress = Flag.Texts("--allow-egress", "Let the container reach an address or range", "cidr");
+    private readonly Option<string[]> _domains = Flag.Texts("--allow-domain", "Let the container reach a domain, such as *.pypi.org", "name");
     private readonly Option<string[]> _inMemory = Flag.Texts(
         "--in-memory",
         "Directory to keep in memory. All others become read-only",
@@ -59,7 +60,7 @@ internal sealed class RunFlags
             .. ContainerOnly,
         ];
 
-    private Option[] ContainerOnly => [_entrypoint, _pull, _runtime, _internet, _egress, _inMemory, _pids];
+    private Option[] ContainerOnly => [_entrypoint, _pull, _runtime, _internet, _egress, _domains, _inMemory, _pids];
 
     // An ordinary Boolean option would consume the program in "--process true".
     public static Option<bool> Switch(string name, string description) =>
@@ -119,6 +120,7 @@ internal sealed class RunFlags
         spec = run.Get(_entrypoint) is { } program ? spec.Command(program) : spec;
         spec = run.Get(_internet) ? spec.AllowInternet() : spec;
         spec = run.Get(_egress) is { Length: > 0 } ranges ? spec.AllowEgress(ranges) : spec;
+        spec = run.Get(_domains) is { Length: > 0 } domains ? spec.AllowDomains(domains) : spec;
         spec = run.Get(_runtime) is { } runtime ? spec.Container(c => c.Runtime(runtime)) : spec;
         spec = run.Result.GetWord<PullPolicy>(_pull) is { } policy ? spec.Container(c => c.Pull(policy)) : spec;
         return spec.Container(c => c.Arguments(arguments));

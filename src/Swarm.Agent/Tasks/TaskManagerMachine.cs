@@ -200,6 +200,13 @@ internal sealed class TaskManagerMachine
             return;
         }
 
+        if (AllowedDomains.GetVersion(task) < AllowedDomains.GetVersion(_task))
+        {
+            // A manager that is behind must not reopen a network that was closed.
+            task = task.Clone();
+            task.ServiceAnnotations = _task.ServiceAnnotations;
+        }
+
         TaskState before = Desired;
         bool changed = !SameDefinition(_task, task);
         if (task.DesiredState < _task.DesiredState)

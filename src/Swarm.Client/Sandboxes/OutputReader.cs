@@ -72,6 +72,7 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
             Duration = _exit.Duration?.ToTimeSpan() ?? TimeSpan.Zero,
             CpuTime = _exit.CpuTime?.ToTimeSpan(),
             PeakMemoryBytes = _exit.PeakMemoryBytes > 0 ? _exit.PeakMemoryBytes : null,
+            RefusedConnections = [.. _exit.Refusals.Take(RefusedConnection.MaxListed).Select(RefusedConnection.From)],
             StandardOutput = new RunOutput { Bytes = buffers[0].WrittenMemory, IsTruncated = _exit.OutputTruncated },
             StandardError = new RunOutput { Bytes = buffers[1].WrittenMemory, IsTruncated = _exit.ErrorTruncated },
         };

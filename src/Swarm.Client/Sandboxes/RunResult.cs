@@ -50,6 +50,10 @@ public sealed class RunResult
         init => _skipped = value;
     }
 
+    /// <summary>Gets the last 64 destinations that a run was refused because of <c>AllowDomains</c>, oldest first.</summary>
+    /// <remarks>Empty for a command. Use <see cref="Sandbox.ListRefusedConnectionsAsync"/> instead.</remarks>
+    public IReadOnlyList<RefusedConnection> RefusedConnections { get; init; } = [];
+
     /// <summary>Summarizes the outcome, for logs.</summary>
     /// <returns>One line, without the output.</returns>
     public override string ToString() => Outcome == RunOutcome.Exited ? $"Exited with code {ExitCode}" : $"{Outcome}: {Message}";

@@ -17,7 +17,7 @@ namespace Swarm.Client;
 /// A handle always refers to the same instance, even if its ID is reused later. Calls wait through elections and node restarts. They throw
 /// <see cref="SandboxStoppedException"/> if the sandbox is gone, and <see cref="SwarmException"/> for other failures.
 /// </remarks>
-public class Sandbox
+public partial class Sandbox
 {
     private const int MaxCommandLineLength = 256;
 

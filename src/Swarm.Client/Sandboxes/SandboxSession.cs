@@ -70,6 +70,21 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
             calls.Sandboxes.RenewSandboxAsync(new() { Sandbox = _reference, Lifetime = lifetime }, cancellationToken: cancellationToken)
         );
 
+    public async Task<SetAllowedDomainsResponse> SetAllowedDomainsAsync(AllowedDomains domains, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var request = new SetAllowedDomainsRequest { Sandbox = _reference, Domains = { domains.Entries } };
+            return await ApiCalls.CallAsync(calls.Sandboxes.SetAllowedDomainsAsync(request, cancellationToken: cancellationToken));
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound)
+        {
+            await RefreshAsync(0, cancellationToken);
+            ThrowIfStopped();
+            throw;
+        }
+    }
+
     public Task RemoveAsync(CancellationToken cancellationToken) =>
         ApiCalls.CallAsync(calls.Sandboxes.RemoveSandboxAsync(_reference, cancellationToken: cancellationToken));
 

@@ -123,7 +123,7 @@ public sealed class EgressPolicy
         }
     }
 
-    private static bool CanEscape(string capability) =>
+    internal static bool CanEscape(string capability) =>
         capability.ToUpperInvariant().Replace("CAP_", "", StringComparison.Ordinal) is "ALL" or "SYS_ADMIN" or "SYS_MODULE";
 
     private static SwarmException Invalid(string message) => new(SwarmErrorCode.InvalidArgument, message);

@@ -21,6 +21,9 @@ public static class NodeCapabilities
     /// <summary>The node can filter a container's outbound traffic.</summary>
     public const string Egress = "egress";
 
+    /// <summary>The node has a proxy that limits a run or sandbox to <see cref="AllowedDomains"/>.</summary>
+    public const string Domains = "domains";
+
     /// <summary>The engine enforces memory limits, including swap.</summary>
     public const string MemoryLimit = "memory-limit";
 
@@ -171,7 +174,8 @@ public static class NodeCapabilities
             Supervision => "no support for runs, sandboxes or timeouts (needs a current Swarm agent, not a Docker or SwarmKit worker)",
             NoNetwork => "no support for containers without a network (needs a current Swarm agent with the Docker executor)",
             Egress => "egress rules cannot be enforced (run the node as root on the Docker Engine's Linux host, with iptables, or remove "
-                + "AllowInternet and AllowEgress)",
+                + "AllowInternet and AllowEgress. Runs and sandboxes can use AllowDomains, which needs no root)",
+            Domains => "no support for AllowDomains (needs a current Swarm agent with the Docker executor)",
             MemoryLimit => "memory limits cannot be enforced (the Docker Engine needs the memory cgroup with swap accounting)",
             CpuLimit => "CPU limits cannot be enforced (the Docker Engine needs the cpu cgroup)",
             PidsLimit => "pid limits cannot be enforced (the Docker Engine needs the pids cgroup)",

@@ -79,6 +79,7 @@ public static class TaskSettings
         Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
         Check(LeaseLabel, isStandalone, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h");
         Check(OpenInputLabel, isStandalone, static text => text == "true", "true");
+        Check(AllowedDomains.Label, isStandalone, static _ => true, "a list of domains");
         Check(HoldLabel, isStandalone, static text => text == "true", "true");
         Check(
             MaxOutputLabel,

@@ -91,6 +91,18 @@ internal sealed unsafe class Descriptor : IDisposable
         }
     }
 
+    /// <summary>Returns a listening socket's next connection, or null if there is none yet.</summary>
+    public Descriptor? Accept()
+    {
+        if (IsBlocked(In))
+        {
+            return null;
+        }
+
+        int fd = accept4(Fd, null, null, O_NONBLOCK | O_CLOEXEC);
+        return Complete(fd, In) == WouldBlock ? null : new Descriptor(Check(fd, "accept a connection"));
+    }
+
     /// <summary>Returns whether a socket that is connecting has succeeded or failed.</summary>
     public bool IsWritable() => !IsBlocked(Out);
 

@@ -109,6 +109,15 @@ internal static unsafe class LibC
     public static extern int connect(int fd, byte[] address, int length);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int bind(int fd, byte[] address, int length);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int listen(int fd, int backlog);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int accept4(int fd, void* address, int* length, int flags);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int getsockopt(int fd, int level, int name, int* value, int* length);
 
     [DllImport(Library, SetLastError = true)]

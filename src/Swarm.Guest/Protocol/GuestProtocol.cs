@@ -16,6 +16,9 @@ internal static class GuestProtocol
     /// <summary>The ID of a task's main program.</summary>
     public const string Main = "";
 
+    /// <summary>The loopback port on which programs reach the node's proxy. It is below the ephemeral range, and no common server uses it.</summary>
+    public const int ProxyPort = 19128;
+
     public const int MaxDataBytes = 32 * 1024;
     public const int MaxRequestBytes = 512 * 1024;
 
@@ -34,7 +37,7 @@ internal static class GuestProtocol
         {
             Operation.ReadFiles or Operation.WriteFiles => 512 * 1024,
             Operation.ReadOutput or Operation.ReadLog => 128 * 1024,
-            Operation.Connect => 64 * 1024,
+            Operation.Connect or Operation.Accept => 64 * 1024,
             _ => 0,
         };
 }
@@ -86,6 +89,7 @@ internal enum Operation : byte
     Move,
     Delete,
     MeasureDisk,
+    Accept = 30,
 }
 
 internal enum GuestError : byte

@@ -74,6 +74,7 @@ internal sealed class Reader(ReadOnlyMemory<byte> payload)
 /// <param name="HasHome">Whether the image or the spec sets HOME.</param>
 /// <param name="EngineFiles">The files that the engine has mounted from its own disk, outside any quota.</param>
 /// <param name="Lease">How long the guest outlives its node.</param>
+/// <param name="HasProxy">Whether to listen on <see cref="GuestProtocol.ProxyPort"/>.</param>
 internal sealed record GuestSettings(
     string[] Command,
     string User,
@@ -82,13 +83,17 @@ internal sealed record GuestSettings(
     long BorrowedCapabilities,
     bool HasHome,
     string[] EngineFiles,
-    TimeSpan Lease
+    TimeSpan Lease,
+    bool HasProxy
 )
 {
-    public static GuestSettings Read(Reader r) => new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time());
+    public static GuestSettings Read(Reader r) => new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Flag());
 
-    public Writer Write() =>
-        new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome).Add(EngineFiles).Add(Lease);
+    public Writer Write()
+    {
+        Writer writer = new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome);
+        return writer.Add(EngineFiles).Add(Lease).Add(HasProxy);
+    }
 }
 
 /// <summary>A program to start, unless one with the same ID exists. Empty and zero values select the task's defaults.</summary>

@@ -62,6 +62,7 @@ internal sealed partial class AdmittedTransaction
         serviceLabels.Labels.Remove(TaskSettings.ReadyPortLabel);
         serviceLabels.Labels.Remove(TaskSettings.LeaseLabel);
         serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel);
+        serviceLabels.Labels.Remove(AllowedDomains.Label);
         SpecValidator.Validate(spec.WithAnnotations(serviceLabels));
 
         SpecRequest request = ServiceReferences.ResolveNetworks(tx, new SpecRequest(SpecCause.Create, new Service(), spec));
@@ -73,6 +74,12 @@ internal sealed partial class AdmittedTransaction
         // This comes last, because resolving the network "none" adds a restriction.
         NodeCapabilities.AddConstraints(request.Spec);
         NodeCapabilities.RequireStandalone(request.Spec.Task);
+        if (spec.Annotations.Labels.TryGetValue(AllowedDomains.Label, out string? domains))
+        {
+            AllowedDomains.Validate(domains, request.Spec.Task);
+            NodeCapabilities.Require(request.Spec.Task, NodeCapabilities.Domains);
+        }
+
         return request.Spec;
     }
 
@@ -90,12 +97,23 @@ internal sealed partial class AdmittedTransaction
             }
         }
 
+        if (AllowedDomains.AppliesTo(stored) && AllowedDomains.GetVersion(requested) > AllowedDomains.GetVersion(stored))
+        {
+            ClusterTask changed = AllowedDomains.Of(requested).ApplyTo(stored);
+            if (changed.Equals(requested))
+            {
+                tx.Update(changed);
+                return;
+            }
+        }
+
         ClusterTask stopped = stored.WithDesiredState(requested.DesiredState);
         if (!stopped.Equals(requested) || requested.DesiredState is not (TaskState.Shutdown or TaskState.Remove))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                "a standalone task can only be stopped (DesiredState Shutdown or Remove) or given a longer lease. Change nothing else"
+                "a standalone task can only be stopped (DesiredState Shutdown or Remove) or given a longer lease or other allowed domains. "
+                    + "Change nothing else"
             );
         }
 

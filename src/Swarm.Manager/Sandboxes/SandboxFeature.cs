@@ -27,6 +27,7 @@ internal sealed class SandboxFeature : ManagerFeature
             [Prefix + "RenewSandbox"] = AllowedCallers.Client,
             [Prefix + "CancelRun"] = AllowedCallers.Client,
             [Prefix + "RemoveSandbox"] = AllowedCallers.Client,
+            [Prefix + "SetAllowedDomains"] = AllowedCallers.Client,
             [Prefix + "SetPool"] = AllowedCallers.Client,
             [Prefix + "ListPools"] = Readers,
             [Prefix + "RemovePool"] = AllowedCallers.Client,

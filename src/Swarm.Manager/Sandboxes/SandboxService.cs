@@ -10,7 +10,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Serves <c>swarm.ext.v1.Sandboxes</c> on the leader. Thread-safe.</summary>
-internal sealed class SandboxService(FeatureContext manager) : Sandboxes.SandboxesBase
+internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes.SandboxesBase
 {
     private const int MaxPools = 256;
     private const int PageBytes = 1 << 20;

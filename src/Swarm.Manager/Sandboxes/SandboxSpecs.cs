@@ -129,7 +129,9 @@ internal static class SandboxSpecs
         Require(spec is { Task: not null }, "the request needs a spec with a task");
         int bytes = spec.CalculateSize();
         Require(bytes <= MaxSpecBytes, $"the spec is {bytes} bytes, which exceeds the limit of {MaxSpecBytes}. Pass large values as files");
-        int labelBytes = new Annotations { Labels = { spec.Labels } }.CalculateSize();
+        var labels = new Annotations { Labels = { spec.Labels } };
+        labels.Labels.Remove(AllowedDomains.Label); // It has its own limit.
+        int labelBytes = labels.CalculateSize();
         Require(labelBytes <= MaxLabelBytes, $"the labels total {labelBytes} bytes, which exceeds the limit of {MaxLabelBytes}");
         ValidateDuration(spec.Lifetime, "lifetime");
         ValidateDuration(spec.PlacementTimeout, "placement timeout");

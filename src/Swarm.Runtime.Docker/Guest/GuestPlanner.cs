@@ -76,6 +76,11 @@ internal static class GuestPlanner
             host.ExtraHosts = [.. host.ExtraHosts ?? [], $"{create.Hostname}:127.0.0.1"];
         }
 
+        if (AllowedDomains.AppliesTo(task))
+        {
+            AddProxyVariables(create);
+        }
+
         if (ContainerSettings.GetMemoryDirectories(spec) is { } directories)
         {
             // A full file system should fail a write before the container runs out of memory.
@@ -103,8 +108,33 @@ internal static class GuestPlanner
             HasHome: spec.Env.Concat(image.Config?.Env ?? [])
                 .Any(static variable => variable.StartsWith("HOME=", StringComparison.Ordinal)),
             EngineFiles: [.. EngineFiles.Where(path => !spec.Mounts.Any(mount => path.StartsWith(mount.Target, StringComparison.Ordinal)))],
-            GetLease(task)
+            GetLease(task),
+            HasProxy: AllowedDomains.AppliesTo(task)
         );
+    }
+
+    // These replace the image's variables, but not the spec's. Programs disagree on which case they read.
+    private static void AddProxyVariables(CreateContainerParameters create)
+    {
+        if (create.HostConfig.NetworkMode != EgressPolicy.NoneText)
+        {
+            throw new TaskControllerException("a container that is limited to domains must have no network");
+        }
+
+        string proxy = $"http://127.0.0.1:{GuestProtocol.ProxyPort}";
+        string local = $"localhost,127.0.0.1,::1,{create.Hostname}";
+        Dictionary<string, string> variables = new()
+        {
+            ["HTTP_PROXY"] = proxy,
+            ["http_proxy"] = proxy,
+            ["HTTPS_PROXY"] = proxy,
+            ["https_proxy"] = proxy,
+            ["NO_PROXY"] = local,
+            ["no_proxy"] = local,
+            ["NODE_USE_ENV_PROXY"] = "1",
+        };
+        IList<string> own = create.Env ?? [];
+        create.Env = [.. variables.ExceptBy(own.Select(static v => v.Split('=')[0]), static v => v.Key).Select(static v => $"{v.Key}={v.Value}"), .. own];
     }
 
     private static bool IsInMemory(ContainerSpec spec) => ContainerSettings.GetMemoryDirectories(spec) is not null;

@@ -10,12 +10,31 @@ internal sealed class GuestTunnel(GuestChannel channel) : TaskConnection
     private ReadOnlyMemory<byte> _unread;
     private bool _hasEnded;
 
-    public static async Task<TaskConnection> OpenAsync(GuestConnection guest, int port, CancellationToken cancellationToken)
+    public static Task<TaskConnection> OpenAsync(GuestConnection guest, int port, CancellationToken cancellationToken) =>
+        OpenAsync(guest.Open(Operation.Connect, new Writer().Add(port)), 2 * GuestConnection.AnswerTimeout, cancellationToken);
+
+    /// <summary>Waits for a program to connect to the proxy port.</summary>
+    public static Task<TaskConnection> AcceptAsync(GuestConnection guest, CancellationToken cancellationToken) =>
+        OpenAsync(guest.Open(Operation.Accept), Timeout.InfiniteTimeSpan, cancellationToken);
+
+    /// <summary>Discards input until the guest has delivered everything and closed its socket.</summary>
+    public async Task DrainAsync(CancellationToken cancellationToken)
     {
-        GuestChannel channel = guest.Open(Operation.Connect, new Writer().Add(port));
         try
         {
-            channel.StallTimeout = 2 * GuestConnection.AnswerTimeout;
+            while (await channel.ReadAsync(cancellationToken) is not null) { }
+        }
+        catch (SwarmException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+    }
+
+    private static async Task<TaskConnection> OpenAsync(GuestChannel channel, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        try
+        {
+            channel.StallTimeout = timeout;
             if (await channel.ReadAsync(cancellationToken) is not { Kind: FrameKind.Accepted })
             {
                 throw channel.Reject("it did not connect");

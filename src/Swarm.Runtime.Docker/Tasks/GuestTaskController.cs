@@ -55,6 +55,7 @@ internal sealed partial class GuestTaskController
         _task = task;
         _dependencies = dependencies;
         _services = services;
+        _proxy = CreateProxy();
         (_container, _guest, _main) = CreateParts();
 
         // A guest serves one node at a time, so a forgotten connection would compete with the next executor's.
@@ -82,6 +83,7 @@ internal sealed partial class GuestTaskController
     {
         _task = task;
         _guest.RenewLease();
+        _ = EnforceDomainsAsync(task, CancellationToken.None);
         return _container.UpdateAsync(task, cancellationToken);
     }
 
@@ -371,6 +373,7 @@ internal sealed partial class GuestTaskController
         }
 
         bool wasStarted = (_guest.MayHaveStopped || _hasSentStart) && await IsStartedAsync(stop);
+        StartProxy();
         bool isRun = MaxOutputBytes > 0;
         ProgramRequest request = GuestProgram.CreateRequest(GuestProtocol.Main, new ExecStart()) with
         {
@@ -412,6 +415,7 @@ internal sealed partial class GuestTaskController
     {
         if (_exit is null)
         {
+            StartProxy();
             using IDisposable? diskWatch = await WatchDiskAsync(stop);
             using var exited = CancellationTokenSource.CreateLinkedTokenSource(stop);
             Task health = CheckHealthAsync(untilHealthy: false, exited.Token);
@@ -492,6 +496,7 @@ internal sealed partial class GuestTaskController
     // The cluster reuses a finished task's addresses and cluster volumes, although its container is still there.
     private async Task RecordExitAsync(Reader result, CancellationToken stop)
     {
+        CloseProxy();
         ProgramExit exit = ProgramExit.Read(result);
         bool wasStarted = result.Flag();
         _started.TrySetResult(wasStarted);

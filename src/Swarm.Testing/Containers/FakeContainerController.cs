@@ -13,6 +13,7 @@ namespace Swarm.Testing;
 /// <summary>Controls one fake container. State that survives a node restart is kept in the engine.</summary>
 internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
     : TaskControllerBase(task),
+        IDomainFilter,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,
@@ -78,6 +79,10 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         return Container?.Processes.Select(process => process.TryConnect(port)).FirstOrDefault(static connection => connection is not null)
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"nothing is listening on port {port}. Call FakeProcess.Listen");
     }
+
+    public IReadOnlyList<EgressRefusal> GetRefusals() => [];
+
+    public Task EnforceDomainsAsync(ClusterTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {

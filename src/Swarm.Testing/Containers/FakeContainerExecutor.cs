@@ -17,6 +17,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     [
         NodeCapabilities.NoNetwork,
         NodeCapabilities.Egress,
+        NodeCapabilities.Domains,
         NodeCapabilities.MemoryLimit,
         NodeCapabilities.CpuLimit,
         NodeCapabilities.PidsLimit,

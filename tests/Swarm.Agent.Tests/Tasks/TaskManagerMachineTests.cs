@@ -45,6 +45,20 @@ public sealed class TaskManagerMachineTests
     }
 
     [Fact]
+    public void Assign_OlderAllowedDomains_KeepsTheNewerList()
+    {
+        ClusterTask task = Samples.Task("t1");
+        task.ServiceAnnotations ??= new Annotations();
+        ClusterTask open = AllowedDomains.Create(["*"]).ApplyTo(task);
+        TaskManagerMachine machine = Make(AllowedDomains.Create([]).ApplyTo(open));
+
+        machine.Assign(open.WithDesiredState(TaskState.Shutdown));
+
+        Assert.Empty(AllowedDomains.Of(machine.Task).Entries);
+        Assert.True(machine.MustStop);
+    }
+
+    [Fact]
     public void Assign_DesiredShutdown_InterruptsTheWaitAndShutsDown()
     {
         TaskManagerMachine machine = Running();

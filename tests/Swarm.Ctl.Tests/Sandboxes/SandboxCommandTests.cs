@@ -59,6 +59,8 @@ public sealed class SandboxCommandTests : IAsyncLifetime
     [InlineData("--collect /missing app true", 125, "some files were not collected")]
     [InlineData("--allow-internet --process true", 125, "--allow-internet cannot be used with --process")]
     [InlineData("--allow-egress example.com app", 125, "example.com")]
+    [InlineData("--allow-domain https://example.com app", 125, "https://example.com")]
+    [InlineData("--allow-domain example.com --allow-internet app", 125, "AllowInternet cannot be combined")]
     public async Task Run_WithAProblem_ExplainsIt(string words, int exit, string error)
     {
         CtlResult result = await CtlAsync(["run", .. words.Split(' ')]);

@@ -154,11 +154,12 @@ public sealed class PlacesTests
         });
 
     // The container borrows this machine's .NET. Each start replaces it, and only the application's directory is kept.
-    private static async Task<ApplicationProcess> StartInContainerAsync(
+    internal static async Task<ApplicationProcess> StartInContainerAsync(
         SandboxLab lab,
         PrivateEngine engine,
         string options = "",
-        string socketTarget = "/var/run/docker.sock"
+        string socketTarget = "/var/run/docker.sock",
+        string network = "none"
     )
     {
         ApplicationProcess app = lab.Add(new ApplicationProcess(lab, "contained", engine));
@@ -169,7 +170,7 @@ public sealed class PlacesTests
             docker rm --force {{ApplicationContainer}} >/dev/null 2>&1
             dotnet=$(dirname "$(readlink -f "$(command -v dotnet)")")
             for folder in /usr /lib /lib64 "$dotnet" "$(dirname "$1")"; do [ ! -e "$folder" ] || lent+=(-v "$folder:$folder:ro"); done
-            exec docker run --name {{ApplicationContainer}} --network none --cap-drop ALL --user {{AppUser}} \
+            exec docker run --name {{ApplicationContainer}} --network {{network}} --cap-drop ALL --user {{AppUser}} \
               --group-add "$(stat -c %g '{{socket}}')" -v '{{socket}}:{{socketTarget}}' -v '{{app.Home}}:{{app.Home}}' "${lent[@]}" \
               --env "DOTNET_ROOT=$dotnet" {{variables}} {{options}} {{PrivateEngine.Image}} "$1"
             """;

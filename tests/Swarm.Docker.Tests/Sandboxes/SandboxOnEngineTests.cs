@@ -178,6 +178,7 @@ public sealed class SandboxOnEngineTests
 
             result.Expect(static r => r.IsSuccess && r.HasFile("/out", [.. "ab"u8]));
             await UseBareSandboxAsync(lab, app.Client, EchoServer.Container(static c => c.Runtime("runsc")));
+            await new Scenario(lab, app, app.Engine) { Runtime = "runsc" }.RunAsync("domains");
             await new HostileCorpus(lab, app.Client, "runsc").RunAsync();
             await lab.WaitForNoLeftoversAsync(app.Client);
         });

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -28,6 +30,7 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
         ["exec-timeout"] = static (s, name) => s.TimeOutCommandAsync(name),
         ["files"] = static (s, name) => s.CopyFilesAsync(name),
         ["connect"] = static (s, name) => s.ConnectAsync(name),
+        ["domains"] = static (s, name) => s.AllowDomainsAsync(name),
         ["service"] = static (s, name) => s.ReadServiceLogsAsync(name),
         ["secrets"] = static (s, name) => s.UseSecretsAsync(name),
         ["port"] = static (s, name) => s.PublishPortAsync(name),
@@ -38,6 +41,9 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
 
     /// <summary>Gets how long a run, sandbox or service may take to start, and a service to stop.</summary>
     public TimeSpan StartTimeout { get; init; } = TestLimits.Hang;
+
+    /// <summary>Gets the container runtime for runs and sandboxes.</summary>
+    public string? Runtime { get; init; }
 
     private SwarmClient Client => app.Client;
 
@@ -107,6 +113,35 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
             await connection.CompleteWritesAsync();
             Assert.Equal(0, await connection.ReadAsync(new byte[1]));
         });
+
+    // A node can always reach its own loopback interface, where an application process has its web server. BusyBox ignores no_proxy.
+    private async Task AllowDomainsAsync(string name)
+    {
+        using var standIn = new TcpListener(IPAddress.Loopback, 0);
+        standIn.Start();
+        _ = AnswerAsync(standIn);
+        int port = (app is ApplicationProcess process ? IPEndPoint.Parse(process.WebAddress) : (IPEndPoint)standIn.LocalEndpoint).Port;
+        string host = $"localhost:{port}";
+        string fetch = $"wget -qO- http://{host}/leader";
+
+        RunResult run = await Client.RunAsync(Program($"{name}-run", fetch).AllowDomains(host));
+
+        run.ExpectExit(1).Expect(r => r.RefusedConnections.SequenceEqual([new("localhost", port, RefusalReason.PrivateAddress, 1)]));
+        await UseSandboxAsync(name, Server(name, "exec idle").AllowDomains(host).AllowEgress("127.0.0.1"), async sandbox =>
+        {
+            (await sandbox.ExecAsync(["sh", "-c", fetch])).ExpectExit(0, "true");
+            await sandbox.SetAllowedDomainsAsync([]);
+            (await sandbox.ExecAsync(["sh", "-c", fetch])).ExpectExit(1);
+            Assert.Equal([new("localhost", port, RefusalReason.NotAllowed, 1)], await sandbox.ListRefusedConnectionsAsync());
+        });
+
+        static async Task AnswerAsync(TcpListener listener)
+        {
+            using TcpClient client = await listener.AcceptTcpClientAsync();
+            await client.GetStream().WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\ntrue"u8.ToArray());
+            await client.GetStream().CopyToAsync(Stream.Null);
+        }
+    }
 
     private Task ReadServiceLogsAsync(string name) =>
         UseServiceAsync(Service(name, "echo hello; exec idle").Replicas(2), async service =>
@@ -192,10 +227,10 @@ internal sealed class Scenario(SandboxLab lab, LabApplication app, PrivateEngine
     }
 
     private ContainerRunBuilder Program(string name, string script) =>
-        lab.Shell(Counted(name, script)).Limit(memory: "64m").StartTimeout(StartTimeout);
+        lab.Shell(Counted(name, script)).Limit(memory: "64m").StartTimeout(StartTimeout).Container(c => c.Runtime(Runtime));
 
     private ContainerSandboxBuilder Server(string name, string script) =>
-        lab.Box(Counted(name, script)).Limit(memory: "64m").StartTimeout(StartTimeout);
+        lab.Box(Counted(name, script)).Limit(memory: "64m").StartTimeout(StartTimeout).Container(c => c.Runtime(Runtime));
 
     // A replacement task is a different program, so each task has its own count.
     private ServiceBuilder Service(string name, string script) =>

@@ -79,6 +79,7 @@ public class EngineDescriptionsTests
         await using var executor = new DockerExecutor(fake.Options());
         NodeDescription node = await executor.DescribeAsync(Cancel);
         Assert.True(node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.NoNetwork)));
+        Assert.True(node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.Domains)));
 
         // This one depends on the user who runs the tests.
         node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.Egress));

@@ -136,6 +136,12 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
             return;
         }
 
+        if (kind is Kind.ConfirmDomains or Kind.ListRefusals)
+        {
+            await task.ServeAsync(channel.Request, channel, closed);
+            return;
+        }
+
         TaskState earliest = kind is Kind.Upload or Kind.Download or Kind.ListFiles ? TaskState.Ready : TaskState.Running;
         if (task.Controller is not { } controller || task.Machine.Status.State < earliest || IsTooLate())
         {

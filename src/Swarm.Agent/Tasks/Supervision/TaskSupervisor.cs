@@ -36,6 +36,7 @@ internal sealed class TaskSupervisor(
     private readonly bool _isRecovered = machine.Status.State >= TaskState.Starting;
     private SandboxCommands? _commands;
     private InputDelivery? _delivery;
+    private IDomainFilter? _domains;
     private StoredTask _latest = new(machine.Task, machine.Status, !machine.IsUnassigned);
     private bool _isCheckpointDue;
     private bool _isReportDue;
@@ -72,6 +73,7 @@ internal sealed class TaskSupervisor(
             await SaveAsync(_latest);
         }
 
+        _domains = controller as IDomainFilter;
         _delivery = new InputDelivery(scope, machine, controller, Program, update);
         scope.Notify();
     }
@@ -98,6 +100,16 @@ internal sealed class TaskSupervisor(
                 foreach (CommandStatus command in _commands!.List())
                 {
                     await channel.SendAsync(new TaskFrame { Command = command }, closed);
+                }
+
+                break;
+            case TaskRequest.OperationOneofCase.ConfirmDomains:
+                await ConfirmDomainsAsync(request.ConfirmDomains, closed);
+                break;
+            case TaskRequest.OperationOneofCase.ListRefusals:
+                foreach (EgressRefusal refusal in _domains?.GetRefusals() ?? [])
+                {
+                    await channel.SendAsync(new TaskFrame { Refusal = refusal }, closed);
                 }
 
                 break;
@@ -201,6 +213,7 @@ internal sealed class TaskSupervisor(
         {
             not ITaskAttachSource when Program.Output is not null => "capture output, which runs require",
             not ITaskConnectionSource when TaskSettings.GetReadyPort(machine.Task) is not null => "connect to a task's readiness port",
+            not IDomainFilter when AllowedDomains.AppliesTo(machine.Task) => "limit a task to domains",
             _ => null,
         };
 
@@ -208,6 +221,7 @@ internal sealed class TaskSupervisor(
     {
         _isCheckpointDue = false;
         _commands!.KillAll(exit.Outcome == Outcome.NodeLost ? Outcome.NodeLost : Outcome.Canceled);
+        exit.Refusals.Add(_domains?.GetRefusals() ?? []);
         if (!await Program.FinishAsync(exit))
         {
             return false;
@@ -222,6 +236,30 @@ internal sealed class TaskSupervisor(
         Program.DeleteInput();
         Program.Output?.Publish();
         return true;
+    }
+
+    // The task's own loop passes changes on too, but not while it waits for a slow start or a full disk.
+    private async Task ConfirmDomainsAsync(long version, CancellationToken closed)
+    {
+        await scope.UntilAsync(() => AllowedDomains.GetVersion(machine.Task) >= version || closed.IsCancellationRequested);
+        scope.ThrowIfClosed(closed);
+        ClusterTask task = machine.Task;
+        Exception? error = await scope.CallAsync(token => _domains?.EnforceDomainsAsync(task, token) ?? Task.CompletedTask);
+        scope.ThrowIfClosed(closed);
+        if (error is not null)
+        {
+            throw error;
+        }
+
+        // A node that restarts enforces the stored list until a manager answers. A finished task never connects again.
+        if (!machine.IsTerminalStateSaved)
+        {
+            _latest = _latest with { Task = machine.Task };
+            if (!await WriteAsync())
+            {
+                throw new SwarmException(SwarmErrorCode.Unavailable, "the task's node is stopping");
+            }
+        }
     }
 
     private async Task ControlAsync(ProgramControl request, TaskChannel channel, CancellationToken closed)

@@ -34,6 +34,8 @@ public abstract class WorkloadBuilder
 
     internal SandboxInput Inputs { get; set; } = SandboxInput.None;
 
+    internal AllowedDomains? Domains { get; set; }
+
     internal TimeSpan Lifetime { get; set; }
 
     internal TimeSpan PlacementLimit { get; set; } = TimeSpan.FromMinutes(1);
@@ -64,7 +66,18 @@ public abstract class WorkloadBuilder
 
     private protected SandboxSpec Build(ServiceBuilder builder)
     {
+        if (Domains is not null)
+        {
+            // The node's proxy enforces the ranges too, so the container itself gets no network.
+            builder.Configure(static spec => spec.Task.Container.Labels.Remove(EgressPolicy.Label));
+        }
+
         ServiceSpec built = builder.Configure(ApplyDefaults).Build();
+        if (Domains is not null)
+        {
+            built.Annotations.Labels[AllowedDomains.Label] = AllowedDomains.Create([.. Domains.Entries, .. GetEgressRanges()]).ToString();
+        }
+
         return new SandboxSpec
         {
             Task = built.Task,
@@ -74,6 +87,17 @@ public abstract class WorkloadBuilder
             StartTimeout = StartLimit.ToDuration(),
             LostAfter = OutageLimit.ToDuration(),
         };
+    }
+
+    private IEnumerable<string> GetEgressRanges()
+    {
+        var policy = EgressPolicy.Parse(EgressPolicy.GetText(Template.Task.Container) ?? EgressPolicy.NoneText);
+        return policy.AllowsInternet
+            ? throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "AllowInternet cannot be combined with AllowDomains. To allow every public name, use AllowDomains(\"*\")"
+            )
+            : policy.Ranges.Select(static range => range.ToString());
     }
 
     private static void ApplyDefaults(ServiceSpec template)

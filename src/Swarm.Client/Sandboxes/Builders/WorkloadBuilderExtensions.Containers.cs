@@ -44,6 +44,28 @@ public static partial class WorkloadBuilderExtensions
         );
     }
 
+    /// <summary>Lets a container reach specific domains over HTTP and TLS, through a proxy on its node. This needs no root.</summary>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="domains">
+    /// Up to 256 entries, such as <c>example.com</c>, <c>*.example.com</c> for its subdomains, or <c>*</c> for every name. They allow ports
+    /// 80 and 443, unless they have a port such as <c>:8443</c>. An IP address or CIDR range allows every port. Calls are cumulative.
+    /// </param>
+    /// <remarks>
+    /// A name that resolves to a node or a private address is refused unless its range is allowed too. Programs that ignore the usual proxy
+    /// variables reach nothing. Pass no entries to start closed, and call <see cref="Sandbox.SetAllowedDomainsAsync"/> later.
+    /// </remarks>
+    /// <exception cref="SwarmException">An entry is invalid (InvalidArgument).</exception>
+    [Pure]
+    public static T AllowDomains<T>(this T builder, params string[] domains)
+        where T : WorkloadBuilder, IContainerWorkload
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(domains);
+        var copy = (T)builder.Clone();
+        copy.Domains = AllowedDomains.Create([.. builder.Domains?.Entries ?? [], .. domains]);
+        return copy;
+    }
+
     /// <summary>Lets a container reach the public internet, but not nodes, other sandboxes or private networks.</summary>
     /// <remarks>Only nodes that run as root can enforce this.</remarks>
     [Pure]
@@ -53,7 +75,7 @@ public static partial class WorkloadBuilderExtensions
     /// <summary>Lets a container reach specific addresses.</summary>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="ranges">IPv4 or IPv6 addresses or CIDR ranges.</param>
-    /// <remarks>Only nodes that run as root can enforce this.</remarks>
+    /// <remarks>Only nodes that run as root can enforce this, unless you also call <see cref="AllowDomains"/>, whose proxy then does.</remarks>
     [Pure]
     public static T AllowEgress<T>(this T builder, params string[] ranges)
         where T : WorkloadBuilder, IContainerWorkload => builder.Container(c => c.AllowEgress(ranges));

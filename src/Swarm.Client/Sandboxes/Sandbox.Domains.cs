@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
+
+namespace Swarm.Client;
+
+/// <content>Egress by domain.</content>
+public partial class Sandbox
+{
+    /// <summary>Replaces everything that the sandbox may reach, including the ranges from <c>AllowEgress</c>.</summary>
+    /// <param name="domains">Entries as for <see cref="WorkloadBuilderExtensions.AllowDomains"/>. An empty list closes the network.</param>
+    /// <param name="cancellationToken">Cancels the call. The change may still take effect.</param>
+    /// <returns>A task that completes when the node enforces the list, and has closed the connections that it forbids.</returns>
+    /// <exception cref="SwarmException">
+    /// An entry is invalid (InvalidArgument), or the sandbox was created without <c>AllowDomains</c> (FailedPrecondition).
+    /// </exception>
+    public virtual async Task SetAllowedDomainsAsync(IEnumerable<string> domains, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(domains);
+        SetAllowedDomainsResponse change = await Session.SetAllowedDomainsAsync(AllowedDomains.Create(domains), cancellationToken);
+        if (change.NeedsConfirmation)
+        {
+            var request = new TaskRequest { ConfirmDomains = change.Version };
+            await Session.OnNodeAsync(() => Session.CallAsync(request, cancellationToken), cancellationToken);
+        }
+    }
+
+    /// <summary>Lists the last 64 destinations that the node refused because of <c>AllowDomains</c>, oldest first.</summary>
+    /// <remarks>The list starts over when the node restarts. It omits programs that ignore the proxy, which have no network at all.</remarks>
+    public virtual async Task<IReadOnlyList<RefusedConnection>> ListRefusedConnectionsAsync(CancellationToken cancellationToken = default)
+    {
+        var refused = new List<RefusedConnection>();
+        await Session.WaitForNodeAsync(progress: null, cancellationToken);
+        await Session.OnNodeAsync(ListAsync, cancellationToken);
+        return refused;
+
+        async Task ListAsync()
+        {
+            refused.Clear();
+            await using TaskChannel channel = await Session.OpenAsync(new TaskRequest { ListRefusals = true }, cancellationToken);
+            while (refused.Count < RefusedConnection.MaxListed && await channel.ReadAsync(cancellationToken) is { Refusal: { } refusal })
+            {
+                refused.Add(RefusedConnection.From(refusal));
+            }
+        }
+    }
+}
