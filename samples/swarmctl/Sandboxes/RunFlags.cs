@@ -28,7 +28,11 @@ internal sealed class RunFlags
     private readonly Option<string?> _runtime = Flag.Text("--runtime", "Container runtime, such as runsc", "name");
     private readonly Option<bool> _internet = Switch("--allow-internet", "Let the container reach the public internet");
     private readonly Option<string[]> _egress = Flag.Texts("--allow-egress", "Let the container reach an address or range", "cidr");
-    private readonly Option<string[]> _domains = Flag.Texts("--allow-domain", "Let the container reach a domain, such as *.pypi.org", "name");
+    private readonly Option<string[]> _domains = Flag.Texts(
+        "--allow-domain",
+        "Let the container reach a domain, such as *.pypi.org",
+        "name"
+    );
     private readonly Option<string[]> _inMemory = Flag.Texts(
         "--in-memory",
         "Directory to keep in memory. All others become read-only",

@@ -66,7 +66,9 @@ public sealed class AllowedDomains
 
     /// <summary>Gets how often a task's list has changed.</summary>
     public static long GetVersion(ClusterTask task) =>
-        long.TryParse(LabelValues.Find(task.ServiceAnnotations, VersionLabel), CultureInfo.InvariantCulture, out long version) ? version : 0;
+        long.TryParse(LabelValues.Find(task.ServiceAnnotations, VersionLabel), CultureInfo.InvariantCulture, out long version)
+            ? version
+            : 0;
 
     /// <summary>Returns a host name in lowercase and without a trailing dot, or null if it is not a valid ASCII name.</summary>
     public static string? NormalizeName(string host)

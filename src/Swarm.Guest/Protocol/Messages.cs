@@ -87,7 +87,8 @@ internal sealed record GuestSettings(
     bool HasProxy
 )
 {
-    public static GuestSettings Read(Reader r) => new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Flag());
+    public static GuestSettings Read(Reader r) =>
+        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Flag());
 
     public Writer Write()
     {

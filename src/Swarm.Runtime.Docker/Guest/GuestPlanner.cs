@@ -134,7 +134,11 @@ internal static class GuestPlanner
             ["NODE_USE_ENV_PROXY"] = "1",
         };
         IList<string> own = create.Env ?? [];
-        create.Env = [.. variables.ExceptBy(own.Select(static v => v.Split('=')[0]), static v => v.Key).Select(static v => $"{v.Key}={v.Value}"), .. own];
+        create.Env =
+        [
+            .. variables.ExceptBy(own.Select(static v => v.Split('=')[0]), static v => v.Key).Select(static v => $"{v.Key}={v.Value}"),
+            .. own,
+        ];
     }
 
     private static bool IsInMemory(ContainerSpec spec) => ContainerSettings.GetMemoryDirectories(spec) is not null;

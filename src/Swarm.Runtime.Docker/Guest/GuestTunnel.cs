@@ -14,8 +14,12 @@ internal sealed class GuestTunnel(GuestChannel channel) : TaskConnection
         OpenAsync(guest.Open(Operation.Connect, new Writer().Add(port)), 2 * GuestConnection.AnswerTimeout, cancellationToken);
 
     /// <summary>Waits for a program to connect to the proxy port.</summary>
-    public static Task<TaskConnection> AcceptAsync(GuestConnection guest, CancellationToken cancellationToken) =>
-        OpenAsync(guest.Open(Operation.Accept), Timeout.InfiniteTimeSpan, cancellationToken);
+    public static async Task<TaskConnection> AcceptAsync(GuestConnection guest, CancellationToken cancellationToken)
+    {
+        // A guest could answer these requests without ever reading them.
+        await guest.WaitForRoomAsync(cancellationToken);
+        return await OpenAsync(guest.Open(Operation.Accept), Timeout.InfiniteTimeSpan, cancellationToken);
+    }
 
     /// <summary>Discards input until the guest has delivered everything and closed its socket.</summary>
     public async Task DrainAsync(CancellationToken cancellationToken)

@@ -57,12 +57,22 @@ public sealed class AllowedDomainsTests
                 string script = Path.Combine(TestMachine.Repository, "tests/Swarm.Docker.Tests/Sandboxes/stand-in-servers.py");
                 string[] command = engine.CommandInNetwork($"{Programs}/conda/bin/python", script, site, engine.NetworkNamespace);
                 await using NodeProcess servers = NodeProcess.StartProgram(command[0], [], command[1..]);
-                await Eventually.TrueAsync("the servers are ready", () => Task.FromResult(File.Exists($"{site}/ready") || !servers.IsRunning));
+                await Eventually.TrueAsync("the servers are ready", () =>
+                    Task.FromResult(File.Exists($"{site}/ready") || !servers.IsRunning)
+                );
                 Assert.True(servers.IsRunning, servers.Output);
-                string options = $"-v {site}/resolv.conf:/etc/resolv.conf -e HTTPS_PROXY=http://node:{Password}@10.9.0.2:3128 -e NO_PROXY=.test";
+                string options =
+                    $"-v {site}/resolv.conf:/etc/resolv.conf -e HTTPS_PROXY=http://node:{Password}@10.9.0.2:3128 -e NO_PROXY=.test";
                 ApplicationProcess app = await PlacesTests.StartInContainerAsync(lab, engine, options, network: "host");
                 ContainerSandboxBuilder tools = WithTools(site);
-                ContainerSandboxBuilder spec = tools.AllowDomains("pypi.test", "npm.test", "git.test", "www.test", "*.cdn.test", "far.example");
+                ContainerSandboxBuilder spec = tools.AllowDomains(
+                    "pypi.test",
+                    "npm.test",
+                    "git.test",
+                    "www.test",
+                    "*.cdn.test",
+                    "far.example"
+                );
                 Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", spec);
 
                 await FetchAsync(app.Client, box);
@@ -91,7 +101,9 @@ public sealed class AllowedDomainsTests
         await ExpectAnswerAsync(box, $"! env | grep {Password} && curl -fsS https://far.example/answer");
 
         RunResult refused = await swarm.RunAsync(debian.AllowDomains("other.test"));
-        refused.Expect(static r => !r.IsSuccess && r.StandardError.Text.Contains("deb.test:80 is not an allowed", StringComparison.Ordinal));
+        refused.Expect(static r =>
+            !r.IsSuccess && r.StandardError.Text.Contains("deb.test:80 is not an allowed", StringComparison.Ordinal)
+        );
         Assert.True(refused.RefusedConnections is [{ Host: "deb.test", Port: 80, Reason: RefusalReason.NotAllowed }]);
     }
 
@@ -141,7 +153,10 @@ public sealed class AllowedDomainsTests
     private static async Task ExpectAnswerAsync(Sandbox box, string script)
     {
         RunResult result = await box.ExecAsync(["sh", "-c", script]);
-        Assert.True(result is { IsSuccess: true, StandardOutput.Text: "42\n" }, $"{script}\n{result.Describe()}\n{result.StandardError.Text}");
+        Assert.True(
+            result is { IsSuccess: true, StandardOutput.Text: "42\n" },
+            $"{script}\n{result.Describe()}\n{result.StandardError.Text}"
+        );
     }
 
     // The container borrows this machine's git and curl.
@@ -157,7 +172,9 @@ public sealed class AllowedDomainsTests
             .Env("HOME", "/tmp")
             .Env("PATH", $"{Programs}/conda/bin:/usr/bin:/bin")
             .Container(c => c.Bind(site, "/site", readOnly: true).Bind($"{site}/resolv.conf", "/etc/resolv.conf", readOnly: true));
-        tools = borrowed.Where(Directory.Exists).Aggregate(tools, static (next, path) => next.Container(c => c.Bind(path, path, readOnly: true)));
+        tools = borrowed
+            .Where(Directory.Exists)
+            .Aggregate(tools, static (next, path) => next.Container(c => c.Bind(path, path, readOnly: true)));
         return certificates.Aggregate(tools, static (next, name) => next.Env(name, "/site/cert.pem"));
     }
 }

@@ -66,7 +66,10 @@ public sealed class AllowedDomainsTests
         world.Call(() => starting.SetAllowedDomainsAsync(["a.test"]));
 
         Assert.Equal(SandboxState.Starting, starting.State);
-        Assert.Equal(["", "a.test", "b.test"], world.Worker.Directory.Tasks.Tasks.Select(static t => $"{AllowedDomains.Of(t.Task)}").Order());
+        Assert.Equal(
+            ["", "a.test", "b.test"],
+            world.Worker.Directory.Tasks.Tasks.Select(static t => $"{AllowedDomains.Of(t.Task)}").Order()
+        );
     }
 
     [Fact]
@@ -80,13 +83,15 @@ public sealed class AllowedDomainsTests
             Box.Network("bridge").AllowDomains(),
             Open.Container(static c => c.Privileged()),
             Open.Container(static c => c.AddCapability("CAP_SYS_ADMIN")),
-            Box.Label(AllowedDomains.Label, "a b"),
-            Sandbox.Process("sh").Label(AllowedDomains.Label, "a.test"),
         ];
+        ServiceBuilder service = ServiceBuilder.Replicated("web").Image("box").Label(AllowedDomains.Label, "a.test");
         Sandbox closed = world.Open(Box, "bob");
 
         Assert.All(invalid, spec => RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Open(spec)));
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, static () => Open.AllowDomains([.. Enumerable.Range(0, 256).Select(static i => $"n{i}")]));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, static () =>
+            Open.AllowDomains([.. Enumerable.Range(0, 256).Select(static i => $"n{i}")])
+        );
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => world.Call(c => c.Services.CreateAsync(service)));
         RunAssert.Fails(SwarmErrorCode.FailedPrecondition, () => world.Call(() => closed.SetAllowedDomainsAsync(["a.test"])));
         world.Call(() => closed.RemoveAsync());
         RunAssert.Stopped(RunOutcome.Canceled, () => world.Call(() => closed.SetAllowedDomainsAsync([])));

@@ -54,6 +54,7 @@ public sealed class LyingGuestTests
             (c, stop) =>
                 GuestLog.ReadAsync(c.Open(Operation.ReadLog), new LogSubscriptionOptions { Tail = -2 }, stop).ToListAsync(stop).AsTask(),
             async (c, stop) => await (await GuestTunnel.OpenAsync(c, 80, stop)).CopyToAsync(Stream.Null, stop),
+            async (c, stop) => await ((GuestTunnel)await GuestTunnel.AcceptAsync(c, stop)).DrainAsync(stop),
         ];
         using var leave = new CancellationTokenSource();
         Task call = CallAsync(calls[seed % calls.Length]);

@@ -142,7 +142,9 @@ public sealed class DomainProxyTests : IAsyncDisposable
     public async Task Tls_ServerName_MustMatchTheTunnel(string name, bool isFragmented, bool isForwarded)
     {
         byte[] hello = await CreateHelloAsync(name);
-        hello = isFragmented ? [.. hello[5..].Chunk(3).SelectMany(static part => (byte[])[22, 3, 1, 0, (byte)part.Length, .. part])] : hello;
+        hello = isFragmented
+            ? [.. hello[5..].Chunk(3).SelectMany(static part => (byte[])[22, 3, 1, 0, (byte)part.Length, .. part])]
+            : hello;
         (NetworkStream program, NetworkStream server) = await OpenTunnelAsync("a.test:443");
 
         await program.WriteAsync(hello, _stop.Token);
@@ -151,7 +153,10 @@ public sealed class DomainProxyTests : IAsyncDisposable
         Assert.Equal(isForwarded ? Encoding.Latin1.GetString(hello) : "", await ReadToEndAsync(server));
         await WriteAsync(isForwarded ? server : Stream.Null, "after the half-close");
         server.Socket.Close();
-        Assert.Equal(isForwarded ? "after the half-close" : Encoding.Latin1.GetString(ClientHello.AccessDenied.Span), await ReadToEndAsync(program));
+        Assert.Equal(
+            isForwarded ? "after the half-close" : Encoding.Latin1.GetString(ClientHello.AccessDenied.Span),
+            await ReadToEndAsync(program)
+        );
         Assert.Equal(isForwarded ? null : Reason.NameMismatch, _proxy.GetRefusals().SingleOrDefault()?.Reason);
     }
 
@@ -183,7 +188,10 @@ public sealed class DomainProxyTests : IAsyncDisposable
     [InlineData("Proxy-Authorization: x\r\nConnection: keep-alive\r\n\r\n", "\r\n")]
     [InlineData("Connection: Upgrade\r\nUpgrade: h2c\r\n\r\n", "\r\n")]
     [InlineData("Content-Length: 2\r\n\r\nab", "Content-Length: 2\r\n\r\nab")]
-    [InlineData("Transfer-Encoding: chunked\r\n\r\n02;x\r\nab\r\n0\r\nHost: b\r\n\r\n", "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n")]
+    [InlineData(
+        "Transfer-Encoding: chunked\r\n\r\n02;x\r\nab\r\n0\r\nHost: b\r\n\r\n",
+        "Transfer-Encoding: chunked\r\n\r\n2\r\nab\r\n0\r\n\r\n"
+    )]
     public async Task Http_SecondRequest_NeverReachesTheServer(string rest, string expected)
     {
         foreach (string start in (string[])["GET http://a.test HTTP/1.1\r\n", $"CONNECT a.test:80 HTTP/1.1\r\n\r\n{Get}"])
@@ -195,7 +203,11 @@ public sealed class DomainProxyTests : IAsyncDisposable
             Assert.Equal(Forwarded + expected, await ReadToEndAsync(server));
             await WriteAsync(server, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nConnection: keep-alive\r\n\r\nbody");
             server.Socket.Close();
-            Assert.EndsWith("Continue\r\n\r\nHTTP/1.1 200 OK\r\nConnection: close\r\n\r\nbody", await ReadToEndAsync(program), StringComparison.Ordinal);
+            Assert.EndsWith(
+                "Continue\r\n\r\nHTTP/1.1 200 OK\r\nConnection: close\r\n\r\nbody",
+                await ReadToEndAsync(program),
+                StringComparison.Ordinal
+            );
         }
     }
 
@@ -285,7 +297,9 @@ public sealed class DomainProxyTests : IAsyncDisposable
     {
         var answer = new TaskCompletionSource<IPAddress[]>();
         _resolve = () => answer.Task;
-        NetworkStream[] programs = await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => SendAsync("CONNECT a.test:443 HTTP/1.1\r\n\r\n")));
+        NetworkStream[] programs = await Task.WhenAll(
+            Enumerable.Range(0, 20).Select(_ => SendAsync("CONNECT a.test:443 HTTP/1.1\r\n\r\n"))
+        );
         await Eventually.TrueAsync(() => _queries.Count >= 4);
 
         await AllowAsync();
@@ -316,12 +330,11 @@ public sealed class DomainProxyTests : IAsyncDisposable
     [Fact]
     public async Task Connections_Headers_AndRefusals_AreBounded()
     {
-        int accepted = 0;
         _ = new DomainProxy(_proxy.Host).RunAsync(
-            _ => Task.FromResult<TaskConnection>(new SocketTaskConnection(new NetworkStream(CreatePair(ref accepted)))),
+            _ => Task.FromResult<TaskConnection>(new SocketTaskConnection(new NetworkStream(CreatePair().Near))),
             _stop.Token
         );
-        Assert.Equal(DomainProxy.MaxConnections, accepted);
+        Assert.Equal(DomainProxy.MaxConnections, _sockets.Count / 2);
 
         foreach (string endless in (string[])[new('a', 40_000), Get + string.Concat(Enumerable.Repeat("a: b\r\n", 300))])
         {
@@ -333,10 +346,30 @@ public sealed class DomainProxyTests : IAsyncDisposable
             _proxy.Record(new Destination($"n{i / 2}", 1, null), Reason.NotAllowed);
         }
 
-        Assert.Equal(Enumerable.Range(36, 64).Select(static i => ($"n{i}", 2L)), _proxy.GetRefusals().Select(static r => (r.Host, r.Count)));
+        Assert.Equal(
+            Enumerable.Range(36, 64).Select(static i => ($"n{i}", 2L)),
+            _proxy.GetRefusals().Select(static r => (r.Host, r.Count))
+        );
 
         while (await _nodeSlots.WaitAsync(0, _stop.Token)) { }
         Assert.Equal("HTTP/1.1 503", await ReadAsync(await SendAsync("CONNECT a.test:443 HTTP/1.1\r\n\r\n"), 12));
+    }
+
+    [Fact]
+    public async Task ConnectionFlood_WaitsForTheNextSecond()
+    {
+        for (int i = 0; i <= DomainProxy.MaxConnectionsPerSecond; i++)
+        {
+            (await SendAsync("CONNECT evil.test:443 HTTP/1.1\r\n\r\n")).Socket.Close();
+        }
+
+        await Eventually.TrueAsync(() => _proxy.GetRefusals() is [{ Count: >= DomainProxy.MaxConnectionsPerSecond }]);
+        Assert.Equal(1, _programs.Reader.Count);
+        await Eventually.TrueAsync(() =>
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return _programs.Reader.Count == 0;
+        });
     }
 
     [Theory]
@@ -373,13 +406,8 @@ public sealed class DomainProxyTests : IAsyncDisposable
         return sent.ToArray();
     }
 
-    private Task AllowAsync(params string[] entries) => _proxy.EnforceAsync(AllowedDomains.Create(entries), ++_version).WaitAsync(_stop.Token);
-
-    private Socket CreatePair(ref int count)
-    {
-        count++;
-        return CreatePair().Near;
-    }
+    private Task AllowAsync(params string[] entries) =>
+        _proxy.EnforceAsync(AllowedDomains.Create(entries), ++_version).WaitAsync(_stop.Token);
 
     private (Socket Near, Socket Far) CreatePair()
     {

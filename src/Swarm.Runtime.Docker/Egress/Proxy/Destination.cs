@@ -22,7 +22,10 @@ internal sealed record Destination(string Host, int Port, IPAddress? Address)
         int colon = authority.EndsWith(']') ? -1 : authority.LastIndexOf(':');
         string host = colon < 0 ? authority : authority[..colon];
         ushort port = HttpPort;
-        if (colon >= 0 && (!ushort.TryParse(authority.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port) || port == 0))
+        if (
+            colon >= 0
+            && (!ushort.TryParse(authority.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port) || port == 0)
+        )
         {
             throw ProxyException.Invalid("the port is invalid");
         }

@@ -13,6 +13,7 @@ namespace Swarm.Runtime.Docker.Egress;
 internal sealed class DomainProxy(ProxyHost host)
 {
     public const int MaxConnections = 128;
+    public const int MaxConnectionsPerSecond = 256;
     public const int MaxRefusals = 64;
 
     // A lookup blocks one of the application's threads, and a hostile name server can take its time.
@@ -54,7 +55,7 @@ internal sealed class DomainProxy(ProxyHost host)
         }
     }
 
-    /// <summary>Serves connections until accepting one fails, and then closes them all. Those beyond the limit wait in the container.</summary>
+    /// <summary>Serves connections until accepting one fails, and then closes them all. Those beyond the limits wait in the container.</summary>
     public async Task RunAsync(Func<CancellationToken, Task<TaskConnection>> accept, CancellationToken stop)
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -62,8 +63,16 @@ internal sealed class DomainProxy(ProxyHost host)
         {
             while (true)
             {
-                await _slots.WaitAsync(stop);
-                _ = ServeAsync(await accept(stop), running.Token);
+                long started = host.Time.GetTimestamp();
+                for (int i = 0; i < MaxConnectionsPerSecond; i++)
+                {
+                    await _slots.WaitAsync(stop);
+                    _ = ServeAsync(await accept(stop), running.Token);
+                }
+
+                // The node's work for a connection doesn't count toward the sandbox's CPU limit.
+                TimeSpan rest = TimeSpan.FromSeconds(1) - host.Time.GetElapsedTime(started);
+                await Task.Delay(rest > TimeSpan.Zero ? rest : TimeSpan.Zero, host.Time, stop);
             }
         }
         finally
@@ -79,7 +88,12 @@ internal sealed class DomainProxy(ProxyHost host)
     /// <summary>Returns the only addresses that an admitted connection may use.</summary>
     /// <param name="hasUpstream">Whether another proxy picks the address. The result is then empty if only that proxy can resolve names.</param>
     /// <exception cref="ProxyException">The destination is not allowed, or does not resolve.</exception>
-    public async Task<IPAddress[]> GetAddressesAsync(ProxyConnection connection, Destination target, bool hasUpstream, CancellationToken stop)
+    public async Task<IPAddress[]> GetAddressesAsync(
+        ProxyConnection connection,
+        Destination target,
+        bool hasUpstream,
+        CancellationToken stop
+    )
     {
         if (target.Address is { } literal)
         {
@@ -92,9 +106,8 @@ internal sealed class DomainProxy(ProxyHost host)
             return hasUpstream ? [] : throw ProxyException.Failed($"the name {target.Host} does not resolve");
         }
 
-        IPAddress[] internet = [.. resolved.Where(static address => !Contains(PublicAddresses.Excluded, address))];
-        IReadOnlyList<IPNetwork> cluster = internet.Length > 0 ? await host.GetClusterRangesAsync(stop) : [];
-        internet = [.. internet.Where(address => !Contains(cluster, address))];
+        IReadOnlyList<IPNetwork> cluster = await host.GetClusterRangesAsync(stop);
+        IPAddress[] internet = [.. resolved.Where(address => !Contains(PublicAddresses.Excluded.Concat(cluster), address))];
         IPAddress[] listed = [.. resolved.Except(internet).Where(_allowed.Allows)];
         if (internet.Length + listed.Length < (hasUpstream ? resolved.Length : 1))
         {
@@ -114,7 +127,12 @@ internal sealed class DomainProxy(ProxyHost host)
         lock (_lock)
         {
             EgressRefusal refusal = _refusals.Find(known => known.Host == name && known.Port == port && known.Reason == reason)
-                ?? new EgressRefusal { Host = name, Port = port, Reason = reason };
+                ?? new EgressRefusal
+                {
+                    Host = name,
+                    Port = port,
+                    Reason = reason,
+                };
             _refusals.Remove(refusal);
             _refusals.Add(refusal);
             refusal.Count++;

@@ -169,7 +169,9 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
         }
 
         SocketError error = SocketError.TimedOut;
-        EndPoint[] endPoints = upstream is null ? [.. addresses.Select(address => new IPEndPoint(address, target.Port))] : [upstream.EndPoint];
+        EndPoint[] endPoints = upstream is null
+            ? [.. addresses.Select(address => new IPEndPoint(address, target.Port))]
+            : [upstream.EndPoint];
         foreach (EndPoint endPoint in endPoints)
         {
             using var limit = new CancellationTokenSource(ConnectTimeout, Host.Time);
