@@ -14,7 +14,7 @@ namespace Swarm.Core.Internal;
 public sealed class AllowedDomains
 {
     /// <summary>The service label with the comma-separated list, which may be empty.</summary>
-    public const string Label = "swarm.ext.v1.allowed-domains";
+    public const string Label = TaskSettings.AllowedDomainsLabel;
 
     /// <summary>The service label that counts the changes to the list, so that a node never goes back to an older one.</summary>
     public const string VersionLabel = "swarm.ext.v1.allowed-domains-version";
@@ -112,6 +112,9 @@ public sealed class AllowedDomains
     /// <summary>Gets whether a port is allowed for a name that <see cref="NormalizeName"/> returned.</summary>
     public bool Allows(string name, int port) =>
         _names.Exists(entry => Matches(entry.Pattern, name) && (entry.Port is null ? port is 80 or 443 : port == entry.Port));
+
+    /// <summary>Gets whether an entry other than <c>*</c> covers a name, so that the application has chosen to trust its domain.</summary>
+    public bool Mentions(string name) => _names.Exists(entry => entry.Pattern != "*" && Matches(entry.Pattern, name));
 
     /// <summary>Gets whether an address is in a listed range.</summary>
     public bool Allows(IPAddress address) =>

@@ -34,6 +34,8 @@ public static class TaskSettings
     /// <summary>The maximum size of standard input: 64 MiB.</summary>
     public const int MaxInputBytes = 64 << 20;
 
+    internal const string AllowedDomainsLabel = "swarm.ext.v1.allowed-domains";
+
     /// <summary>The longest timeout: 30 days.</summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
 
@@ -79,7 +81,7 @@ public static class TaskSettings
         Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
         Check(LeaseLabel, isStandalone, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h");
         Check(OpenInputLabel, isStandalone, static text => text == "true", "true");
-        Check(AllowedDomains.Label, isStandalone, static _ => true, "a list of domains");
+        Check(AllowedDomainsLabel, isStandalone, static _ => true, "a list of domains");
         Check(HoldLabel, isStandalone, static text => text == "true", "true");
         Check(
             MaxOutputLabel,

@@ -273,6 +273,23 @@ public sealed class DomainProxyTests : IAsyncDisposable
         Assert.Equal(["corp.test:3128", "corp.test:3128", Public + ":443"], _dialed);
     }
 
+    [Theory]
+    [InlineData("CONNECT evil.test:443", 443)]
+    [InlineData("GET http://evil.test/", 80)]
+    public async Task Upstream_NameThatOnlyTheStarAllows_GetsTheCheckedAddress(string request, int port)
+    {
+        _upstream = new WebProxy("http://corp.test:3128");
+        await AllowAsync("*");
+
+        await SendAsync($"{request} HTTP/1.1\r\n\r\n");
+
+        var upstream = new ProxyReader(await _servers.Reader.ReadAsync(_stop.Token));
+        Assert.Equal($"CONNECT {Public}:{port} HTTP/1.1", await upstream.ReadLineAsync(_stop.Token));
+        _resolve = Answer();
+        Assert.Equal("HTTP/1.1 502", await ReadAsync(await SendAsync($"{request} HTTP/1.1\r\n\r\n"), 12));
+        Assert.Single(_dialed);
+    }
+
     [Fact]
     public async Task NewList_CutsOnlyWhatItForbids_AndAnOlderOneIsIgnored()
     {

@@ -29,6 +29,8 @@ internal sealed class DomainProxy(ProxyHost host)
 
     public ProxyHost Host => host;
 
+    public AllowedDomains Allowed => _allowed;
+
     /// <summary>Switches to a list unless a newer one is in effect. Completes when the connections that it forbids are closed.</summary>
     public Task EnforceAsync(AllowedDomains allowed, long version)
     {
@@ -86,12 +88,12 @@ internal sealed class DomainProxy(ProxyHost host)
     public void Admit(ProxyConnection connection, Destination target) => Admit(connection, target, allowed => IsListed(allowed, target));
 
     /// <summary>Returns the only addresses that an admitted connection may use.</summary>
-    /// <param name="hasUpstream">Whether another proxy picks the address. The result is then empty if only that proxy can resolve names.</param>
+    /// <param name="isDelegated">Whether another proxy picks the address. The result is then empty if only that proxy can resolve names.</param>
     /// <exception cref="ProxyException">The destination is not allowed, or does not resolve.</exception>
     public async Task<IPAddress[]> GetAddressesAsync(
         ProxyConnection connection,
         Destination target,
-        bool hasUpstream,
+        bool isDelegated,
         CancellationToken stop
     )
     {
@@ -103,13 +105,13 @@ internal sealed class DomainProxy(ProxyHost host)
         IPAddress[] resolved = await ResolveAsync(target.Host, stop);
         if (resolved.Length == 0)
         {
-            return hasUpstream ? [] : throw ProxyException.Failed($"the name {target.Host} does not resolve");
+            return isDelegated ? [] : throw ProxyException.Failed($"the name {target.Host} does not resolve");
         }
 
         IReadOnlyList<IPNetwork> cluster = await host.GetClusterRangesAsync(stop);
         IPAddress[] internet = [.. resolved.Where(address => !Contains(PublicAddresses.Excluded.Concat(cluster), address))];
         IPAddress[] listed = [.. resolved.Except(internet).Where(_allowed.Allows)];
-        if (internet.Length + listed.Length < (hasUpstream ? resolved.Length : 1))
+        if (internet.Length + listed.Length < (isDelegated ? resolved.Length : 1))
         {
             throw ProxyException.Refused(Reason.PrivateAddress, $"{target.Host} resolves to a private address that is not allowed");
         }

@@ -124,11 +124,7 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
             return;
         }
 
-        if (await ConnectAsync(_target, isTunnel: true, setup) is { } upstream)
-        {
-            await OpenUpstreamTunnelAsync(upstream, _target, setup);
-        }
-
+        await ConnectAsync(_target, isTunnel: true, setup);
         await new HttpHead("HTTP/1.1 200 Connection established").WriteAsync(client, setup);
 
         // Many sites can share a server, so the program must ask it for the name that was checked. SSH has no such names.
@@ -161,17 +157,36 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
     {
         proxy.Admit(this, target);
         UpstreamProxy? upstream = UpstreamProxy.Find(Host.GetUpstream(), target, isTunnel);
-        IPAddress[] addresses = await proxy.GetAddressesAsync(this, target, upstream is not null, stop);
+
+        // Many proxies filter by name, or are the only way to resolve one. But under "*", the name server may be the attacker's.
+        bool isDelegated = upstream is not null && (target.Address is not null || proxy.Allowed.Mentions(target.Host));
+        IPAddress[] addresses = await proxy.GetAddressesAsync(this, target, isDelegated, stop);
         _isCounted = await Host.Connections.WaitAsync(0, stop);
         if (!_isCounted)
         {
             throw new ProxyException(HttpStatusCode.ServiceUnavailable, "the node has too many open connections. Try again later");
         }
 
+        IPEndPoint[] servers = [.. addresses.Select(address => new IPEndPoint(address, target.Port))];
+        if (upstream is null)
+        {
+            await DialAsync(servers, target.ToString(), stop);
+            return null;
+        }
+
+        await DialAsync([upstream.EndPoint], "the node's own proxy", stop);
+        if (isDelegated && !isTunnel)
+        {
+            return upstream;
+        }
+
+        await OpenUpstreamTunnelAsync(upstream, isDelegated ? target.ToString() : servers[0].ToString(), stop);
+        return null;
+    }
+
+    private async Task DialAsync(IEnumerable<EndPoint> endPoints, string name, CancellationToken stop)
+    {
         SocketError error = SocketError.TimedOut;
-        EndPoint[] endPoints = upstream is null
-            ? [.. addresses.Select(address => new IPEndPoint(address, target.Port))]
-            : [upstream.EndPoint];
         foreach (EndPoint endPoint in endPoints)
         {
             using var limit = new CancellationTokenSource(ConnectTimeout, Host.Time);
@@ -180,7 +195,7 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
             {
                 _server = new NetworkStream(await Host.ConnectAsync(endPoint, either.Token), ownsSocket: true);
                 _fromServer = new ProxyReader(_server);
-                return upstream;
+                return;
             }
             catch (Exception e) when (e is SocketException or NotSupportedException or OperationCanceledException)
             {
@@ -189,19 +204,19 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
             }
         }
 
-        throw ProxyException.Failed($"cannot connect to {(upstream is null ? target : "the node's own proxy")}: {error}");
+        throw ProxyException.Failed($"cannot connect to {name}: {error}");
     }
 
-    private async Task OpenUpstreamTunnelAsync(UpstreamProxy upstream, Destination target, CancellationToken stop)
+    private async Task OpenUpstreamTunnelAsync(UpstreamProxy upstream, string authority, CancellationToken stop)
     {
-        var connect = new HttpHead($"CONNECT {target} HTTP/1.1");
-        connect.Set("Host", target.ToString());
+        var connect = new HttpHead($"CONNECT {authority} HTTP/1.1");
+        connect.Set("Host", authority);
         upstream.Authorize(connect);
         await connect.WriteAsync(_server!, stop);
         (_, int status) = await ReadResponseAsync(stop);
         if (status is < 200 or > 299)
         {
-            throw ProxyException.Failed($"the node's own proxy answered {status} for {target}");
+            throw ProxyException.Failed($"the node's own proxy answered {status} for {_target}");
         }
     }
 
