@@ -19,6 +19,9 @@ internal static class GuestProtocol
     /// <summary>The signal number that stands for the task's own stop signal.</summary>
     public const int StopSignal = -1;
 
+    /// <summary>The loopback port on which programs reach the node's proxy. It is below the ephemeral range, and no common server uses it.</summary>
+    public const int ProxyPort = 19128;
+
     public const int MaxDataBytes = 32 * 1024;
     public const int MaxRequestBytes = 512 * 1024;
 
@@ -43,7 +46,7 @@ internal static class GuestProtocol
         {
             Operation.ReadFiles or Operation.WriteFiles => 512 * 1024,
             Operation.ReadOutput or Operation.ReadLog => 128 * 1024,
-            Operation.Connect => 64 * 1024,
+            Operation.Connect or Operation.Accept => 64 * 1024,
             _ => 0,
         };
 }
@@ -95,6 +98,7 @@ internal enum Operation : byte
     Move,
     Delete,
     MeasureDisk,
+    Accept = 30,
 }
 
 internal enum GuestError : byte

@@ -75,6 +75,7 @@ internal sealed class Reader(ReadOnlyMemory<byte> payload)
 /// <param name="EngineFiles">The files that the engine has mounted from its own disk, outside any quota.</param>
 /// <param name="Lease">How long the guest outlives its node.</param>
 /// <param name="StopSignal">The signal that asks the main program to stop. The guest keeps it for a node that has restarted.</param>
+/// <param name="HasProxy">Whether to listen on <see cref="GuestProtocol.ProxyPort"/>.</param>
 internal sealed record GuestSettings(
     string[] Command,
     string User,
@@ -84,16 +85,17 @@ internal sealed record GuestSettings(
     bool HasHome,
     string[] EngineFiles,
     TimeSpan Lease,
-    long StopSignal
+    long StopSignal,
+    bool HasProxy
 )
 {
     public static GuestSettings Read(Reader r) =>
-        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number());
+        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number(), r.Flag());
 
     public Writer Write()
     {
         Writer writer = new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome);
-        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal);
+        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal).Add(HasProxy);
     }
 }
 
