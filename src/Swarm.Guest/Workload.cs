@@ -80,7 +80,7 @@ internal sealed class Workload(bool isInit)
                 return Tunnel.Serve((int)arguments.Number(), channel);
             case Operation.WriteFiles:
                 // No untrusted code has run before the start, so input files can go anywhere.
-                return Files.Write(isTrusted: !_isStarted, channel);
+                return Files.Write(isTrusted: !_isStarted && _settings!.CreatedAt == 0, channel);
             case Operation.ReadFiles:
                 return Files.Read(arguments.Text(), (int)arguments.Number(), arguments.Flag(), channel);
             case Operation.Move:
@@ -89,7 +89,10 @@ internal sealed class Workload(bool isInit)
             case Operation.Delete:
                 return Files.Delete(arguments.Text(), arguments.Flag());
             case Operation.MeasureDisk:
-                return FileOperations.MeasureDisk(channel);
+                return FileOperations.MeasureDisk(_settings?.CreatedAt ?? 0, channel);
+            case Operation.Sync:
+                FileOperations.Sync();
+                return [];
             case >= Operation.ReadOutput and <= Operation.Release:
                 ChildProgram program = Find(arguments.Text()) ?? throw new GuestException(GuestError.NotFound, "the program is unknown");
                 return program.Serve(operation, arguments, channel);
@@ -131,7 +134,7 @@ internal sealed class Workload(bool isInit)
         _lease = settings.Lease;
         _expiry = EventLoop.Now + _lease;
         _account = Account.Resolve(settings.User, settings.Groups);
-        _files = new FileOperations(_account, settings.Directory);
+        _files = new FileOperations(_account, settings.Directory, isResumed: settings.CreatedAt > 0);
     }
 
     private long MeasureEngineFiles()

@@ -35,6 +35,7 @@ public sealed class SandboxApiTests
         ),
         (["Collect(\"a\")", "Input(\"a\")", "KeepResult(default)", "MaxOutput(1)", "Timeout(default)"], [ContainerRun, ProcessRun]),
         (["ExpireAfter(default)", "ExpireWhenIdle(default)", "ReadyOnPort(80)"], [ContainerSandbox, ProcessSandbox]),
+        (["SuspendWhenIdle(default)"], [ContainerSandbox]),
         (["OpenInput()"], [ContainerRun]),
         (["Replicas(2)", "Replicas(1, 3)"], []),
     ];

@@ -43,6 +43,19 @@ public sealed class SandboxApiTests
     }
 
     [Fact]
+    public async Task Reader_SeesASuspendedSandbox()
+    {
+        await using TestCluster cluster = await StartAsync();
+        await using DashboardApp app = await DashboardApp.StartAsync(cluster.Client);
+        Sandbox lab = await cluster.Client.Sandboxes.GetOrCreateAsync("a", Sandbox.Image("lab:1").SuspendWhenIdle(TimeSpan.FromHours(1)));
+
+        await lab.SuspendAsync();
+
+        SandboxRow row = Assert.Single((await ReadAsync(app, "suspended")).Rows);
+        Assert.Equal(("suspended", true, 3600), (row.State, row.CanSuspend, row.IdleTimeoutSeconds));
+    }
+
+    [Fact]
     public async Task Remove_NeedsPermission_AndSparesALaterSandboxWithTheSameId()
     {
         const string Id = "../a?b#\u202E";

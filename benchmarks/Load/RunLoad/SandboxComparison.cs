@@ -59,6 +59,7 @@ internal sealed class SandboxComparison(SwarmClient swarm, DockerClient docker, 
         await CompareAsync("run `echo hi`", samples: 40, () => ExecAsync(plain), () => ExecAsync(box));
         await CompareAsync("write and read 1 kB", samples: 40, () => CopyAsync(plain, small), () => CopyAsync(box, small));
         await CompareAsync("write and read 100 MB", samples: 1, () => CopyAsync(plain, large), () => CopyAsync(box, large));
+        await CompareResumeAsync(plain);
     }
 
     private static void Check(bool isExpected)
@@ -92,6 +93,30 @@ internal sealed class SandboxComparison(SwarmClient swarm, DockerClient docker, 
         Console.WriteLine(
             $"| {name} | {times[0].Median():0.0} ms | {times[1].Median():0.0} ms | {times[0].Median() / times[1].Median():0.00} |"
         );
+    }
+
+    // Stopping is not measured. The contenders alternate, because the engine's speed drifts.
+    private async Task CompareResumeAsync(string plain)
+    {
+        const int warmUps = 30;
+        ContainerSandboxBuilder spec = Sandbox.Image(PrivateEngine.Image).Command("sleep", "9999").SuspendWhenIdle(TimeSpan.FromHours(1));
+        await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(spec, stop);
+        List<double> starts = [];
+        List<double> resumes = [];
+        for (int i = 0; i < warmUps + (10 * rounds); i++)
+        {
+            await docker.Containers.StopContainerAsync(plain, new() { WaitBeforeKillSeconds = 0 }, stop);
+            await box.SuspendAsync(stop);
+            long started = Stopwatch.GetTimestamp();
+            await docker.Containers.StartContainerAsync(plain, new(), stop);
+            starts.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
+            started = Stopwatch.GetTimestamp();
+            await ExecAsync(box);
+            resumes.Add(Stopwatch.GetElapsedTime(started).TotalMilliseconds);
+        }
+
+        (double start, double resume) = (starts[warmUps..].Median(), resumes[warmUps..].Median());
+        Console.WriteLine($"| `docker start`, or a resume and `echo hi` | {start:0.0} ms | {resume:0.0} ms | {start / resume:0.00} |");
     }
 
     private async Task<double> GetMemoryAsync(string container)

@@ -28,6 +28,12 @@ internal static class CopyCommand
             );
             TaskTarget target = await TaskTarget.FindAsync(run, sender ?? receiver!);
             using IDisposable? use = target.Sandbox?.KeepAlive();
+            if (target.Sandbox is { CanSuspend: true } sandbox)
+            {
+                await sandbox.WaitUntilReadyAsync(run.Cancellation);
+                target = target with { TaskId = sandbox.TaskId };
+            }
+
             if (sender is null)
             {
                 await UploadAsync(run, target.TaskId, from, to);

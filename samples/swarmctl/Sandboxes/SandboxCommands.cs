@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api.Ext;
+using Swarm.Client;
 using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
@@ -8,7 +9,7 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl sandbox</c> commands.</summary>
 internal static class SandboxCommands
 {
-    public static Command Build(Cli cli) => Cli.CreateGroup("sandbox", "Manage sandboxes and runs", List(cli), Remove(cli));
+    public static Command Build(Cli cli) => Cli.CreateGroup("sandbox", "Manage sandboxes and runs", List(cli), Suspend(cli), Resume(cli), Remove(cli));
 
     private static Command List(Cli cli)
     {
@@ -42,13 +43,32 @@ internal static class SandboxCommands
                         ("Image", static s => s.Image),
                         ("State", static s => s.State.ToString().ToUpperInvariant()),
                         ("Node", s => names.Node(s.NodeId)),
-                        ("Task ID", static s => s.TaskId),
+                        ("Task ID", static s => s.ResumedTaskId.Length > 0 ? s.ResumedTaskId : s.TaskId),
                         ("Expires In", s => s.ExpiresAt is { } time ? Human.FormatDuration(time.ToDateTimeOffset() - run.Now) : ""),
                         ("Message", static s => s.Message)
                     )
             );
         });
     }
+
+    private static Command Suspend(Cli cli) =>
+        Change(cli, "suspend", "Stop sandboxes and keep their files", static (sandbox, token) => sandbox.SuspendAsync(token));
+
+    private static Command Resume(Cli cli) =>
+        Change(cli, "resume", "Start suspended sandboxes again", static (sandbox, token) => sandbox.WaitUntilReadyAsync(token));
+
+    private static Command Change(Cli cli, string name, string description, Func<Sandbox, CancellationToken, Task> change)
+    {
+        Argument<string[]> ids = new("sandbox ID") { Description = "Exact IDs of sandboxes", Arity = ArgumentArity.OneOrMore };
+        return cli.CreateCommand(name, description, [ids], run => run.ForEachAsync(ids, async id =>
+            {
+                await change(await run.Client.Sandboxes.FindAsync(id, run.Cancellation) ?? throw NotFound(id), run.Cancellation);
+                await run.Output.WriteLineAsync(id);
+            }));
+    }
+
+    private static SwarmException NotFound(string id) =>
+        new(SwarmErrorCode.NotFound, $"sandbox '{id}' not found. Run 'swarmctl sandbox ls --all'");
 
     private static Command Remove(Cli cli)
     {
@@ -57,7 +77,7 @@ internal static class SandboxCommands
             {
                 if (!await run.Client.Sandboxes.RemoveAsync(id, run.Cancellation))
                 {
-                    throw new SwarmException(SwarmErrorCode.NotFound, $"sandbox '{id}' not found. Run 'swarmctl sandbox ls --all'");
+                    throw NotFound(id);
                 }
 
                 await run.Output.WriteLineAsync(id);

@@ -81,6 +81,8 @@ internal sealed class TaskRunner
     /// </summary>
     internal bool HasNoWork => Controller is null && _machine.Status.State < Api.TaskState.Preparing;
 
+    internal TaskSupervisor? Supervisor => _steps.Supervisor;
+
     internal ITaskLogSource? LogSource => Controller as ITaskLogSource;
 
     /// <summary>The mailbox for all calls to the task's controller.</summary>

@@ -25,6 +25,7 @@ internal sealed partial class TaskSet
     private readonly ILogger _logger;
     private readonly SortedDictionary<string, TaskRunner> _runners = new(StringComparer.Ordinal);
     private readonly TaskCounts _counts = new();
+    private readonly SandboxTasks _sandboxes;
     private bool _dependenciesReceived;
     private bool _draining;
 
@@ -45,6 +46,7 @@ internal sealed partial class TaskSet
         _mailbox = mailbox;
         _executorMailboxes = executorMailboxes;
         _logger = logger;
+        _sandboxes = new SandboxTasks(Find);
         writer.TaskBlocked += ReportWaiting;
     }
 
@@ -117,7 +119,8 @@ internal sealed partial class TaskSet
     /// <summary>Adds the tasks from the state store after a restart.</summary>
     internal void Restore(IReadOnlyList<StoredTask> stored)
     {
-        foreach (StoredTask task in stored)
+        // A sandbox's first task needs the task that has resumed it in order to find its commands again.
+        foreach (StoredTask task in stored.OrderBy(static task => TaskSettings.GetResumedTaskId(task.Task) is null))
         {
             Add(task, isStored: true);
             if (task.IsAssigned && task.Status is not null)
@@ -277,7 +280,8 @@ internal sealed partial class TaskSet
             machine.Drain();
         }
 
-        Mailbox executorMailbox = _executorMailboxes.Next();
+        TaskRunner? relative = _sandboxes.FindFirst(stored.Task) ?? _sandboxes.FindLatest(stored.Task);
+        Mailbox executorMailbox = relative?.ExecutorMailbox ?? _executorMailboxes.Next();
         var runner = new TaskRunner(
             machine,
             () => CreateController(machine, stored),
@@ -293,6 +297,7 @@ internal sealed partial class TaskSet
             IsExecutorReady = () => IsReady(stored),
         };
         _runners.Add(stored.Task.Id, runner);
+        _sandboxes.Add(runner);
         Count(runner, machine.SavedStatus.State);
         _mailbox.Observe(RunAsync(runner));
         if (!isStored && !runner.ControllerDecided.IsCompleted && !runner.HasNoWork)
@@ -307,7 +312,10 @@ internal sealed partial class TaskSet
     {
         string executor = RuntimePlugins.NameOf(stored.Task);
         var scope = new TaskScope(_mailbox, executorMailbox, error => CancellationGuard.LogCallbackThrew(_logger, executor, error));
-        return new TaskSupervisor(machine, scope, new TaskBlobs(_writer.Blobs, stored.Task.Id, _logger), _writer, _options, stored.Data);
+        return new TaskSupervisor(machine, scope, new TaskBlobs(_writer.Blobs, stored.Task.Id, _logger), _writer, _options, stored.Data)
+        {
+            Relatives = _sandboxes,
+        };
     }
 
     // An exception here is a bug, so the caller passes this task to Mailbox.Observe to surface it.
@@ -321,6 +329,7 @@ internal sealed partial class TaskSet
         }
 
         _runners.Remove(runner.Id);
+        _sandboxes.Remove(runner);
         Count(runner, null);
         if (runner.Machine.Reassignment is { } again)
         {

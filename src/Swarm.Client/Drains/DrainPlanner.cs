@@ -19,6 +19,7 @@ internal sealed class DrainPlanner
     private readonly HashSet<string> _runElsewhere;
     private readonly PlacementForecast _forecast;
     private readonly TimeSpan _deadline;
+    private readonly int _keepingFiles;
     private readonly string[] _otherNodes;
 
     public DrainPlanner(
@@ -36,6 +37,7 @@ internal sealed class DrainPlanner
             .. nodes.Where(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty()).Select(NameText.Of).Order(StringComparer.Ordinal),
         ];
         ILookup<bool, ClusterTask> isLeaving = tasks.Where(static t => t.MustRun()).ToLookup(t => _drained.ContainsKey(t.NodeId));
+        _keepingFiles = tasks.Count(t => _drained.ContainsKey(t.NodeId) && TaskSettings.KeepsFiles(t));
         _leaving = isLeaving[true].ToLookup(static t => t.ServiceId);
         _runElsewhere = [.. isLeaving[false].Where(static t => t.ObservedState() == TaskState.Running).Select(static t => t.ServiceId)];
         _forecast = new PlacementForecast(nodes, tasks, now);
@@ -52,10 +54,18 @@ internal sealed class DrainPlanner
             AddService(service, [.. _leaving[service.Id].OrderBy(static t => t.Slot)]);
         }
 
-        int standalone = _leaving[""].Count(TaskSettings.IsStandalone);
+        int standalone = _leaving[""].Count(static t => TaskSettings.IsStandalone(t) && !TaskSettings.IsSuspendable(t));
         if (standalone > 0)
         {
             _warnings.Add($"Runs and sandboxes cannot move, so {standalone} will be stopped. To let them finish, pause the node first.");
+        }
+
+        if (_keepingFiles > 0)
+        {
+            _warnings.Add(
+                $"Suspended sandboxes cannot move, so {_keepingFiles} will be unusable until their node is active again. Any that are "
+                    + "running will be suspended. Removing the node loses their files."
+            );
         }
 
         if (_withoutNode.Count > 0)

@@ -34,8 +34,15 @@ public class Sandbox
     /// <summary>Gets the ID that your application chose.</summary>
     public virtual string Id => Info.Id;
 
-    /// <summary>Gets the ID of the underlying task, for use with <see cref="SwarmClient.Tasks"/>.</summary>
-    public virtual string TaskId => Info.TaskId;
+    /// <summary>Gets the ID of the underlying task, for use with <see cref="SwarmClient.Tasks"/>. It changes with each resume.</summary>
+    public virtual string TaskId => SandboxSession.GetCurrentTaskId(Info);
+
+    /// <summary>Gets how many times the sandbox has started. If it has increased, all earlier processes are gone.</summary>
+    /// <remarks>Every command, file call and connection updates it, as does <see cref="RefreshAsync"/>.</remarks>
+    public virtual int Generation => Info.Generation;
+
+    /// <summary>Gets whether it was created with <c>SuspendWhenIdle</c>.</summary>
+    public virtual bool CanSuspend => Info.CanSuspend;
 
     /// <summary>Gets the last known state. <see cref="RefreshAsync"/> updates it.</summary>
     public virtual SandboxState State => (SandboxState)Info.State;
@@ -70,7 +77,7 @@ public class Sandbox
     /// <summary>Gets when it will be removed at the latest, as last known. Null for a run that hasn't finished.</summary>
     public virtual DateTimeOffset? ExpiresAt => Info.ExpiresAt?.ToDateTimeOffset();
 
-    /// <summary>Gets how long it may be unused, or null if there is no limit.</summary>
+    /// <summary>Gets how long it may be unused before it is suspended or removed, or null if there is no limit.</summary>
     public virtual TimeSpan? IdleTimeout => Info.IdleTimeout?.ToTimeSpan();
 
     /// <summary>Gets its files.</summary>
@@ -99,7 +106,7 @@ public class Sandbox
     /// <returns>A task that completes when the properties are up to date.</returns>
     public virtual Task RefreshAsync(CancellationToken cancellationToken = default) => Session.RefreshAsync(0, cancellationToken);
 
-    /// <summary>Waits until the sandbox is running and has passed its readiness check.</summary>
+    /// <summary>Waits until the sandbox is running and has passed its readiness check. Resumes it if it is suspended.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>A task that completes when the sandbox is ready.</returns>
     public virtual async Task WaitUntilReadyAsync(CancellationToken cancellationToken = default)
@@ -107,6 +114,14 @@ public class Sandbox
         await RefreshAsync(cancellationToken);
         await Session.WaitUntilReadyAsync(cancellationToken);
     }
+
+    /// <summary>Kills the sandbox's processes and frees its memory and CPU, but keeps its files. The next use resumes it.</summary>
+    /// <param name="cancellationToken">Cancels the wait. The sandbox may still be suspended.</param>
+    /// <returns>A task that completes when the sandbox has stopped. Another caller may have resumed it by then.</returns>
+    /// <exception cref="SwarmException">
+    /// It was created without <c>SuspendWhenIdle</c> (FailedPrecondition), or its node is down (Unavailable).
+    /// </exception>
+    public virtual Task SuspendAsync(CancellationToken cancellationToken = default) => Session.SuspendAsync(cancellationToken);
 
     /// <summary>Runs a command at most once, and waits for its result. A nonzero exit code is not an exception.</summary>
     /// <param name="command">The program and its arguments. No shell is involved.</param>
@@ -213,7 +228,7 @@ public class Sandbox
     {
         TaskConnection? connection = null;
         await Session.OnRunningTaskAsync(
-            async () => connection = await Client.Tasks.ConnectAsync(TaskId, port, cancellationToken),
+            async taskId => connection = await Client.Tasks.ConnectAsync(taskId, port, cancellationToken),
             cancellationToken
         );
         return new ActiveConnection(connection!, KeepAlive());
@@ -257,7 +272,7 @@ public class Sandbox
         throw new SwarmException(SwarmErrorCode.Unavailable, $"the node of sandbox '{Id}' did not report its usage");
     }
 
-    /// <summary>Suspends the idle timeout while you use the sandbox in some other way. The maximum lifetime still applies.</summary>
+    /// <summary>Pauses the idle timeout while you use the sandbox in some other way. The maximum lifetime still applies.</summary>
     /// <returns>An object to dispose when you are done.</returns>
     public virtual IDisposable KeepAlive() => Session.KeepAlive();
 
@@ -296,7 +311,7 @@ public class Sandbox
                 : options.Id ?? SystemIdGenerator.Instance.NewId(),
             Program = new ExecStart
             {
-                TaskId = TaskId,
+                TaskId = Info.TaskId,
                 Command = { command },
                 Env = { Info.Variables, ToVariables(options.Environment) },
                 Dir = options.Directory ?? "",
@@ -346,7 +361,7 @@ public class Sandbox
             await Session.OnRunningTaskAsync(SendAsync, cancellationToken);
             return await use(channel!);
         }
-        catch (Exception e) when (options.Id is null && e is not SandboxStoppedException)
+        catch (Exception e) when (options.Id is null && e is not SandboxStoppedException && !(CanSuspend && channel is null))
         {
             // Nobody else knows this command's ID.
             await Session.BestEffortAsync(token => Session.CancelCommandAsync(start.Id, token));
@@ -357,10 +372,10 @@ public class Sandbox
             channel?.Abort();
         }
 
-        async Task SendAsync()
+        async Task SendAsync(string taskId)
         {
             channel?.Abort();
-            channel = await Session.OpenAsync(new TaskRequest { StartCommand = start }, cancellationToken);
+            channel = await Session.OpenAsync(new TaskRequest { TaskId = taskId, StartCommand = start }, cancellationToken);
             while (await channel.ReadAsync(cancellationToken) is { Accepted: true })
             {
                 await channel.SendInputAsync(input, cancellationToken);

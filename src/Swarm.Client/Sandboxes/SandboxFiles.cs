@@ -113,7 +113,7 @@ public class SandboxFiles
     {
         ArgumentNullException.ThrowIfNull(destination);
         await foreach (
-            TaskFile file in ReceiveAsync(() => Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken)
+            TaskFile file in ReceiveAsync(taskId => Tasks.ReadFilesAsync(taskId, path, cancellationToken), cancellationToken)
         )
         {
             if (file.Kind != TaskFileKind.File)
@@ -149,7 +149,7 @@ public class SandboxFiles
     ) =>
         new LocalTree(localPath).SaveAllAsync(
             path,
-            ReceiveAsync(() => Tasks.ReadFilesAsync(Session.Info.TaskId, path, cancellationToken), cancellationToken),
+            ReceiveAsync(taskId => Tasks.ReadFilesAsync(taskId, path, cancellationToken), cancellationToken),
             maxBytes,
             cancellationToken
         );
@@ -208,6 +208,7 @@ public class SandboxFiles
         await Session.CallAsync(
             new TaskRequest
             {
+                TaskId = SandboxSession.GetCurrentTaskId(Session.Info),
                 MoveFile = new() { Path = path, NewPath = newPath },
             },
             cancellationToken
@@ -222,18 +223,16 @@ public class SandboxFiles
     {
         LocalFiles.CheckTaskPath(path);
         using IDisposable use = Session.KeepAlive();
-        var request = new TaskRequest
-        {
-            DeleteFile = new() { Path = path, Recursive = recursive },
-        };
         try
         {
-            await Session.OnRunningTaskAsync(() => Session.CallAsync(request, cancellationToken), cancellationToken);
+            await Session.OnRunningTaskAsync(taskId => Session.CallAsync(CreateRequest(taskId), cancellationToken), cancellationToken);
         }
         catch (SwarmException e) when (e is { Code: SwarmErrorCode.NotFound, Reason: null })
         {
             // It is already gone.
         }
+
+        TaskRequest CreateRequest(string taskId) => new() { TaskId = taskId, DeleteFile = new() { Path = path, Recursive = recursive } };
     }
 
     private static SandboxFile Describe(string root, TaskFile file) =>
@@ -242,30 +241,27 @@ public class SandboxFiles
     private IAsyncEnumerable<TaskFile> ListAsync(string path, int depth, CancellationToken cancellationToken)
     {
         LocalFiles.CheckTaskPath(path);
-        var request = new TaskRequest
-        {
-            TaskId = Session.Info.TaskId,
-            ListFiles = new() { Path = path, Depth = depth },
-        };
-        return ReceiveAsync(() => Tasks.ReceiveFilesAsync(request, path, cancellationToken), cancellationToken);
+        return ReceiveAsync(taskId => Tasks.ReceiveFilesAsync(CreateRequest(taskId), path, cancellationToken), cancellationToken);
+
+        TaskRequest CreateRequest(string taskId) => new() { TaskId = taskId, ListFiles = new() { Path = path, Depth = depth } };
     }
 
     private async Task SendAsync(Func<IEnumerable<TaskFile>> files, CancellationToken cancellationToken)
     {
         using IDisposable use = Session.KeepAlive();
-        await Session.OnRunningTaskAsync(() => Tasks.WriteFilesAsync(Session.Info.TaskId, files(), cancellationToken), cancellationToken);
+        await Session.OnRunningTaskAsync(taskId => Tasks.WriteFilesAsync(taskId, files(), cancellationToken), cancellationToken);
     }
 
     // Only opening is retried, because the files may have changed by the time a transfer could resume.
     private async IAsyncEnumerable<TaskFile> ReceiveAsync(
-        Func<IAsyncEnumerable<TaskFile>> open,
+        Func<string, IAsyncEnumerable<TaskFile>> open,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
         using IDisposable use = Session.KeepAlive();
         IAsyncEnumerator<TaskFile> files = null!;
         bool hasFile = false;
-        await Session.OnNodeAsync(OpenAsync, cancellationToken);
+        await Session.OnFilesAsync(OpenAsync, cancellationToken);
         await using (files)
         {
             while (hasFile)
@@ -275,9 +271,9 @@ public class SandboxFiles
             }
         }
 
-        async Task OpenAsync()
+        async Task OpenAsync(string taskId)
         {
-            files = open().GetAsyncEnumerator(cancellationToken);
+            files = open(taskId).GetAsyncEnumerator(cancellationToken);
             hasFile = await files.MoveNextAsync();
         }
     }

@@ -11,7 +11,7 @@ namespace Swarm.Client;
 /// <summary>
 /// A client's view of one run or sandbox. The managers decide whether it still exists, and its node does the work. Thread-safe.
 /// </summary>
-internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
+internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created)
 {
     private const int MaxExitPolls = 6;
 
@@ -40,7 +40,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
 
     public Task<TaskChannel> OpenAsync(TaskRequest request, CancellationToken cancellationToken)
     {
-        request.TaskId = Info.TaskId;
+        request.TaskId = request.TaskId.Length > 0 ? request.TaskId : Info.TaskId;
         return calls.OpenAsync(request, cancellationToken);
     }
 
@@ -65,10 +65,13 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
             )
         );
 
-    public Task RenewAsync(Google.Protobuf.WellKnownTypes.Duration? lifetime, CancellationToken cancellationToken) =>
-        UpdateAsync(
-            calls.Sandboxes.RenewSandboxAsync(new() { Sandbox = _reference, Lifetime = lifetime }, cancellationToken: cancellationToken)
-        );
+    public async Task RenewAsync(Google.Protobuf.WellKnownTypes.Duration? lifetime, CancellationToken cancellationToken, bool resume = false)
+    {
+        long sent = calls.Time.GetTimestamp();
+        var request = new RenewSandboxRequest { Sandbox = _reference, Lifetime = lifetime, Resume = resume };
+        await UpdateAsync(calls.Sandboxes.RenewSandboxAsync(request, cancellationToken: cancellationToken));
+        OnRenewed(sent);
+    }
 
     public Task RemoveAsync(CancellationToken cancellationToken) =>
         ApiCalls.CallAsync(calls.Sandboxes.RemoveSandboxAsync(_reference, cancellationToken: cancellationToken));
@@ -90,7 +93,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     public async Task WaitForNodeAsync(IProgress<string>? progress, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        while (Info.State == State.Pending)
+        while (Info is { State: State.Pending, Generation: 0 })
         {
             progress?.Report($"Waiting for a node: {Info.Message}");
             await RefreshAsync(Info.Version, cancellationToken);
@@ -101,7 +104,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
     public async Task StartAsync(SandboxInput input, IProgress<string>? progress, CancellationToken cancellationToken)
     {
         await WaitForNodeAsync(progress, cancellationToken);
-        if (Info.State is State.Starting or State.Unreachable)
+        if (Info is { State: State.Starting or State.Unreachable } and not { CanSuspend: true, Generation: > 0 })
         {
             await OnNodeAsync(SendAsync, cancellationToken);
         }
@@ -126,6 +129,12 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
 
     public async Task WaitUntilReadyAsync(CancellationToken cancellationToken)
     {
+        if (Info.CanSuspend)
+        {
+            await ResumeAsync(cancellationToken);
+            return;
+        }
+
         while (Info.State != State.Running)
         {
             ThrowIfStopped();
@@ -155,6 +164,7 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
                 }
 
                 ThrowIfGone();
+                ThrowIfNodeIsAway();
                 if (calls.Time.GetElapsedTime(outageStart) > MaxUnexplainedOutage)
                 {
                     throw;
@@ -165,13 +175,19 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
     }
 
-    /// <summary>Like <see cref="OnNodeAsync"/>, for an operation that needs the main program to be running.</summary>
-    public async Task OnRunningTaskAsync(Func<Task> operation, CancellationToken cancellationToken)
+    /// <summary>Like <see cref="OnNodeAsync"/>, for an operation that needs the main program to be running. It gets the task's ID.</summary>
+    public async Task OnRunningTaskAsync(Func<string, Task> operation, CancellationToken cancellationToken)
     {
+        if (Info.CanSuspend)
+        {
+            await OnResumedTaskAsync(operation, cancellationToken);
+            return;
+        }
+
         await WaitUntilReadyAsync(cancellationToken);
         try
         {
-            await OnNodeAsync(operation, cancellationToken);
+            await OnNodeAsync(() => operation(Info.TaskId), cancellationToken);
         }
         catch (SwarmException e) when (e.Reason == TaskChannel.TaskStoppedReason)
         {
@@ -180,6 +196,10 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
             throw new SandboxStoppedException($"{Name} has stopped", e);
         }
     }
+
+    /// <summary>Like <see cref="OnRunningTaskAsync"/>, for reading files, which is also possible after the main program has exited.</summary>
+    public Task OnFilesAsync(Func<string, Task> operation, CancellationToken cancellationToken) =>
+        Info.CanSuspend ? OnResumedTaskAsync(operation, cancellationToken) : OnNodeAsync(() => operation(Info.TaskId), cancellationToken);
 
     /// <summary>
     /// Waits for the node's exit report to reach the managers. Other changes, such as the node reconnecting, can arrive first.
@@ -235,7 +255,8 @@ internal sealed class SandboxSession(ApiCalls calls, SandboxInfo created)
         }
     }
 
-    public static bool IsInterruption(SwarmException error) => CallRetry.IsUnavailable(error) || error.Reason == TaskChannel.TaskGoneReason;
+    public static bool IsInterruption(SwarmException error) =>
+        (CallRetry.IsUnavailable(error) && error.Reason != StalledReason) || error.Reason == TaskChannel.TaskGoneReason;
 
     private async Task UpdateAsync(Grpc.Core.AsyncUnaryCall<SandboxInfo> call)
     {

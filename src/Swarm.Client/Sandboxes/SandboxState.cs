@@ -23,6 +23,12 @@ public enum SandboxState
     /// </remarks>
     Stopped,
 
-    /// <summary>The node rebooted, was removed or stayed down.</summary>
+    /// <summary>The node rebooted, was removed or stayed down. A sandbox that can be suspended is lost only with its files.</summary>
     Lost,
+
+    /// <summary>The node is stopping the sandbox in order to suspend it.</summary>
+    Suspending = 40,
+
+    /// <summary>The sandbox has its files, but no processes, memory or CPU. The next use resumes it.</summary>
+    Suspended = 41,
 }

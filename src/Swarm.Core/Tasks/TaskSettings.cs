@@ -28,6 +28,12 @@ public static class TaskSettings
     /// <summary>If present, a run's standard input stays open until a client closes it.</summary>
     public const string OpenInputLabel = "swarm.ext.v1.open-input";
 
+    /// <summary>If present, the task's container is stopped and kept when the task ends, so that another task can resume it.</summary>
+    public const string SuspendableLabel = "swarm.ext.v1.suspendable";
+
+    /// <summary>The ID of the task whose container this task starts again. Only managers set it.</summary>
+    public const string ResumesLabel = "swarm.ext.v1.resumes";
+
     /// <summary>The maximum output limit: 1 GiB.</summary>
     public const long MaxOutputBytes = 1L << 30;
 
@@ -72,6 +78,16 @@ public static class TaskSettings
     /// <summary>Gets whether a run's standard input stays open.</summary>
     public static bool HasOpenInput(ClusterTask task) => Get(task, OpenInputLabel) is not null;
 
+    /// <summary>Gets whether a task's container is stopped and kept when the task ends.</summary>
+    public static bool IsSuspendable(ClusterTask task) => Get(task, SuspendableLabel) is not null;
+
+    /// <summary>Gets the ID of the task whose container a task starts again, or null if it has its own.</summary>
+    public static string? GetResumedTaskId(ClusterTask task) => Get(task, ResumesLabel);
+
+    /// <summary>Gets whether a task owns the files of a sandbox that can be suspended, whether or not it is running.</summary>
+    public static bool KeepsFiles(ClusterTask task) =>
+        IsSuspendable(task) && GetResumedTaskId(task) is null && task.DesiredState < TaskState.Remove;
+
     /// <summary>Validates the labels of a service or a standalone task.</summary>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value, or requires a standalone task.</exception>
     public static void Validate(Annotations? annotations, bool isStandalone)
@@ -79,6 +95,8 @@ public static class TaskSettings
         Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
         Check(LeaseLabel, isStandalone, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h");
         Check(OpenInputLabel, isStandalone, static text => text == "true", "true");
+        Check(SuspendableLabel, isStandalone, static text => text == "true", "true");
+        Check(ResumesLabel, isStandalone, static text => text.Length > 0, "a task ID");
         Check(HoldLabel, isStandalone, static text => text == "true", "true");
         Check(
             MaxOutputLabel,

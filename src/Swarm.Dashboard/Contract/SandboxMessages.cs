@@ -10,7 +10,7 @@ internal sealed record SandboxPage(IReadOnlyList<SandboxRow> Rows, string? Next,
 
 /// <summary>A run or a sandbox. Its ID and labels may come from the application's users, so treat them as untrusted.</summary>
 /// <param name="Id">The ID that the application chose.</param>
-/// <param name="Task">The task ID, which differs each time an ID is reused.</param>
+/// <param name="Task">The task ID, which differs each time an ID is reused or a sandbox is resumed.</param>
 /// <param name="Kind"><c>run</c> or <c>sandbox</c>.</param>
 /// <param name="State">A state or an outcome for display, such as <c>running</c> or <c>out of memory</c>.</param>
 /// <param name="Image">The container image or process executable.</param>
@@ -32,6 +32,9 @@ internal sealed record SandboxRow(string Id, string Task, string Kind, string St
     public DateTimeOffset? ExpiresAt { get; init; }
 
     public long IdleTimeoutSeconds { get; init; }
+
+    /// <summary>Gets whether the idle timeout suspends it instead of removing it.</summary>
+    public bool CanSuspend { get; init; }
 }
 
 /// <summary>A warm pool.</summary>

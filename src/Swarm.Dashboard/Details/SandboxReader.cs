@@ -85,6 +85,7 @@ internal sealed class SandboxReader(SandboxOperations sandboxes)
             Reason = RowText.OrNull(sandbox.Message),
             Node = RowText.OrNull(sandbox.NodeId),
             Pool = sandbox.Pool,
+            CanSuspend = sandbox.CanSuspend,
             CreatedAt = sandbox.CreatedAt,
             ExpiresAt = sandbox.ExpiresAt,
             IdleTimeoutSeconds = (long)(sandbox.IdleTimeout?.TotalSeconds ?? 0),

@@ -23,8 +23,9 @@ internal sealed class SandboxCache(
         bool needsUpdate = false;
         lock (_gate)
         {
-            if (!_entries.TryGetValue(id, out entry))
+            if (!_entries.TryGetValue(id, out entry) || MayBeSuspended(entry))
             {
+                _entries.Remove(id);
                 MakeRoom();
                 entry = new Entry(id);
                 _entries.Add(id, entry);
@@ -60,12 +61,16 @@ internal sealed class SandboxCache(
         sandbox.State switch
         {
             SandboxState.Stopped or SandboxState.Lost => throw new SandboxStoppedException($"it has stopped: {sandbox.Message}"),
-            SandboxState.Pending or SandboxState.Starting => throw new SwarmException(
+            SandboxState.Pending or SandboxState.Starting or SandboxState.Suspending or SandboxState.Suspended => throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"it is still starting: {sandbox.Message}"
+                $"it is not running yet: {sandbox.Message}"
             ),
             _ => sandbox,
         };
+
+    // A request must not race an idle suspension, so after a pause it waits for the leader.
+    private bool MayBeSuspended(Entry entry) =>
+        entry.Sandbox is { CanSuspend: true } sandbox && time.GetElapsedTime(entry.UpdatedAt) >= sandbox.IdleTimeout / 2;
 
     private void MakeRoom()
     {
@@ -81,8 +86,13 @@ internal sealed class SandboxCache(
     {
         try
         {
-            Sandbox sandbox = RequireRunning(await getSandbox(entry.Id, stopping));
-            Store(entry, sandbox);
+            Sandbox sandbox = await getSandbox(entry.Id, stopping);
+            if (sandbox.CanSuspend)
+            {
+                await sandbox.WaitUntilReadyAsync(stopping);
+            }
+
+            Store(entry, RequireRunning(sandbox));
             entry.Loaded.SetResult(sandbox);
         }
         catch (Exception e)
@@ -100,7 +110,7 @@ internal sealed class SandboxCache(
             await sandbox.RefreshAsync(stopping);
             Store(entry, RequireRunning(sandbox));
         }
-        catch (SwarmException e) when (SandboxProxy.IsTransient(e))
+        catch (SwarmException e) when (SandboxProxy.IsTransient(e) && !(sandbox.CanSuspend && sandbox.State != SandboxState.Running))
         {
             Store(entry, sandbox);
         }

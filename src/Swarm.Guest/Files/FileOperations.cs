@@ -22,19 +22,38 @@ internal sealed class FileOperations
     private readonly string _workingDirectory;
 
     /// <summary>Creates the working directory if it is missing, for the user to own.</summary>
-    public FileOperations(Account user, string workingDirectory)
+    public FileOperations(Account user, string workingDirectory, bool isResumed)
     {
         _user = user;
         _workingDirectory = "/";
-        using Descriptor directory = OpenParent($"{workingDirectory}/", "create", isCreating: true, isTrusted: true).Parent;
+        try
+        {
+            // The links in a resumed container may be hostile, so nothing is created there with the guest's permissions.
+            using Descriptor directory = isResumed && !Directory.Exists(workingDirectory)
+                ? user.Run(() => OpenParent($"{workingDirectory}/", "create", isCreating: true).Parent)
+                : OpenParent($"{workingDirectory}/", "create", isCreating: !isResumed, isTrusted: true).Parent;
 
-        // The image may reach it through a link.
-        _workingDirectory = new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? workingDirectory;
+            // The image may reach it through a link.
+            _workingDirectory = new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? workingDirectory;
+        }
+        catch (GuestException) when (isResumed)
+        {
+            // The sandbox has broken its own directory, which is no reason to deny access to its other files.
+            _workingDirectory = workingDirectory;
+        }
     }
 
-    /// <summary>Adds up the disk space of the files that have changed since the container started. Holes take no space.</summary>
-    public static IEnumerable<Pause> MeasureDisk(Channel channel)
+    /// <summary>Writes the root file system's changes to the disk.</summary>
+    public static void Sync()
     {
+        using Descriptor? root = Descriptor.Open(AT_FDCWD, ToNative("/"), O_DIRECTORY);
+        _ = Check(syncfs(root?.Fd ?? -1), "sync the file system");
+    }
+
+    /// <summary>Adds up the disk space of the files that have changed since the container was created. Holes take no space.</summary>
+    public static IEnumerable<Pause> MeasureDisk(long createdAt, Channel channel)
+    {
+        long since = createdAt > 0 ? createdAt : StartedSeconds;
         const int blockBytes = 512;
         long bytes = 0;
         int items = 0;
@@ -43,7 +62,7 @@ internal sealed class FileOperations
         foreach (TreeItem item in TreeWalker.Walk(AT_FDCWD, root, int.MaxValue, FileStatus.Of(AT_FDCWD, root)?.Device))
         {
             isComplete &= !item.IsSkipped;
-            bytes += !item.IsLeaving && item.Status.ChangedSeconds >= StartedSeconds ? item.Status.Blocks * blockBytes : 0;
+            bytes += !item.IsLeaving && item.Status.ChangedSeconds >= since ? item.Status.Blocks * blockBytes : 0;
             if (++items % ItemsPerStep == 0)
             {
                 EventLoop.OnProgress();

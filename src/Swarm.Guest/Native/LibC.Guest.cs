@@ -142,6 +142,9 @@ internal static unsafe class LibC
     public static extern int fchmod(int fd, int mode);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int syncfs(int fd);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int ftruncate(int fd, long length);
 
     [DllImport(Library, SetLastError = true)]

@@ -86,6 +86,7 @@ internal enum Operation : byte
     Move,
     Delete,
     MeasureDisk,
+    Sync = 40,
 }
 
 internal enum GuestError : byte

@@ -85,10 +85,14 @@ internal sealed record GuestSettings(
     TimeSpan Lease
 )
 {
-    public static GuestSettings Read(Reader r) => new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time());
+    /// <summary>Gets when a resumed container was created, in Unix seconds, or 0 if nothing has run in it yet.</summary>
+    public long CreatedAt { get; init; }
+
+    public static GuestSettings Read(Reader r) =>
+        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time()) { CreatedAt = r.Number() };
 
     public Writer Write() =>
-        new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome).Add(EngineFiles).Add(Lease);
+        new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome).Add(EngineFiles).Add(Lease).Add(CreatedAt);
 }
 
 /// <summary>A program to start, unless one with the same ID exists. Empty and zero values select the task's defaults.</summary>

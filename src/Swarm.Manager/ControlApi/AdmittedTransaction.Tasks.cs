@@ -61,6 +61,8 @@ internal sealed partial class AdmittedTransaction
         serviceLabels.Labels.Remove(TaskSettings.MaxOutputLabel);
         serviceLabels.Labels.Remove(TaskSettings.ReadyPortLabel);
         serviceLabels.Labels.Remove(TaskSettings.LeaseLabel);
+        serviceLabels.Labels.Remove(TaskSettings.SuspendableLabel);
+        serviceLabels.Labels.Remove(TaskSettings.ResumesLabel);
         serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel);
         SpecValidator.Validate(spec.WithAnnotations(serviceLabels));
 

@@ -250,6 +250,8 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         /// <summary>Checks whether a task may still be running on its node.</summary>
-        public static bool CanBeOrphaned(ClusterTask task) => task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
+        /// <remarks>An orphaned task is deleted along with its container, so a sandbox that keeps its files waits until it expires.</remarks>
+        public static bool CanBeOrphaned(ClusterTask task) =>
+            task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running && !Core.Internal.TaskSettings.IsSuspendable(task);
     }
 }

@@ -67,7 +67,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
                 OnPoolChanged(change.Old as Resource, change.New as Resource);
                 break;
             case ClusterTask { ServiceId.Length: 0 } task:
-                OnTaskChanged(task.Id, head);
+                OnTaskChanged(TaskSettings.GetResumedTaskId(task) ?? task.Id, head);
                 break;
             case Node when change.New is Node after && after.HasSetupProblem() && !(change.Old as Node).HasSetupProblem():
                 // Tasks that are waiting for this node's executor do not change.
@@ -187,14 +187,15 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         };
     }
 
-    private static void Save(IStoreTransaction tx, string key, SandboxRecord record)
+    /// <summary>Saves a record, and stops its tasks if its state calls for that.</summary>
+    public static void Save(IStoreTransaction tx, string key, SandboxRecord record)
     {
         SandboxRecords.Save(tx, key, record);
         if (record.Info is { State: State.Lost } or { State: State.Stopped, NodeId.Length: 0 })
         {
             SandboxRecords.StopTask(tx, record, TaskState.Remove);
         }
-        else if (record.StartFailure.Length > 0)
+        else if (record.StartFailure.Length + record.SuspendReason.Length > 0)
         {
             SandboxRecords.StopTask(tx, record, TaskState.Shutdown);
         }
@@ -273,7 +274,8 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         Timestamp now = context.Now.ToTimestamp();
         SandboxLifecycle.Observe(record, context.Head, now);
         bool hasTimedOut = GetTimeout() <= context.Now;
-        if (GetExpiry() <= context.Now || (hasTimedOut && record.Info.State == State.Running))
+        bool isUnused = record.Info is { State: State.Running, CanSuspend: false } or { State: State.Suspended };
+        if (GetExpiry() <= context.Now || (hasTimedOut && isUnused))
         {
             return context.TryUpdate(tx => Expire(tx, key, record)) && TryAdvance(context, key);
         }
@@ -292,6 +294,11 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
                 SandboxLifecycle.FailToStart(record, problem, now);
                 giveUpAt = null;
             }
+        }
+
+        if (record.SuspendReason.Length > 0)
+        {
+            SandboxLifecycle.Observe(record, context.Head, now);
         }
 
         if (SandboxRecords.IsUnclaimed(record) && record.Info.State is State.Unreachable or State.Stopped or State.Lost)

@@ -25,6 +25,7 @@ internal sealed class SandboxFeature : ManagerFeature
             [Prefix + "GetSandbox"] = Readers,
             [Prefix + "ListSandboxes"] = Readers,
             [Prefix + "RenewSandbox"] = AllowedCallers.Client,
+            [Prefix + "SuspendSandbox"] = AllowedCallers.Client,
             [Prefix + "CancelRun"] = AllowedCallers.Client,
             [Prefix + "RemoveSandbox"] = AllowedCallers.Client,
             [Prefix + "SetPool"] = AllowedCallers.Client,
@@ -32,7 +33,7 @@ internal sealed class SandboxFeature : ManagerFeature
             [Prefix + "RemovePool"] = AllowedCallers.Client,
         };
 
-    public override IReadOnlyList<string> IdempotentMethods => [Prefix + "CreateSandbox", Prefix + "RenewSandbox"];
+    public override IReadOnlyList<string> IdempotentMethods => [Prefix + "CreateSandbox", Prefix + "RenewSandbox", Prefix + "SuspendSandbox"];
 
     public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [_ => new SandboxController(MaxRecords)];
 

@@ -13,7 +13,7 @@ using State = Swarm.Api.Ext.SandboxInfo.Types.State;
 namespace Swarm.Manager;
 
 /// <summary>The state transitions of a run or a sandbox. The methods modify a record in place, and write nothing.</summary>
-internal static class SandboxLifecycle
+internal static partial class SandboxLifecycle
 {
     private const int MaxMessageLength = 1000;
     private const int RenewalsPerIdleTimeout = 8;
@@ -24,6 +24,12 @@ internal static class SandboxLifecycle
         SandboxInfo info = record.Info;
         if (record.IsTombstone || (info.Exit is not null && !HasOutput(info, info.Exit)))
         {
+            return;
+        }
+
+        if (KeepsFiles(record))
+        {
+            ObserveSuspendable(record, state, now);
             return;
         }
 
@@ -67,18 +73,32 @@ internal static class SandboxLifecycle
 
             // One period covers a dropped renewal, and the other covers use since the client's last renewal.
             State.Running => record.Info.IdleTimeout?.ToTimeSpan() + (2 * GetRenewalPeriod(record)),
-            State.Unreachable => record.Limits.LostAfter.ToTimeSpan(),
+            State.Unreachable when !record.Info.IsStalled => record.Limits.LostAfter.ToTimeSpan(),
+            State.Suspended => record.Limits.IdleTimeout?.ToTimeSpan(),
             _ => null,
         };
 
     public static TimeSpan GetRenewalPeriod(SandboxRecord record) =>
         record.Info.IdleTimeout.OrDefault(TimeSpan.Zero) / RenewalsPerIdleTimeout;
 
-    /// <summary>Gives up on a record that has been pending, starting or unreachable for too long.</summary>
+    /// <summary>Handles a record that has been in its state for too long, and that this doesn't remove.</summary>
     public static void TimeOut(SandboxRecord record, Timestamp now)
     {
         SandboxInfo info = record.Info;
         string limit = GoDuration.Format(GetTimeout(record)!.Value);
+        if (info.State == State.Running)
+        {
+            Suspend(record, "it was idle");
+            return;
+        }
+
+        if (info.State == State.Unreachable && KeepsFiles(record))
+        {
+            info.IsStalled = true;
+            info.Version++;
+            return;
+        }
+
         if (info.State == State.Unreachable)
         {
             Terminate(record, Outcome.NodeLost, $"{info.Message}, and did not return within {limit}", now);
@@ -93,7 +113,8 @@ internal static class SandboxLifecycle
     {
         // A pool's instances keep waiting, so that the pool fills as soon as a node is fixed.
         SandboxInfo info = record.Info;
-        if (info.Id.Length == 0 || record.StartFailure.Length > 0 || state.Get<ClusterTask>(info.TaskId) is not { } task)
+        ClusterTask? task = state.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record));
+        if (info.Id.Length == 0 || record.StartFailure.Length > 0 || task is null)
         {
             return null;
         }
@@ -113,6 +134,11 @@ internal static class SandboxLifecycle
     {
         SandboxInfo info = record.Info;
         record.StartFailure = message;
+        if (KeepsFiles(record))
+        {
+            Suspend(record, message);
+            return;
+        }
 
         // Only the node knows whether a placed run has started in the meantime.
         if (info.State == State.Pending || !info.IsRun)
@@ -216,9 +242,16 @@ internal static class SandboxLifecycle
     {
         SandboxInfo info = record.Info;
         message = UntrustedText.Truncate(message, MaxMessageLength);
+        if (state == State.Running && !record.WasReady)
+        {
+            record.WasReady = true;
+            info.Generation++;
+        }
+
         if (info.State != state || info.Message != message)
         {
             record.StateSince = info.State == state ? record.StateSince : now;
+            info.IsStalled &= info.State == state;
             info.State = state;
             info.Message = message;
             info.Version++;

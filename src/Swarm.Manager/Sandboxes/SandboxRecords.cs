@@ -29,6 +29,9 @@ internal static class SandboxRecords
 
     public static bool IsUnclaimed(SandboxRecord record) => record.Info is { Id.Length: 0, Pool.Length: > 0 };
 
+    public static string GetCurrentTaskId(SandboxRecord record) =>
+        record.Info.ResumedTaskId.Length > 0 ? record.Info.ResumedTaskId : record.Info.TaskId;
+
     public static SandboxRecord Read(Resource resource) => SandboxRecord.Parser.ParseFrom(resource.Payload.Value);
 
     public static SandboxRecord? Find(IStoreReader state, string key) => state.Get<Resource>(key) is { } stored ? Read(stored) : null;
@@ -56,6 +59,37 @@ internal static class SandboxRecords
         task.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(
             (waitsForNode ? spec.LostAfter : spec.Lifetime).ToTimeSpan()
         );
+        if (spec.SuspendAfter is not null)
+        {
+            task.ServiceAnnotations.Labels[TaskSettings.SuspendableLabel] = "true";
+        }
+
+        tx.Create(task);
+        return task.Id;
+    }
+
+    /// <summary>Replaces a suspended sandbox's finished task with one that starts its container again, and returns the new ID.</summary>
+    public static string CreateResumingTask(IStoreTransaction tx, SandboxRecord record)
+    {
+        ClusterTask previous = tx.Get<ClusterTask>(GetCurrentTaskId(record))!;
+        var task = new ClusterTask
+        {
+            Id = tx.Ids.NewId(),
+            Spec = previous.Spec.Clone(),
+            ServiceAnnotations = previous.ServiceAnnotations.Clone(),
+            DesiredState = TaskState.Running,
+        };
+        task.ServiceAnnotations.Labels.Remove(TaskSettings.HoldLabel);
+        if (previous.Id == record.Info.TaskId)
+        {
+            task.ServiceAnnotations.Labels[TaskSettings.ResumesLabel] = previous.Id;
+            (task.Spec.Placement ??= new Placement()).Constraints.Add($"node.id=={record.Info.NodeId}");
+        }
+        else
+        {
+            tx.Update(previous.WithDesiredState(TaskState.Remove));
+        }
+
         tx.Create(task);
         return task.Id;
     }
@@ -64,7 +98,7 @@ internal static class SandboxRecords
     public static void ExtendLease(IStoreTransaction tx, SandboxRecord record)
     {
         TimeSpan lifetime = record.Limits.Lifetime.ToTimeSpan();
-        if (tx.Get<ClusterTask>(record.Info.TaskId) is { } task && TaskSettings.GetLease(task) < lifetime)
+        if (tx.Get<ClusterTask>(GetCurrentTaskId(record)) is { } task && TaskSettings.GetLease(task) < lifetime)
         {
             ClusterTask extended = task.Clone();
             extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(lifetime);
@@ -74,9 +108,12 @@ internal static class SandboxRecords
 
     public static void StopTask(IStoreTransaction tx, SandboxRecord record, TaskState desired)
     {
-        if (tx.Get<ClusterTask>(record.Info.TaskId) is { } task)
+        foreach (string id in (string[])[record.Info.TaskId, record.Info.ResumedTaskId])
         {
-            tx.Update(task.WithDesiredState(desired));
+            if (tx.Get<ClusterTask>(id) is { } task && (desired == TaskState.Remove || task.MustRun()))
+            {
+                tx.Update(task.WithDesiredState(desired));
+            }
         }
     }
 

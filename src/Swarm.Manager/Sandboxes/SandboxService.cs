@@ -10,7 +10,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Serves <c>swarm.ext.v1.Sandboxes</c> on the leader. Thread-safe.</summary>
-internal sealed class SandboxService(FeatureContext manager) : Sandboxes.SandboxesBase
+internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes.SandboxesBase
 {
     private const int MaxPools = 256;
     private const int PageBytes = 1 << 20;
@@ -123,6 +123,7 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
             if (Find(tx, reference.Id) is { IsTombstone: false } record && Matches(record, reference))
             {
                 Renew(tx, record, request.Lifetime);
+                ResumeIfNeeded(tx, record, request);
             }
         }
     }
@@ -309,7 +310,8 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         SandboxInfo info = record.Info;
         info.Id = request.Id.Length > 0 ? request.Id : info.TaskId;
         info.CreatedAt = tx.Now;
-        info.IdleTimeout = spec.IdleTimeout;
+        info.IdleTimeout = spec.SuspendAfter ?? spec.IdleTimeout;
+        info.CanSuspend = spec.SuspendAfter is not null;
         info.Labels.MergeFrom(request.Labels);
         info.Variables.Add(request.Variables);
         record.SpecBytes += request.Spec is null ? request.CalculateSize() : 0;

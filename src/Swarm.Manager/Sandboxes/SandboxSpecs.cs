@@ -75,6 +75,7 @@ internal static class SandboxSpecs
             PlacementTimeout = spec.PlacementTimeout,
             StartTimeout = spec.StartTimeout,
             LostAfter = spec.LostAfter,
+            IdleTimeout = spec.SuspendAfter is null ? null : spec.IdleTimeout,
         };
 
     public static Dictionary<string, string> GetUserLabels(SandboxSpec spec) => spec.Labels.Where(static l => !IsSetting(l)).ToDictionary();
@@ -101,6 +102,7 @@ internal static class SandboxSpecs
             Labels = { labels.ToDictionary() },
             InputHash = spec.InputHash,
             IsRun = spec.IsRun,
+            SuspendAfter = spec.SuspendAfter is null ? null : new Duration(),
         };
         using var bytes = new MemoryStream();
         using (var output = new CodedOutputStream(bytes, leaveOpen: true) { Deterministic = true })
@@ -141,11 +143,39 @@ internal static class SandboxSpecs
             ValidateDuration(spec.IdleTimeout, "idle timeout");
         }
 
+        ValidateSuspension(spec);
         string[] required = spec.IsRun ? [TaskSettings.TimeoutLabel, TaskSettings.MaxOutputLabel] : [];
         foreach (string label in required)
         {
             Require(spec.Labels.ContainsKey(label), $"a run needs the label {label}");
         }
+    }
+
+    private static void ValidateSuspension(SandboxSpec spec)
+    {
+        // The second label would give a task another sandbox's container.
+        foreach (string label in (string[])[TaskSettings.SuspendableLabel, TaskSettings.ResumesLabel])
+        {
+            Require(!spec.Labels.ContainsKey(label), $"only managers can set the label {label}");
+        }
+
+        if (spec.SuspendAfter is null)
+        {
+            return;
+        }
+
+        ValidateDuration(spec.SuspendAfter, "idle time before a suspension");
+        Require(!spec.IsRun && spec.Task.Container is not null, "only a sandbox in a container can be suspended. Remove SuspendWhenIdle");
+        ContainerSpec container = spec.Task.Container;
+        string? conflict = spec.Task switch
+        {
+            _ when ContainerSettings.GetMemoryDirectories(container) is not null => "InMemory, whose files would be lost",
+            _ when container.Mounts.Any(static mount => mount.Type == Mount.Types.Type.Cluster) => "a cluster volume",
+            { Networks.Count: > 0 } => "a network. Use ConnectAsync to reach its ports",
+            { Resources.Reservations.Generic.Count: > 0 } => "a generic resource, such as a GPU",
+            _ => null,
+        };
+        Require(conflict is null, $"SuspendWhenIdle cannot be combined with {conflict}");
     }
 
     private static void ValidateName(string value, string name) =>

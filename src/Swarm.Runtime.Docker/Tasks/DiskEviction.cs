@@ -43,6 +43,14 @@ internal sealed class DiskEviction
         return layer;
     }
 
+    /// <summary>Measures a running container now. Returns the reason to evict it, or null.</summary>
+    public static async Task<string?> FindExcessAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
+    {
+        long limit = services.Options.SandboxDiskLimitBytes;
+        bool isSampled = limit > 0 && !services.Capabilities.EnforcesDiskLimits;
+        return isSampled && await GetSizeAsync(services, containerId, measureInside) > limit ? DescribeExcess(limit) : null;
+    }
+
     /// <summary>
     /// Measures the containers that are due, and evicts offenders. A measurement that misses the deadline is picked up by a later sample.
     /// Calls must not overlap.
@@ -83,7 +91,7 @@ internal sealed class DiskEviction
             if (bytes > limit)
             {
                 isFreeingSpace = true;
-                layer.Eviction = EvictAsync(layer, $"it exceeded the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)");
+                layer.Eviction = EvictAsync(layer, DescribeExcess(limit));
             }
         }
 
@@ -125,6 +133,8 @@ internal sealed class DiskEviction
             }
         }
     }
+
+    private static string DescribeExcess(long limit) => $"it exceeded the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)";
 
     private static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
     {

@@ -351,7 +351,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             _isClosed = true;
             await _closed.CancelAsync();
             _relay?.Dispose();
-            services.OnControllerClosed(_task.Id);
+            services.OnControllerClosed(BorrowerId ?? _task.Id);
         }
     }
 

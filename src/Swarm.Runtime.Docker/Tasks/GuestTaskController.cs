@@ -56,6 +56,10 @@ internal sealed partial class GuestTaskController
         _dependencies = dependencies;
         _services = services;
         (_container, _guest, _main) = CreateParts();
+        if (IsSuspendable && task.Status?.State.IsTerminal() == true)
+        {
+            _guest.SetEnd(Suspended());
+        }
 
         // A guest serves one node at a time, so a forgotten connection would compete with the next executor's.
         _executorDisposal = services.Access.OnDisposed(() => _guest.Dispose());
@@ -82,10 +86,11 @@ internal sealed partial class GuestTaskController
     {
         _task = task;
         _guest.RenewLease();
-        return _container.UpdateAsync(task, cancellationToken);
+        return _container.UpdateAsync(ContainerTask, cancellationToken);
     }
 
-    public Task PrepareAsync(CancellationToken cancellationToken = default) => CallAsync(PrepareGuestAsync, cancellationToken);
+    public Task PrepareAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(stop => SuspendAfterAsync(IsResumed ? ResumeGuestAsync : PrepareGuestAsync, isLast: false, stop), cancellationToken);
 
     public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
         ReadOnlyMemory<byte> input,
@@ -125,21 +130,23 @@ internal sealed partial class GuestTaskController
         }
     }
 
-    public Task StartAsync(CancellationToken cancellationToken = default) => CallAsync(StartMainAsync, cancellationToken);
+    public Task StartAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(stop => SuspendAfterAsync(StartMainAsync, isLast: false, stop), cancellationToken);
 
-    public Task WaitAsync(CancellationToken cancellationToken = default) => CallAsync(WaitForMainAsync, cancellationToken);
+    public Task WaitAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(stop => SuspendAfterAsync(WaitForMainAsync, isLast: true, stop), cancellationToken);
 
     public Task ShutdownAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(stop => StopAsync(ContainerPlanner.StopGrace(Spec) ?? _services.Options.StopGracePeriod, stop), cancellationToken);
+        CallAsync(stop => EndAsync(ContainerPlanner.StopGrace(Spec) ?? _services.Options.StopGracePeriod, stop), cancellationToken);
 
     public Task TerminateAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(stop => StopAsync(TimeSpan.Zero, stop), cancellationToken);
+        CallAsync(stop => EndAsync(TimeSpan.Zero, stop), cancellationToken);
 
     public Task RemoveAsync(CancellationToken cancellationToken = default)
     {
         _guest.SetEnd(new TaskExitException("the task was removed") { IsEvicted = true });
         _started.TrySetResult(false);
-        return _container.RemoveAsync(cancellationToken);
+        return IsResumed ? Task.CompletedTask : _container.RemoveAsync(cancellationToken);
     }
 
     public Task<TaskResourceUsage?> MeasureAsync(CancellationToken cancellationToken = default) =>
@@ -240,7 +247,12 @@ internal sealed partial class GuestTaskController
     {
         try
         {
-            if (await _container.FindIdAsync(cancellationToken) is { } id)
+            // A guest that hangs or lies is no reason to delete files that the application wants to keep.
+            if (IsSuspendable && _diskEviction is null && (IsResumed || _hasSentStart || _task.Status?.State >= Api.TaskState.Starting))
+            {
+                await _container.TerminateAsync(cancellationToken);
+            }
+            else if (await _container.FindIdAsync(cancellationToken) is { } id)
             {
                 await _services.RemoveAsync(id, cancellationToken);
             }
@@ -254,7 +266,11 @@ internal sealed partial class GuestTaskController
     private (DockerTaskController, GuestClient, GuestProgram) CreateParts()
     {
         var guest = new GuestClient(this, () => GuestPlanner.GetLease(_task), _services.Options, _services.Time);
-        var container = new DockerTaskController(_task, _dependencies, _services) { AddGuestAsync = AddGuestAsync };
+        var container = new DockerTaskController(ContainerTask, _dependencies, _services)
+        {
+            AddGuestAsync = AddGuestAsync,
+            BorrowerId = IsResumed ? _task.Id : null,
+        };
         return (container, guest, new GuestProgram(guest, GuestProtocol.Main, MaxOutputBytes));
     }
 
@@ -449,6 +465,21 @@ internal sealed partial class GuestTaskController
         }
     }
 
+    private async Task EndAsync(TimeSpan grace, CancellationToken stop)
+    {
+        // Before the start, the container may be stopped, and asking its guest would only wait for a timeout.
+        bool isUnstarted = IsResumed && !_hasSentStart && _task.Status?.State is null or < Api.TaskState.Starting;
+        if (!isUnstarted)
+        {
+            await StopAsync(grace, stop);
+        }
+
+        if (IsSuspendable && !await SuspendAsync(stop) && _task.DesiredState < Api.TaskState.Remove && !isUnstarted)
+        {
+            throw DockerTaskController.FilesGone(_diskEviction);
+        }
+    }
+
     private async Task StopAsync(TimeSpan grace, CancellationToken stop)
     {
         if (_exit is not null || _guest.End is not null || await _container.FindIdAsync(stop) is null)
@@ -519,12 +550,7 @@ internal sealed partial class GuestTaskController
             return null;
         }
 
-        return _services.Eviction.Watch(
-            _services,
-            id,
-            async () => (await _guest.CallAsync(Operation.MeasureDisk, null, _closed.Token)).Number(),
-            reason => _guest.EvictAsync(reason, _closed.Token)
-        );
+        return _services.Eviction.Watch(_services, id, MeasureDiskAsync, EvictForDiskAsync);
     }
 
     private async Task CallAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)

@@ -276,6 +276,16 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
         return _wasStartLost;
     }
 
+    /// <summary>Forgets that the container has exited, before a resumed sandbox starts it again.</summary>
+    public void ForgetExit()
+    {
+        lock (_lock)
+        {
+            _lastState = null;
+            _isStopped = false;
+        }
+    }
+
     /// <summary>Starts the container. Call <see cref="RevokeStartAsync"/> first.</summary>
     /// <exception cref="TaskExitException">The container was removed.</exception>
     public async Task StartAsync(CancellationToken stop)

@@ -114,7 +114,7 @@ public static class TaskStateMachine
                 Delay = RetryDelay,
             },
             _ when outcome.Operation == TaskOperation.Shutdown => Stay(observed, TaskOperation.Terminate) with { Error = outcome.Error },
-            _ => new TaskDecision(TaskState.Failed, "could not be stopped", outcome.Error, TaskOperation.None),
+            _ => new TaskDecision(TaskState.Failed, StatusText.Create("could not be stopped", outcome.Reason), outcome.Error, TaskOperation.None),
         };
 
     private static bool IsStop(TaskState desired) => desired > TaskState.Complete;

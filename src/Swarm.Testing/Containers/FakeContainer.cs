@@ -18,7 +18,10 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
 
     public FakeMonitor Monitor { get; } = new();
 
-    public FakeFileSystem FileSystem { get; } = new(definition.Spec.Container.Dir);
+    /// <summary>Gets the ID of the task that created the container.</summary>
+    public string Id { get; } = TaskSettings.GetResumedTaskId(definition) ?? definition.Id;
+
+    public FakeFileSystem FileSystem { get; init; } = new(definition.Spec.Container.Dir);
 
     /// <summary>Gets the main program and then all commands, including those that have exited.</summary>
     public FakeProcess[] Processes => Monitor.Read(_processes.ToArray);

@@ -35,7 +35,9 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
 
-    private FakeContainer? Container => engine.Find(Definition.Id);
+    private string ContainerId => TaskSettings.GetResumedTaskId(Definition) ?? Definition.Id;
+
+    private FakeContainer? Container => engine.Find(ContainerId) is { } found && found.Definition.Id == Definition.Id ? found : null;
 
     private FakeContainer PreparedContainer => Container ?? throw new TaskControllerException($"task {Definition.Id} has no container");
 
@@ -162,6 +164,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     {
         FakeProcess main = Container?.MainProcess ?? throw new TaskExitException($"the container of task {Definition.Id} is gone");
         FakeExit exit = await main.WaitAsync(stop);
+        ThrowIfFilesAreGone();
         if (exit.Code != 0)
         {
             throw new TaskExitException(exit.Code) { IsOutOfMemory = exit.IsOutOfMemory };
@@ -196,9 +199,23 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         }
 
         var template = new TaskTemplate(Definition, node);
-        if (!engine.TryAdd(new FakeContainer(engine, Definition, image, [.. spec.Env.Select(template.ExpandVariable)])))
+        string[] variables = [.. spec.Env.Select(template.ExpandVariable)];
+        if (ContainerId != Definition.Id && Container is null)
+        {
+            ThrowIfFilesAreGone();
+            engine.Restart(new FakeContainer(engine, Definition, image, variables) { FileSystem = engine.Find(ContainerId)!.FileSystem });
+        }
+        else if (!engine.TryAdd(new FakeContainer(engine, Definition, image, variables)))
         {
             throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {Definition.Id} is already prepared");
+        }
+    }
+
+    private void ThrowIfFilesAreGone()
+    {
+        if (TaskSettings.IsSuspendable(Definition) && engine.Find(ContainerId) is null)
+        {
+            throw new TaskControllerException("its container was removed, along with its files") { Reason = StatusReason.DataGone };
         }
     }
 

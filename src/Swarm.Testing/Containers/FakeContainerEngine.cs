@@ -22,11 +22,14 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
     /// <summary>Gets or sets whether a restarted node is unable to read the output of earlier commands, as with Docker.</summary>
     public bool LosesCommandOutput { get; set; }
 
-    public IEnumerable<FakeContainer> Containers => _containers.Values.OrderBy(static c => c.Definition.Id, StringComparer.Ordinal);
+    public IEnumerable<FakeContainer> Containers => _containers.Values.OrderBy(static c => c.Id, StringComparer.Ordinal);
 
     public FakeContainer? Find(string taskId) => _containers.GetValueOrDefault(taskId);
 
-    public bool TryAdd(FakeContainer container) => _containers.TryAdd(container.Definition.Id, container);
+    public bool TryAdd(FakeContainer container) => _containers.TryAdd(container.Id, container);
+
+    /// <summary>Replaces a stopped container with one that has the same files.</summary>
+    public void Restart(FakeContainer container) => _containers[container.Id] = container;
 
     public void Remove(string taskId)
     {
@@ -38,7 +41,7 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
 
     public void RemoveAllExcept(IEnumerable<string> taskIds)
     {
-        foreach (string id in Containers.Select(static c => c.Definition.Id).Except(taskIds))
+        foreach (string id in Containers.Select(static c => c.Id).Except(taskIds))
         {
             Remove(id);
         }

@@ -68,6 +68,24 @@ public sealed class SandboxCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task SuspendedSandbox_IsListed_AndResumedByACopy()
+    {
+        using var local = new TemporaryDirectory();
+        Sandbox box = await _cluster.Client.Sandboxes.GetOrCreateAsync("box", Sandbox.Image("app").SuspendWhenIdle(TimeSpan.FromHours(1)));
+        await box.Files.WriteAsync("/notes", "kept");
+
+        (await CtlAsync("sandbox", "suspend", "box")).Succeeded();
+        Assert.Contains("SUSPENDED", (await CtlAsync("sandbox", "ls")).Succeeded().Output, StringComparison.Ordinal);
+        (await CtlAsync("cp", "box:/notes", local.At("notes"))).Succeeded();
+        (await CtlAsync("sandbox", "suspend", "box")).Succeeded();
+        (await CtlAsync("sandbox", "resume", "box")).Succeeded();
+
+        await box.RefreshAsync();
+        Assert.Equal((SandboxState.Running, 3), (box.State, box.Generation));
+        Assert.Equal("kept", await File.ReadAllTextAsync(local.At("notes")));
+    }
+
+    [Fact]
     public async Task Copy_ToAnExistingDirectory_KeepsTheName()
     {
         using var local = new TemporaryDirectory();

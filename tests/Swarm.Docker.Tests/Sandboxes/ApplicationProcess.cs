@@ -20,6 +20,7 @@ internal sealed class ApplicationProcess : LabApplication
         : base(lab.PathOf(name))
     {
         _lab = lab;
+        Engine = engine;
         string socket = Path.Combine(Home, "control.sock");
         Client = new SwarmClient(socket);
         _http = new HttpClient(new SocketsHttpHandler { UseProxy = false, ConnectCallback = ConnectAsync }) { Timeout = TestLimits.Hang };
@@ -37,6 +38,8 @@ internal sealed class ApplicationProcess : LabApplication
             ["Swarm__Addresses__ControlSocket"] = socket,
         };
     }
+
+    public PrivateEngine Engine { get; }
 
     public string WebAddress { get; } = $"127.0.0.1:{TestPorts.Take()}";
 

@@ -7,7 +7,7 @@ using Swarm.Client;
 namespace Swarm.Docker.Tests.Sandboxes;
 
 /// <summary>Three application processes, each a manager with its own engine.</summary>
-public sealed class SandboxClusterTests
+public sealed partial class SandboxClusterTests
 {
     // Echoes messages of up to 125 bytes (RFC 6455, sections 4.2.2 and 5.2).
     internal const string WebSocketServer = """

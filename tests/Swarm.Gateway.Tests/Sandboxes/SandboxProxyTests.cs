@@ -36,6 +36,28 @@ public sealed class SandboxProxyTests(SandboxSite site) : IClassFixture<SandboxS
         await site.Dropping.AssertProxySendsOnceAsync(proxy.Port, "/lab", "502");
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(60)]
+    public async Task Request_ToASuspendedSandbox_ResumesIt(int cachedMinutes)
+    {
+        string id = $"suspended-{cachedMinutes}";
+        Sandbox box = await site.Client.Sandboxes.GetOrCreateAsync(id, SandboxSite.Web.SuspendWhenIdle(TimeSpan.FromHours(1)));
+        await StartAsync(async (name, token) => (await site.Client.Sandboxes.FindAsync(name, token))!);
+        _http.DefaultRequestHeaders.ConnectionClose = true;
+        await PostAsync($"/labs/{id}/");
+
+        for (int generation = 2; generation <= 3; generation++)
+        {
+            await box.SuspendAsync();
+            _time.Advance(TimeSpan.FromMinutes(cachedMinutes));
+
+            Assert.Equal("body", (await PostAsync($"/labs/{id}/"))[^1]);
+            await box.RefreshAsync();
+            Assert.Equal(generation, box.Generation);
+        }
+    }
+
     [Fact]
     public async Task Request_LosesItsPrefixAndCredentials()
     {

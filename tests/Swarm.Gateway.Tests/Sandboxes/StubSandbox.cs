@@ -12,6 +12,8 @@ internal sealed class StubSandbox(string taskId) : Sandbox
 
     public override SandboxState State => SandboxState.Running;
 
+    public override bool CanSuspend => false;
+
     public int Users => Volatile.Read(ref _users);
 
     public int Refreshes { get; private set; }

@@ -10,7 +10,7 @@ public sealed class SimulatedSandboxTests
     [Fact]
     public void RandomFaults() =>
         SimulatedScenarios.AssertPass(
-            effects: [.. Enum.GetNames<SandboxFault>(), .. Enum.GetNames<SandboxPath>()],
+            effects: [.. Enum.GetNames<SandboxFault>(), .. Enum.GetNames<SandboxPath>(), .. Enum.GetNames<SuspensionPath>()],
             fast: 2,
             all: 30,
             static seed => new SandboxScenario(seed, [.. Enumerable.Range(0, 10)]),

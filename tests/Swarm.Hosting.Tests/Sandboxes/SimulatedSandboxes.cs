@@ -32,6 +32,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
     private static readonly TimeSpan ReconnectTime = Seconds(25);
 
     private readonly SandboxWorkload _workload;
+    private readonly SuspensionWorkload _suspensions;
 
     public SimulatedSandboxes(ulong seed, bool keepsLogs)
         : base(seed, keepsLogs, Managers)
@@ -45,6 +46,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         }
 
         _workload = new SandboxWorkload(this, Random.Fork());
+        _suspensions = new SuspensionWorkload(this, Random.Fork());
     }
 
     public void Simulate(IReadOnlyList<int> faults)
@@ -52,6 +54,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         Recover();
         Call(static c => c.Sandboxes.SetPoolAsync(SandboxWorkload.Pool, SandboxWorkload.Lab, SandboxWorkload.PoolSize));
         Open(Anywhere.ExpireWhenIdle(Seconds(20)), "abandoned");
+        _suspensions.Begin();
         foreach (int index in faults)
         {
             // Each fault has its own generator, so leaving one out does not change the others.
@@ -64,6 +67,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         RunFor(ReconnectTime);
         Settle(FindPoolProblem, seconds: 300);
         _workload.Finish();
+        _suspensions.Finish();
 
         Call(static c => c.Sandboxes.RemovePoolAsync(SandboxWorkload.Pool));
         foreach (Sandbox lab in List(new() { Labels = { ["kind"] = "lab" } }))
@@ -87,6 +91,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         {
             Observe();
             _workload.Step();
+            _suspensions.Step();
             Loop.RunFor(left < Seconds(1) ? left : Seconds(1));
             Observe();
         }
@@ -198,6 +203,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
                 Crash(machine);
                 machine.Directory = MachineDirectory.Create();
                 _workload.Orphan(machine);
+                _suspensions.Orphan(machine);
 
                 // Tasks are still placed on the old node until the leader notices that it is gone.
                 machine.LostAt = Loop.Now + SandboxWorkload.LostAfter;

@@ -72,9 +72,12 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         string message = $"task {task.Id} is not running. Its state is {state.ToString().ToUpperInvariant()}";
         return new SwarmException(SwarmErrorCode.FailedPrecondition, message)
         {
-            Reason = state.IsTerminal() ? TaskChannel.TaskStoppedReason : null,
+            Reason = state.IsTerminal() || IsSuspending(task) ? TaskChannel.TaskStoppedReason : null,
         };
     }
+
+    private static bool IsSuspending(TaskRunner task) =>
+        TaskSettings.IsSuspendable(task.Machine.Task) && (task.Machine.MustStop || task.Machine.Status.State.IsTerminal());
 
     private void CheckLimits(string id, Kind kind)
     {
@@ -151,8 +154,13 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         {
             throw NotRunning(task);
         }
+        catch (SwarmException e) when (e.InnerException is Runtime.TaskExitException && TaskSettings.IsSuspendable(task.Machine.Task))
+        {
+            // The executor is the first to learn that the container has stopped.
+            throw SandboxCommands.NotRunning();
+        }
 
-        bool IsTooLate() => kind is not (Kind.Download or Kind.ListFiles) && task.Machine.Status.State.IsTerminal();
+        bool IsTooLate() => IsSuspending(task) || (kind is not (Kind.Download or Kind.ListFiles) && task.Machine.Status.State.IsTerminal());
     }
 
     private async Task CancelWhenClosedAsync(Operation operation)

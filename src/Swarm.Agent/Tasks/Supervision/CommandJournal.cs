@@ -43,9 +43,9 @@ internal sealed class CommandJournal(TaskBlobs blobs, Func<IEnumerable<ProgramRe
     }
 
     /// <summary>Persists a record that is part of the snapshot. Returns false if the disk failed.</summary>
-    public Task<bool> SaveAsync(ProgramRecord record)
+    public Task<bool> SaveAsync(ProgramRecord record, bool flush = false)
     {
-        _lastWrite = WriteAsync(_lastWrite, record);
+        _lastWrite = WriteAsync(_lastWrite, record, flush);
         return _lastWrite;
     }
 
@@ -86,11 +86,11 @@ internal sealed class CommandJournal(TaskBlobs blobs, Func<IEnumerable<ProgramRe
         }
     }
 
-    private async Task<bool> WriteAsync(Task previous, ProgramRecord record)
+    private async Task<bool> WriteAsync(Task previous, ProgramRecord record, bool flush)
     {
         await previous;
         byte[] data = Encode([record]);
-        if (_length < _maxLength && await blobs.WriteAsync(_names[^1], _length, data, flush: false))
+        if (_length < _maxLength && await blobs.WriteAsync(_names[^1], _length, data, flush))
         {
             _length += data.Length;
             return true;

@@ -22,7 +22,7 @@ internal sealed class SandboxCommands
 
     private readonly TaskScope _scope;
     private readonly TaskBlobs _blobs;
-    private readonly ITaskController? _controller;
+    private readonly Func<ITaskController?> _getController;
     private readonly SwarmAgentOptions _options;
     private readonly CommandJournal _journal;
 
@@ -33,11 +33,11 @@ internal sealed class SandboxCommands
     private bool _isUnreadable;
     private int _starting;
 
-    public SandboxCommands(TaskScope scope, TaskBlobs blobs, ITaskController? controller, SwarmAgentOptions options)
+    public SandboxCommands(TaskScope scope, TaskBlobs blobs, Func<ITaskController?> getController, SwarmAgentOptions options)
     {
         _scope = scope;
         _blobs = blobs;
-        _controller = controller;
+        _getController = getController;
         _options = options;
         _journal = new CommandJournal(blobs, () =>
             _evicted.Select(static key => new ProgramRecord { Key = key }).Concat(_commands.Values.Select(static c => c.Record))
@@ -46,10 +46,16 @@ internal sealed class SandboxCommands
 
     public required Func<bool> IsTaskRunning { get; init; }
 
+    /// <summary>Gets whether the sandbox can be resumed after a power loss.</summary>
+    public bool SurvivesReboot { get; init; }
+
     /// <summary>Gets whether stopping the agent now would lose track of a command.</summary>
     public bool IsStarting => _starting > 0;
 
     private IEnumerable<ProgramOutput> Running => _commands.Values.Where(static command => command.Result is null);
+
+    public static SwarmException NotRunning() =>
+        new(SwarmErrorCode.FailedPrecondition, "the task is not running") { Reason = TaskChannel.TaskStoppedReason };
 
     /// <summary>Resumes the commands of an earlier agent.</summary>
     public async Task RecoverAsync(bool areBlobsListed)
@@ -138,6 +144,8 @@ internal sealed class SandboxCommands
         _scope.Notify();
     }
 
+    public Task WaitUntilFinishedAsync(TimeSpan limit) => _scope.UntilAsync(() => !Running.Any(), limit);
+
     private static CommandStatus Describe(ProgramOutput command) =>
         new()
         {
@@ -224,10 +232,7 @@ internal sealed class SandboxCommands
 
         if (!IsTaskRunning())
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the task is not running")
-            {
-                Reason = TaskChannel.TaskStoppedReason,
-            };
+            throw NotRunning();
         }
 
         if (Running.Count() >= MaxRunning)
@@ -245,13 +250,14 @@ internal sealed class SandboxCommands
     {
         ProgramRecord record = command.Record;
         ITaskCommand? handle = null;
+        ITaskController? controller = _getController();
         string executorId = "";
         _starting++;
         record.Started = StartTime.Now(_scope.Time);
 
-        // This needs no flush, because a power loss also ends the sandbox.
+        // If a power loss also ends the sandbox, the command can't run again, so its record needs no flush.
         Exception? error =
-            await _blobs.StoreInputAsync(record, input) && await _journal.SaveAsync(record)
+            await _blobs.StoreInputAsync(record, input) && await _journal.SaveAsync(record, flush: SurvivesReboot)
                 ? await _scope.CallAsync(StartInExecutorAsync)
                 : new TaskControllerException($"the node cannot record the command: {_blobs.Problem}");
         _starting--;
@@ -279,7 +285,7 @@ internal sealed class SandboxCommands
             CommandStart request = start.Clone();
             request.Id = record.Key;
             bool isInteractive = start.OpenInput || start.Program.TerminalSize is not null;
-            handle = _controller switch
+            handle = controller switch
             {
                 ITaskCommandSource source when source.IsInteractive || !isInteractive => await source.StartCommandAsync(
                     request,
@@ -299,7 +305,7 @@ internal sealed class SandboxCommands
         byte[]? input = await _blobs.ReadInputAsync(command.Record);
         while (
             input is not null
-            && _controller is ITaskCommandSource source
+            && _getController() is ITaskCommandSource source
             && command.Record.ExecutorId is { Length: > 0 } id
             && !_scope.IsStopped
         )

@@ -28,6 +28,7 @@ internal sealed class TaskSupervisor(
     private static readonly TimeSpan CheckpointDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan ReportDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CommandStartTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan CommandStopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly ProgramRecord _record = data.IsEmpty
         ? new ProgramRecord { Timeout = TaskSettings.GetTimeout(machine.Task), MaxOutput = TaskSettings.GetMaxOutput(machine.Task) ?? 0 }
@@ -43,6 +44,15 @@ internal sealed class TaskSupervisor(
     /// <summary>Gets the main program. Available after <see cref="BeginAsync"/>.</summary>
     public MainProgram Program { get; private set; } = null!;
 
+    public required SandboxTasks Relatives { get; init; }
+
+    private bool IsRunning => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false };
+
+    // The supervisor that keeps the sandbox's commands, and the one whose task they run in.
+    private TaskSupervisor First => Relatives.FindFirst(machine.Task)?.Supervisor ?? this;
+
+    private TaskSupervisor Latest => Relatives.FindLatest(machine.Task)?.Supervisor ?? First;
+
     public static bool IsNeeded(ClusterTask task) => TaskSettings.IsStandalone(task) || TaskSettings.GetTimeout(task) is not null;
 
     /// <summary>Call after every change to the task's state machine.</summary>
@@ -52,9 +62,11 @@ internal sealed class TaskSupervisor(
     {
         bool areBlobsListed = _isRecovered && await blobs.RecoverAsync();
         Program = new MainProgram(scope, blobs, _record, machine.Task, controller, options.RetryDelay) { Save = WriteAsync };
-        _commands = new SandboxCommands(scope, blobs, controller, options)
+        await (Relatives.FindLatest(machine.Task)?.ControllerDecided ?? Task.CompletedTask);
+        _commands = new SandboxCommands(scope, blobs, () => Relatives.FindLatest(machine.Task)?.Controller ?? controller, options)
         {
-            IsTaskRunning = () => machine.Status.State == TaskState.Running && Program is { Exit: null, IsStopping: false },
+            IsTaskRunning = () => Latest.IsRunning,
+            SurvivesReboot = TaskSettings.IsSuspendable(machine.Task),
         };
         if (_isRecovered)
         {
@@ -89,7 +101,7 @@ internal sealed class TaskSupervisor(
             case TaskRequest.OperationOneofCase.StartCommand:
                 await scope.UntilAsync(() => machine.Status.State >= TaskState.Running || closed.IsCancellationRequested);
                 scope.ThrowIfClosed(closed);
-                await _commands!.StartAsync(request.StartCommand, channel, closed);
+                await StartCommandAsync(request.StartCommand, channel, closed);
                 break;
             case TaskRequest.OperationOneofCase.Control:
                 await ControlAsync(request.Control, channel, closed);
@@ -114,8 +126,7 @@ internal sealed class TaskSupervisor(
     /// <returns>False if the caller still has to stop the task through its controller.</returns>
     public async Task<bool> TryStopAsync(CancellationToken cancellationToken)
     {
-        _commands!.KillAll(Outcome.Canceled);
-        await Program.StopWatchingAsync();
+        await KillCommandsAsync(Outcome.Canceled);
         if (!Program.IsUnconfirmed)
         {
             return false;
@@ -187,6 +198,44 @@ internal sealed class TaskSupervisor(
         }
     }
 
+    private async Task StartCommandAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
+    {
+        // The caller must learn of a resume, even if another caller has already made it.
+        if (TaskSettings.IsSuspendable(machine.Task) && (!IsRunning || machine.MustStop))
+        {
+            throw SandboxCommands.NotRunning();
+        }
+
+        if (TaskSettings.GetResumedTaskId(machine.Task) is not null && First == this)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "the node has not received the sandbox's first task yet");
+        }
+
+        await First.ServeCommandAsync(start, channel, closed);
+    }
+
+    private async Task ServeCommandAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
+    {
+        using CancellationTokenRegistration registration = scope.NotifyOn(closed);
+        await scope.UntilAsync(() => _delivery is not null || closed.IsCancellationRequested);
+        scope.ThrowIfClosed(closed);
+        await _commands!.StartAsync(start, channel, closed);
+    }
+
+    // Also stops watching the main program, so that no more commands start.
+    private async Task KillCommandsAsync(Outcome reason)
+    {
+        SandboxCommands? commands = Latest == this ? First._commands : null;
+        commands?.KillAll(reason);
+        await Program.StopWatchingAsync();
+
+        // Their last output is gone once the container has stopped.
+        if (commands is not null && TaskSettings.IsSuspendable(machine.Task))
+        {
+            await commands.WaitUntilFinishedAsync(CommandStopTimeout);
+        }
+    }
+
     private ProgramOutput GetOutput(string commandId) =>
         commandId.Length > 0
             ? _commands!.Get(commandId)
@@ -207,7 +256,7 @@ internal sealed class TaskSupervisor(
     private async Task<bool> FinishAsync(StoredTask value, TaskExit exit)
     {
         _isCheckpointDue = false;
-        _commands!.KillAll(exit.Outcome == Outcome.NodeLost ? Outcome.NodeLost : Outcome.Canceled);
+        await KillCommandsAsync(exit.Outcome == Outcome.NodeLost ? Outcome.NodeLost : Outcome.Canceled);
         if (!await Program.FinishAsync(exit))
         {
             return false;

@@ -15,12 +15,15 @@ public class SandboxBuilder : WorkloadBuilder
 
     internal TimeSpan? IdleTimeout { get; set; }
 
+    internal TimeSpan? SuspendAfter { get; set; }
+
     internal int? ReadyPort { get; set; }
 
     internal SandboxSpec Build()
     {
         SandboxSpec spec = Build(ServiceBuilder.From(Template));
         spec.IdleTimeout = IdleTimeout?.ToDuration();
+        spec.SuspendAfter = SuspendAfter?.ToDuration();
         if (Inputs.Sources.Count > 0)
         {
             spec.Labels[TaskSettings.HoldLabel] = "true";

@@ -96,7 +96,25 @@ public static partial class WorkloadBuilderExtensions
     public static T ExpireAfter<T>(this T builder, TimeSpan lifetime)
         where T : SandboxBuilder => builder.With(next => next.Lifetime = WorkloadBuilder.CheckDuration(lifetime));
 
+    /// <summary>
+    /// Stops a sandbox when nobody is using it, and keeps its files until it expires. The next command, file call or connection resumes it.
+    /// </summary>
+    /// <remarks>
+    /// The sandbox is also suspended if it stops for any other reason, such as a reboot. Set <c>ExpireAfter</c> too, because its default is
+    /// 1 hour. This can't be combined with <c>InMemory</c>, networks, cluster volumes or generic resources.
+    /// </remarks>
+    /// <param name="builder">The builder, which is not changed.</param>
+    /// <param name="timeout">The time without activity, at least 1 second. Suspending can take up to 25% longer.</param>
+    [Pure]
+    public static T SuspendWhenIdle<T>(this T builder, TimeSpan timeout)
+        where T : SandboxBuilder, IContainerWorkload
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(timeout, TimeSpan.FromSeconds(1));
+        return builder.With(next => next.SuspendAfter = WorkloadBuilder.CheckDuration(timeout));
+    }
+
     /// <summary>Removes a sandbox when nobody is using it. Default: no idle timeout.</summary>
+    /// <remarks>With <c>SuspendWhenIdle</c>, this is how long the sandbox may stay suspended.</remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="timeout">The time without activity, at least 1 second. Removal can take up to 25% longer.</param>
     [Pure]

@@ -77,6 +77,13 @@ internal sealed class UnusedNodeRemoval : IController
             return true;
         }
 
+        // Removing the node would lose these sandboxes, which expire by themselves.
+        if (!node.IsEphemeral() && context.Head.TasksByServiceAndNode("", id).Any(TaskSettings.KeepsFiles))
+        {
+            context.SetTimer(node.Id, context.Now + StoppedTimeout);
+            return true;
+        }
+
         if (node.Role == NodeRole.Manager)
         {
             return node.Spec is not { DesiredRole: NodeRole.Manager } spec

@@ -15,7 +15,7 @@ import { to, withQuery } from '../router.js';
 import { missing } from './missing.js';
 
 const path = { title: 'Sandboxes', address: '#/sandboxes' };
-const stateKinds = { pending: 'busy', starting: 'busy', running: 'good', exited: 'idle', canceled: 'idle' };
+const stateKinds = { pending: 'busy', starting: 'busy', running: 'good', suspending: 'busy', suspended: 'idle', exited: 'idle', canceled: 'idle' };
 const note = (...content) => h('div', { class: 'muted small' }, content);
 const mono = (text) => h('span', { class: 'mono' }, foreign(text));
 
@@ -65,7 +65,11 @@ const sandboxTable = (rows) => table('sandboxes', 'Runs and sandboxes', [
   { title: 'Node', cell: ({ node }) => hostLink(node) },
   rows.some(({ labels }) => labels.length > 0) && { title: 'Labels', cell: ({ labels }) => labels.map((label) => note(foreign(label))) },
   { title: 'Created', cell: ({ createdAt }) => when(createdAt) },
-  { title: 'Expires', cell: ({ expiresAt, idleTimeoutSeconds: idle }) => [future(expiresAt), idle && note(`or when idle for ${span(idle * 1000)}`)] },
+  {
+    title: 'Expires',
+    cell: ({ expiresAt, canSuspend, idleTimeoutSeconds: idle }) =>
+      [future(expiresAt), idle && note(`${canSuspend ? 'suspends' : 'or'} when idle for ${span(idle * 1000)}`)],
+  },
   {
     title: 'Actions',
     cell: ({ id, task, node }) => h('div', { class: 'actions' },

@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Store;
+using Outcome = Swarm.Api.Ext.TaskExit.Types.Outcome;
+using State = Swarm.Api.Ext.SandboxInfo.Types.State;
+
+namespace Swarm.Manager;
+
+// The transitions of a sandbox that outlives its tasks. See README.md.
+internal static partial class SandboxLifecycle
+{
+    /// <summary>Gets whether the end of a sandbox's task suspends it. Until it has been ready, it has no files worth keeping.</summary>
+    public static bool KeepsFiles(SandboxRecord record) => record.Info is { CanSuspend: true, Generation: > 0, Exit: null };
+
+    /// <summary>Decides to stop the current task, unless that is already happening.</summary>
+    public static void Suspend(SandboxRecord record, string reason)
+    {
+        if (record.SuspendReason.Length == 0 && record.Info.State != State.Suspended)
+        {
+            record.SuspendReason = reason;
+        }
+    }
+
+    /// <summary>Makes a new task the current one.</summary>
+    public static void Resume(SandboxRecord record, string taskId, Timestamp now)
+    {
+        record.Info.ResumedTaskId = taskId;
+        record.Info.IsStalled = false;
+        record.SuspendReason = "";
+        record.StartFailure = "";
+        record.WasReady = false;
+        Enter(record, State.Pending, "waiting for the scheduler", now);
+    }
+
+    private static void ObserveSuspendable(SandboxRecord record, IStoreReader state, Timestamp now)
+    {
+        SandboxInfo info = record.Info;
+        if (state.Get<Node>(info.NodeId) is not { } node)
+        {
+            Terminate(record, Outcome.NodeLost, "its node was removed from the cluster", now);
+            return;
+        }
+
+        if (state.Get<ClusterTask>(info.TaskId) is null || state.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(record)) is not { } task)
+        {
+            Terminate(record, Outcome.NodeLost, "its task was deleted", now);
+            return;
+        }
+
+        bool isPlaced = task.NodeId.Length > 0;
+        bool mustStop = task.DesiredState > TaskState.Complete || record.SuspendReason.Length > 0;
+        if (task.Status.GetReason() == StatusReason.DataGone)
+        {
+            Terminate(record, Outcome.NodeLost, task.Status.Err, now);
+        }
+        else if (task.ObservedState().IsTerminal() || (mustStop && !isPlaced))
+        {
+            EnterSuspended(record, task, node, now);
+        }
+        else if (isPlaced && node.Status?.State == NodeStatus.Types.State.Down)
+        {
+            Enter(record, State.Unreachable, $"node {ObjectNaming.GetName(node)} is down", now);
+        }
+        else if (mustStop)
+        {
+            Enter(record, State.Suspending, "waiting for its node to stop it", now);
+        }
+        else if (task.ObservedState() == TaskState.Running)
+        {
+            Enter(record, State.Running, "", now);
+        }
+        else if (isPlaced)
+        {
+            Enter(record, State.Starting, DescribeWait(task), now);
+        }
+        else
+        {
+            Enter(record, State.Pending, $"its files are on node {ObjectNaming.GetName(node)}: {DescribeWait(task)}", now);
+        }
+    }
+
+    private static void EnterSuspended(SandboxRecord record, ClusterTask task, Node node, Timestamp now)
+    {
+        if (record.Info.State == State.Suspended)
+        {
+            return;
+        }
+
+        TaskExit exit = TaskExits.Of(task.Status);
+        bool wasStopped = task.DesiredState > TaskState.Complete;
+        string reason = exit switch
+        {
+            _ when record.SuspendReason.Length > 0 => record.SuspendReason,
+            _ when wasStopped && node.Spec?.Availability == NodeSpec.Types.Availability.Drain => "its node was drained",
+            { Outcome: Outcome.Exited } => $"its program exited with code {exit.ExitCode}",
+            _ => exit.Message,
+        };
+
+        // A resume that was only interrupted, for example by a reboot, is worth repeating at once.
+        bool wasInterrupted = wasStopped || task.ObservedState() == TaskState.Shutdown || exit.Outcome == Outcome.NodeLost;
+        bool hasFailed = !record.WasReady && (record.StartFailure.Length > 0 || !wasInterrupted);
+        Enter(record, State.Suspended, reason, now);
+        record.Info.IsStalled = hasFailed;
+    }
+}

@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet.Models;
+using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Egress;
+using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Secrets;
+
+namespace Swarm.Runtime.Docker;
+
+/// <content>Stopping a sandbox's container, and starting it again for a later task.</content>
+internal sealed partial class DockerTaskController
+{
+    /// <summary>Gets the ID of the task that is resuming the container, if any. This controller's task has the first task's ID.</summary>
+    public string? BorrowerId { get; init; }
+
+    public static TaskControllerException FilesGone(string? reason = null) =>
+        new(reason ?? "its container was removed, for example by a prune, so its files are gone") { Reason = StatusReason.DataGone };
+
+    /// <summary>Starts the existing container with a new guest. Never creates one.</summary>
+    /// <returns>The container's state before the start.</returns>
+    public async Task<ContainerInspectResponse> ResumeAsync(CancellationToken cancellationToken)
+    {
+        ContainerInspectResponse? found = null;
+        await CallAsync(
+            async stop =>
+            {
+                found = await _container.FindReadableAsync(stop);
+                if (ContainerExitStatus.IsRemoved(found))
+                {
+                    throw FilesGone();
+                }
+
+                // An earlier attempt or someone else has started it.
+                if (found!.State is { Running: true })
+                {
+                    await _container.KillAsync(stop);
+                }
+
+                if (services.Files.IsNeeded(_task))
+                {
+                    _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
+                    ContainerPlan plan = await PlanAsync(stop);
+                    services.Files.Write(plan, _task);
+                    await CopiedFiles.CopyAsync(services.Access, found.ID, plan.Files, _task.Spec.Container.ReadOnly, stop);
+                }
+
+                await RestoreEgressAsync(found, stop);
+                _container.ForgetExit();
+                _hasStartedContainer = true;
+                await _container.StartAsync(stop);
+            },
+            cancellationToken
+        );
+        return found!;
+    }
+
+    /// <summary>Kills the container, and deletes the secrets that it had mounted.</summary>
+    /// <returns>Whether the container still exists.</returns>
+    public async Task<bool> SuspendAsync(CancellationToken cancellationToken)
+    {
+        bool exists = false;
+        await CallAsync(
+            async stop =>
+            {
+                if (await _container.FindIdAsync(stop))
+                {
+                    await _container.KillAsync(stop);
+                    exists = !ContainerExitStatus.IsRemoved(await _container.FindAsync(stop));
+                }
+
+                services.Files.Delete(_task.NodeId, _task.Id);
+            },
+            cancellationToken
+        );
+        return exists;
+    }
+
+    // A stopped container doesn't protect its network from a prune, and stays bound to the old network's ID.
+    private async Task RestoreEgressAsync(ContainerInspectResponse container, CancellationToken stop)
+    {
+        string name = EgressNetworks.GetName(_task);
+        if (container.HostConfig?.NetworkMode == name)
+        {
+            await services.Egress.PrepareAsync(_task, new CreateContainerParameters { HostConfig = new HostConfig() }, stop);
+            string? id = (await services.Networks.ListAsync(stop)).Find(network => network.Name == name)?.ID;
+            if (container.NetworkSettings?.Networks?.Values.Any(endpoint => endpoint.NetworkID == id) != true)
+            {
+                await DisconnectAsync(stop);
+                var parameters = new NetworkConnectParameters { Container = container.ID };
+                await services.Access.CallAsync((client, token) => client.Networks.ConnectNetworkAsync(name, parameters, token), stop);
+            }
+        }
+
+        await services.Egress.EnforceAsync(_task, dependencies, stop);
+    }
+}

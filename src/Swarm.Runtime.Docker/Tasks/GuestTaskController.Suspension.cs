@@ -1,0 +1,142 @@
+// SPDX-License-Identifier: Apache-2.0
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Guest;
+using Swarm.Runtime.Internal;
+
+namespace Swarm.Runtime.Docker.Guest;
+
+/// <content>
+/// Sandboxes that can be suspended. However such a task ends, its container is stopped and kept. A later task borrows it from the first.
+/// </content>
+internal sealed partial class GuestTaskController
+{
+    // Shorter than the time after which a guest counts as silent.
+    private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
+
+    private volatile string? _diskEviction;
+
+    private bool IsSuspendable => TaskSettings.IsSuspendable(_task);
+
+    private bool IsResumed => TaskSettings.GetResumedTaskId(_task) is not null;
+
+    // The container's name, labels, secrets directory and network all come from the first task's ID.
+    private ClusterTask ContainerTask
+    {
+        get
+        {
+            if (TaskSettings.GetResumedTaskId(_task) is not { } first)
+            {
+                return _task;
+            }
+
+            ClusterTask owner = _task.Clone();
+            owner.Id = first;
+            return owner;
+        }
+    }
+
+    private static TaskExitException Suspended() => new("the sandbox was suspended") { IsEvicted = true };
+
+    private async Task ResumeGuestAsync(CancellationToken stop)
+    {
+        // An earlier attempt's guest may be connected, and is about to be killed.
+        if (_guestStarts++ > 0)
+        {
+            _guest.Dispose();
+            (_container, _guest, _main) = CreateParts();
+        }
+
+        ContainerInspectResponse container = await _container.ResumeAsync(stop);
+        _guest.MayHaveStopped = false;
+        Task<GuestConnection> connecting = _guest.RetryAsync(Task.FromResult, _services.Options.CallTimeout, stop);
+
+        // The image's name may refer to another image by now.
+        try
+        {
+            _image = await InspectImageAsync(container.Image, stop);
+        }
+        catch (DockerApiException e) when (e.StatusCode == System.Net.HttpStatusCode.NotFound)
+        {
+            _image = await InspectImageAsync(ImageReference.Parse(Spec.Image).Familiar, stop);
+        }
+
+        GuestConnection connection = await connecting;
+        long createdAt = new DateTimeOffset(container.Created.ToUniversalTime()).ToUnixTimeSeconds();
+        GuestSettings settings = GuestPlanner.GetSettings(_task, _image) with { CreatedAt = Math.Max(1, createdAt) };
+        await _guest.CallAsync(Operation.Configure, settings.Write(), stop);
+        connection.IsConfigured = true;
+    }
+
+    // Runs a step, and stops the container if that was the task's last step.
+    private async Task SuspendAfterAsync(Func<CancellationToken, Task> step, bool isLast, CancellationToken stop)
+    {
+        try
+        {
+            await step(stop);
+        }
+        catch (Exception e) when (IsSuspendable && IsFinal(e))
+        {
+            if (!await SuspendAsync(stop) && (IsResumed || _task.Status?.State >= Api.TaskState.Running || _hasSentStart))
+            {
+                throw DockerTaskController.FilesGone(_diskEviction);
+            }
+
+            if (IsResumed && !_hasSentStart && e is TaskExitException && _task.Status?.State is null or < Api.TaskState.Ready)
+            {
+                // The engine has restarted in the middle of the resume, and nothing has run yet.
+                throw new TaskControllerException(TaskControllerErrorKind.Temporary, e.Message, e);
+            }
+
+            throw;
+        }
+
+        if (IsSuspendable && isLast)
+        {
+            await SuspendAsync(stop);
+        }
+
+        static bool IsFinal(Exception error) =>
+            TaskOutcome.From(TaskOperation.Wait, error).Kind is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
+    }
+
+    // Returns whether the container still exists.
+    private async Task<bool> SuspendAsync(CancellationToken stop)
+    {
+        if (_guest.End is null && (_hasSentStart || _task.Status?.State >= Api.TaskState.Starting))
+        {
+            using var limit = new CancellationTokenSource(SyncTimeout, _services.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+
+            // Best effort, because the kernel writes the files soon anyway.
+            await FlushAsync(either.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+
+        // A guest serves one controller at a time, and the next one belongs to another task.
+        _guest.SetEnd(Suspended());
+        _started.TrySetResult(false);
+        return await _container.SuspendAsync(stop);
+    }
+
+    // A sandbox that is always suspended before its first sample could otherwise fill the disk.
+    private async Task FlushAsync(CancellationToken stop)
+    {
+        await _guest.CallAsync(Operation.Sync, null, stop);
+        if (await DiskEviction.FindExcessAsync(_services, _container.Id!, MeasureDiskAsync).WaitAsync(stop) is { } reason)
+        {
+            await EvictForDiskAsync(reason);
+        }
+    }
+
+    private async Task<long> MeasureDiskAsync() => (await _guest.CallAsync(Operation.MeasureDisk, null, _closed.Token)).Number();
+
+    private Task EvictForDiskAsync(string reason)
+    {
+        _diskEviction = $"evicted: {reason}";
+        return _guest.EvictAsync(reason, _closed.Token);
+    }
+}

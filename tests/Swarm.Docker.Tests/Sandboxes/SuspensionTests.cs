@@ -1,0 +1,198 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Docker.DotNet;
+using Google.Protobuf;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Tests.Engines;
+using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>Suspends and resumes real containers.</summary>
+public sealed class SuspensionTests
+{
+    internal static readonly ContainerSandboxBuilder Workspace = Sandbox.Image(Image).SuspendWhenIdle(TimeSpan.FromMinutes(10));
+
+    [Fact]
+    [Level(TestLevel.Smoke)]
+    public Task Files_SurviveSuspensionsAndARestart_ButNotAPrune() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            using DockerClient docker = Connect(app.Engine);
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace.File("/notes", "input\n"));
+            await ShellAsync(box, "echo 1 >>/notes; echo volume >/data/file");
+            SandboxCommand server = await box.StartAsync(["sleep", "999"]);
+
+            await box.SuspendAsync();
+            Assert.Empty(await docker.Containers.ListContainersAsync(new()));
+            Assert.Equal(RunOutcome.Canceled, (await server.WaitAsync()).Outcome);
+            await ShellAsync(box, "echo 2 >>/notes; ! pidof sleep");
+            await box.StartAsync(["cat"], new() { Id = "cat" });
+            await app.RestartAsync();
+            box = (await app.Client.Sandboxes.FindAsync("box"))!;
+            SandboxCommand cat = (await box.FindCommandAsync("cat"))!;
+            await cat.CloseInputAsync();
+            (await cat.WaitAsync()).ExpectExit(0);
+            await box.SuspendAsync();
+
+            Assert.Equal("input\n1\n2\nvolume\n", await ShellAsync(box, "cat /notes /data/file"));
+            Assert.Equal(3, box.Generation);
+            await box.SuspendAsync();
+            await docker.Containers.PruneContainersAsync();
+            await Assert.ThrowsAsync<SandboxStoppedException>(() => box.ExecAsync(["true"]));
+            Assert.Equal(SandboxState.Lost, box.State);
+            Assert.Empty(await docker.Containers.ListContainersAsync(new() { All = true }));
+        });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public Task FilesAndSecrets_SurviveAnEngineRestart(bool isApplicationDown) =>
+        RunAsync(async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            await app.Client.Secrets.CreateAsync(new() { Annotations = new() { Name = "key" }, Data = ByteString.CopyFromUtf8("secret") });
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace.Container(static c => c.Secret("key")));
+            for (int generation = 2; generation <= 3; generation++)
+            {
+                await box.Files.WriteAsync("/notes", $"{generation} ");
+
+                await (isApplicationDown ? app.StopAsync() : Task.CompletedTask);
+                await app.Engine.KillAsync();
+                await app.Engine.RestartAsync();
+                await (isApplicationDown ? app.StartAsync() : Task.CompletedTask);
+
+                box = (await app.Client.Sandboxes.FindAsync("box"))!;
+                Assert.Equal($"{generation} ", await box.Files.ReadTextAsync("/notes"));
+                Assert.Equal("secret", await ShellAsync(box, "cat /run/secrets/key"));
+                Assert.Equal(generation, box.Generation);
+            }
+
+            await box.RemoveAsync();
+            await lab.WaitForNoLeftoversAsync(app.Client);
+        });
+
+    [Fact]
+    public Task Resume_AfterItsImageIsRetaggedAndVolumesArePruned_RunsTheSameProgram() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            using DockerClient docker = Connect(app.Engine);
+            await docker.Images.TagImageAsync(PrivateEngine.Image, new() { RepositoryName = "moving", Tag = "1" });
+            ContainerSandboxBuilder spec = Sandbox
+                .Image("moving:1")
+                .Command("nc", "-ll", "-p", $"{EchoPort}", "-e", "cat")
+                .ReadyOnPort(EchoPort)
+                .SuspendWhenIdle(TimeSpan.FromSeconds(1));
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", spec);
+            await Eventually.TrueAsync("it is suspended", async () =>
+                await app.Client.Sandboxes.FindAsync("box") is { State: SandboxState.Suspended }
+            );
+
+            await docker.Images.TagImageAsync(BareImage, new() { RepositoryName = "moving", Tag = "1" });
+            await docker.Volumes.PruneAsync(null, CancellationToken.None);
+
+            await using TaskConnection connection = await box.ConnectAsync(EchoPort);
+            byte[] echo = new byte[1];
+            await connection.WriteAsync(new byte[] { 7 });
+            await connection.ReadExactlyAsync(echo);
+            Assert.Equal((7, 2), (echo[0], box.Generation));
+        });
+
+    [Fact]
+    public Task WorkingDirectory_ReplacedByALink_GivesTheUserNothing() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            ContainerSandboxBuilder spec = Workspace.Container(static c => c.User("nobody")).Directory("/home/a/b/stolen");
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", spec);
+            await ShellAsync(box, "cd /home/a; rm -r b; ln -s /etc b");
+
+            await box.SuspendAsync();
+
+            Assert.Null(await box.Files.GetInfoAsync("/etc/stolen"));
+            Assert.Equal(2, box.Generation);
+        });
+
+    [Fact]
+    public Task DiskLimit_CountsTheFilesOfEveryGeneration() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = lab.Add(
+                new EmbeddedApplication(lab.PathOf("app"), await lab.StartEngineAsync())
+                {
+                    Configure = static docker => docker.SandboxDiskLimitBytes = 10 << 20,
+                }
+            );
+            await app.StartAsync();
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace);
+
+            // The guest counts files by the second in which they changed.
+            await ShellAsync(box, "head -c 6000000 /dev/urandom >/a; sleep 2");
+            await box.SuspendAsync();
+            await ShellAsync(box, "head -c 6000000 /dev/urandom >/b");
+
+            await Assert.ThrowsAsync<SandboxStoppedException>(() => box.SuspendAsync());
+            Assert.Equal(SandboxState.Lost, box.State);
+            Assert.Contains("SandboxDiskLimitBytes", box.Message, StringComparison.Ordinal);
+        });
+
+    /// <summary>Set <c>SWARM_WORKSPACES</c> to 500 for the full size.</summary>
+    [Fact]
+    public Task NodeWith4GiB_HoldsManySandboxes_OfWhichEightAreActive() =>
+        RunAsync(
+            static async lab =>
+            {
+                const int Active = 8;
+                int count = GetCount("SWARM_WORKSPACES", 30);
+                EmbeddedApplication app = await lab.StartApplicationAsync();
+                using DockerClient docker = Connect(app.Engine);
+                SandboxOperations sandboxes = app.Client.Sandboxes;
+                var concurrency = new ParallelOptions { MaxDegreeOfParallelism = Active };
+
+                // One sandbox reserves the rest of this machine's memory, and uses none of it.
+                long memory = (await docker.System.GetSystemInfoAsync()).MemTotal;
+                Assert.SkipWhen(memory < 4200L << 20, "This machine has less than 4 GiB of memory.");
+                await sandboxes.GetOrCreateAsync("ballast", Sandbox.Image(Image).Limit(memory: $"{(memory >> 20) - 4096}m"));
+                var boxes = new Sandbox[count];
+                await Parallel.ForAsync(0, count, concurrency, async (i, token) =>
+                {
+                    boxes[i] = await sandboxes.GetOrCreateAsync($"box-{i}", Workspace, token);
+                    await boxes[i].Files.WriteAsync("/notes", $"{i}", token);
+                    await boxes[i].SuspendAsync(token);
+                });
+
+                await Task.WhenAll(boxes[..Active].Select(static box => box.WaitUntilReadyAsync()));
+                Task ninth = boxes[Active].WaitUntilReadyAsync();
+                await Eventually.TrueAsync(() => boxes[Active].Message.Contains("memory", StringComparison.Ordinal));
+                Assert.Equal(Active + 1, (await docker.Containers.ListContainersAsync(new())).Count);
+                Assert.Equal(count + 1, (await docker.Containers.ListContainersAsync(new() { All = true })).Count);
+                await boxes[0].SuspendAsync();
+                await ninth;
+
+                await Task.WhenAll(boxes[..(Active + 1)].Select(static box => box.SuspendAsync()));
+                await Parallel.ForAsync(0, count, concurrency, async (i, token) =>
+                {
+                    Assert.Equal($"{i}", await ShellAsync(boxes[i], "cat /notes"));
+                    await boxes[i].RemoveAsync(token);
+                });
+                await sandboxes.RemoveAsync("ballast");
+                await lab.WaitForNoLeftoversAsync(app.Client);
+            },
+            TestLimits.LongRun
+        );
+
+    internal static int GetCount(string variable, int otherwise) =>
+        Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+
+    private static DockerClient Connect(PrivateEngine engine) => new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
+
+    private static async Task<string> ShellAsync(Sandbox box, string script)
+    {
+        RunResult result = await box.ExecAsync(["sh", "-c", script]);
+        result.ExpectExit(0);
+        return result.StandardOutput.Text;
+    }
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Testing;
+using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
+
+namespace Swarm.Hosting.Tests.Sandboxes;
+
+internal enum SuspensionPath
+{
+    Suspended,
+    Resumed,
+    ReportedLost,
+}
+
+/// <summary>
+/// Writes to, suspends and resumes a few sandboxes from every host. Each start must find all acknowledged files, and no running predecessor.
+/// </summary>
+internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random)
+{
+    private const int MaxCallsPerSandbox = 2;
+
+    private readonly List<Workspace> _workspaces = [];
+    private readonly List<(Workspace Workspace, SimulatedHost Caller, Task Result)> _calls = [];
+    private readonly List<string> _violations = [];
+    private bool _isActive;
+    private int _numbers;
+
+    public void Begin()
+    {
+        for (int i = 0; i < 3; i++)
+        {
+            var workspace = new Workspace($"workspace-{i}");
+            workspace.Spec = Anywhere
+                .Command(world.Install(process => RunMainAsync(process, workspace)))
+                .File("/input", "first")
+                .SuspendWhenIdle(Seconds(4))
+                .LostAfter(SandboxWorkload.LostAfter)
+                .ExpireAfter(TimeSpan.FromDays(30));
+            world.Open(workspace.Spec, workspace.Id);
+            _workspaces.Add(workspace);
+        }
+
+        _isActive = true;
+    }
+
+    /// <summary>Records that a node has forgotten its containers.</summary>
+    public void Orphan(SandboxMachine machine) =>
+        _workspaces.FindAll(w => w.Main!.Container.Engine == machine.Engine).ForEach(static w => w.MayBeLost = true);
+
+    public void Step()
+    {
+        foreach ((Workspace workspace, SimulatedHost caller, Task result) in _calls.FindAll(static c => c.Result.IsCompleted || c.Caller.Crashed))
+        {
+            _calls.Remove((workspace, caller, result));
+            Judge(workspace, caller.Crashed ? null : result.Exception?.InnerException);
+        }
+
+        if (_violations.Count > 0)
+        {
+            throw new InvariantViolationException(_violations[0]);
+        }
+
+        SandboxMachine[] callers = [.. world.Machines.Where(static m => m is { Responds: true, Started.IsCompletedSuccessfully: true })];
+        foreach (Workspace workspace in _isActive && callers.Length > 0 ? _workspaces : [])
+        {
+            if (random.Next(8) == 0 && _calls.Count(call => call.Workspace == workspace) < MaxCallsPerSandbox)
+            {
+                SandboxMachine caller = callers[random.Next(callers.Length)];
+                int kind = random.Next(3);
+                _calls.Add((workspace, caller.Host, world.Begin(client => CallAsync(client, workspace, kind), caller)));
+            }
+        }
+
+        if (_isActive && _workspaces[0] is { Main.Exit: not null, IsPruned: false } pruned && random.Next(200) == 0)
+        {
+            Prune(pruned);
+        }
+    }
+
+    /// <summary>Checks on the healed cluster that each sandbox has all of its files, and removes it.</summary>
+    public void Finish()
+    {
+        _isActive = false;
+        world.Settle(() => _calls.Count > 0 ? $"a call to {_calls[0].Workspace.Id} has not returned" : null, seconds: 600);
+        foreach (Workspace workspace in _workspaces)
+        {
+            try
+            {
+                world.Call(client => CallAsync(client, workspace, kind: 0));
+            }
+            catch (SwarmException e) when (workspace.MayBeLost)
+            {
+                Judge(workspace, e);
+            }
+
+            world.Call(client => client.Sandboxes.RemoveAsync(workspace.Id));
+        }
+
+        Step();
+    }
+
+    private void Prune(Workspace workspace)
+    {
+        FakeContainer container = workspace.Main!.Container;
+        if (container.Engine.Find(container.Id) == container)
+        {
+            world.Note($"{workspace.Id} is pruned");
+            container.Engine.Remove(container.Id);
+            workspace.IsPruned = workspace.MayBeLost = true;
+        }
+    }
+
+    private void Require(bool holds, Workspace workspace, string problem)
+    {
+        if (!holds)
+        {
+            _violations.Add($"{workspace.Id} {problem}");
+        }
+    }
+
+    private Task<int> RunMainAsync(FakeProcess process, Workspace workspace)
+    {
+        Require(workspace.Main is not { Exit: null }, workspace, "is running twice");
+        Require(!workspace.IsPruned, workspace, "came back after a prune");
+        string[] missing = [.. workspace.Files.Where(path => !process.Files.ContainsKey(path))];
+        Require(missing.Length == 0, workspace, $"has lost {string.Join(", ", missing)}");
+        if (workspace.Main is not null)
+        {
+            world.CountEffect(SuspensionPath.Resumed);
+        }
+
+        workspace.Main = process;
+        return process.RunUntilKilledAsync();
+    }
+
+    private async Task<bool> CallAsync(SwarmClient client, Workspace workspace, int kind)
+    {
+        string path = $"/file-{_numbers++}";
+        Sandbox box = kind == 1
+            ? await client.Sandboxes.GetOrCreateAsync(workspace.Id, workspace.Spec)
+            : await client.Sandboxes.FindAsync(workspace.Id) ?? throw new InvariantViolationException($"{workspace.Id} has vanished");
+        switch (kind)
+        {
+            case 0:
+                await box.Files.WriteAsync(path, "content");
+                workspace.Files.Add(path);
+                break;
+            case 1:
+                // The second call has the same ID, and often reaches a later task than the first.
+                int starts = 0;
+                string program = world.Install(process =>
+                {
+                    Require(++starts == 1, workspace, $"ran the command {path} twice");
+                    process.Files[path] = [1];
+                    return Task.FromResult(0);
+                });
+                if ((await box.ExecAsync([program], new() { Id = path })).IsSuccess)
+                {
+                    workspace.Files.Add(path);
+                }
+
+                await box.SuspendAsync();
+                await box.ExecAsync([program], new() { Id = path });
+                break;
+            default:
+                await box.SuspendAsync();
+                world.CountEffect(SuspensionPath.Suspended);
+                break;
+        }
+
+        return true;
+    }
+
+    private void Judge(Workspace workspace, Exception? error)
+    {
+        if (error is null)
+        {
+            return;
+        }
+
+        world.Note($"{workspace.Id}: {error.Message}");
+        if (error is SandboxStoppedException stopped)
+        {
+            Require(workspace.MayBeLost && stopped.Outcome == RunOutcome.NodeLost, workspace, $"was lost without a cause: {error.Message}");
+            world.CountEffect(SuspensionPath.ReportedLost);
+            return;
+        }
+
+        // A caller whose clock is far behind cannot validate the managers' certificates.
+        bool isOutage =
+            error is SwarmException e
+            && (CallRetry.IsUnavailable(e) || e.Code == SwarmErrorCode.DeadlineExceeded || e.Message.Contains("certificate", StringComparison.Ordinal));
+        Require(isOutage, workspace, $"failed: {error}");
+    }
+
+    private sealed class Workspace(string id)
+    {
+        public string Id => id;
+        public SandboxBuilder Spec { get; set; } = null!;
+        public List<string> Files { get; } = ["/input"];
+        public FakeProcess? Main { get; set; }
+        public bool MayBeLost { get; set; }
+        public bool IsPruned { get; set; }
+    }
+}
