@@ -99,7 +99,8 @@ internal sealed partial class GuestTaskController
             await _started.Task.WaitAsync(cancellationToken);
         }
 
-        if (await _container.FindIdAsync(cancellationToken) is not null)
+        bool isSuspended = IsSuspendable && _guest.End is not null;
+        if (!isSuspended && await _container.FindIdAsync(cancellationToken) is not null)
         {
             using GuestChannel channel = await OpenAsync(Operation.ReadLog, new Writer().Add(options.Follow), cancellationToken);
             await foreach (TaskLogLine line in GuestLog.ReadAsync(channel, options, cancellationToken))

@@ -41,6 +41,19 @@ internal sealed partial class GuestTaskController
 
     private static TaskExitException Suspended() => new("the sandbox was suspended") { IsEvicted = true };
 
+    private async Task ResumeAsync(CancellationToken stop)
+    {
+        try
+        {
+            await ResumeGuestAsync(stop);
+        }
+        catch (TaskExitException e) when (_guestStarts < MaxGuestStarts)
+        {
+            // The engine may have restarted in the middle, and nothing has run yet.
+            throw new TaskControllerException(TaskControllerErrorKind.Temporary, e.Message, e);
+        }
+    }
+
     private async Task ResumeGuestAsync(CancellationToken stop)
     {
         // An earlier attempt's guest may be connected, and is about to be killed.
@@ -83,12 +96,6 @@ internal sealed partial class GuestTaskController
             if (!await SuspendAsync(stop) && (IsResumed || _task.Status?.State >= Api.TaskState.Running || _hasSentStart))
             {
                 throw DockerTaskController.FilesGone(_diskEviction);
-            }
-
-            if (IsResumed && !_hasSentStart && e is TaskExitException && _task.Status?.State is null or < Api.TaskState.Ready)
-            {
-                // The engine has restarted in the middle of the resume, and nothing has run yet.
-                throw new TaskControllerException(TaskControllerErrorKind.Temporary, e.Message, e);
             }
 
             throw;

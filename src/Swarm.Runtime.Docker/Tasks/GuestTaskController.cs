@@ -90,7 +90,7 @@ internal sealed partial class GuestTaskController
     }
 
     public Task PrepareAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(stop => SuspendAfterAsync(IsResumed ? ResumeGuestAsync : PrepareGuestAsync, isLast: false, stop), cancellationToken);
+        CallAsync(stop => SuspendAfterAsync(IsResumed ? ResumeAsync : PrepareGuestAsync, isLast: false, stop), cancellationToken);
 
     public async Task<IAsyncEnumerable<ExecChunk>> AttachAsync(
         ReadOnlyMemory<byte> input,
@@ -404,11 +404,15 @@ internal sealed partial class GuestTaskController
         }
         catch (SwarmException e) when (e.Code is not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded))
         {
-            _started.TrySetResult(false);
-            throw new TaskControllerException(e.Message, e)
+            // A sandbox that has broken its image's default command must still be able to reach its files.
+            if (IsMainEssential || !IsResumed)
             {
-                Reason = e.Code == SwarmErrorCode.NotFound ? StatusReason.CommandNotFound : default,
-            };
+                _started.TrySetResult(false);
+                throw new TaskControllerException(e.Message, e)
+                {
+                    Reason = e.Code == SwarmErrorCode.NotFound ? StatusReason.CommandNotFound : default,
+                };
+            }
         }
 
         if (!_started.Task.IsCompleted)
@@ -474,7 +478,7 @@ internal sealed partial class GuestTaskController
             await StopAsync(grace, stop);
         }
 
-        if (IsSuspendable && !await SuspendAsync(stop) && _task.DesiredState < Api.TaskState.Remove && !isUnstarted)
+        if (IsSuspendable && !await SuspendAsync(stop) && _diskEviction is not null)
         {
             throw DockerTaskController.FilesGone(_diskEviction);
         }

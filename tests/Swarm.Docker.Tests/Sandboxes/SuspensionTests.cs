@@ -26,7 +26,10 @@ public sealed class SuspensionTests
             SandboxCommand server = await box.StartAsync(["sleep", "999"]);
 
             await box.SuspendAsync();
-            Assert.Empty(await docker.Containers.ListContainersAsync(new()));
+            var container = Assert.Single(await docker.Containers.ListContainersAsync(new() { All = true }));
+            Assert.Equal("exited", container.State);
+            Assert.Equal($"{TimeSpan.FromDays(61).TotalSeconds}", container.Labels["swarm.owner.lease"]);
+            Assert.Empty(await box.ReadLogsAsync().ToListAsync());
             Assert.Equal(RunOutcome.Canceled, (await server.WaitAsync()).Outcome);
             await ShellAsync(box, "echo 2 >>/notes; ! pidof sleep");
             await box.StartAsync(["cat"], new() { Id = "cat" });
@@ -192,7 +195,7 @@ public sealed class SuspensionTests
     private static async Task<string> ShellAsync(Sandbox box, string script)
     {
         RunResult result = await box.ExecAsync(["sh", "-c", script]);
-        result.ExpectExit(0);
+        Assert.True(result.IsSuccess, result.Describe());
         return result.StandardOutput.Text;
     }
 }
