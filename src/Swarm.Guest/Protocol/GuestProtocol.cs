@@ -99,6 +99,7 @@ internal enum Operation : byte
     Delete,
     MeasureDisk,
     Accept = 30,
+    Sync = 40,
 }
 
 internal enum GuestError : byte

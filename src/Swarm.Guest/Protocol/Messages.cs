@@ -89,13 +89,16 @@ internal sealed record GuestSettings(
     bool HasProxy
 )
 {
+    /// <summary>Gets when a resumed container was created, in Unix seconds, or 0 if nothing has run in it yet.</summary>
+    public long CreatedAt { get; init; }
+
     public static GuestSettings Read(Reader r) =>
-        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number(), r.Flag());
+        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number(), r.Flag()) { CreatedAt = r.Number() };
 
     public Writer Write()
     {
         Writer writer = new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome);
-        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal).Add(HasProxy);
+        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal).Add(HasProxy).Add(CreatedAt);
     }
 }
 

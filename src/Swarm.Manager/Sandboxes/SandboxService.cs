@@ -123,6 +123,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
             if (Find(tx, reference.Id) is { IsTombstone: false } record && Matches(record, reference))
             {
                 Renew(tx, record, request.Lifetime);
+                ResumeIfNeeded(tx, record, request);
             }
         }
     }
@@ -309,7 +310,8 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         SandboxInfo info = record.Info;
         info.Id = request.Id.Length > 0 ? request.Id : info.TaskId;
         info.CreatedAt = tx.Now;
-        info.IdleTimeout = spec.IdleTimeout;
+        info.IdleTimeout = spec.SuspendAfter ?? spec.IdleTimeout;
+        info.CanSuspend = spec.SuspendAfter is not null;
         info.Labels.MergeFrom(request.Labels);
         info.Variables.Add(request.Variables);
         record.SpecBytes += request.Spec is null ? request.CalculateSize() : 0;

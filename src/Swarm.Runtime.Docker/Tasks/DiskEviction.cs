@@ -43,6 +43,15 @@ internal sealed class DiskEviction
         return layer;
     }
 
+    /// <summary>Measures a running container now. Returns the reason to evict it, or null.</summary>
+    public static async Task<string?> FindExcessAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
+    {
+        long limit = services.Options.SandboxDiskLimitBytes;
+        bool isSampled = limit > 0 && !services.Capabilities.EnforcesDiskLimits;
+        long bytes = isSampled ? await GetSizeAsync(services, containerId, measureInside) : 0;
+        return bytes > limit ? DescribeExcess(bytes, limit) : null;
+    }
+
     /// <summary>
     /// Measures the containers that are due, and evicts offenders. A measurement that misses the deadline is picked up by a later sample.
     /// Calls must not overlap.
@@ -83,8 +92,7 @@ internal sealed class DiskEviction
             if (bytes > limit)
             {
                 isFreeingSpace = true;
-                string cause = bytes == long.MaxValue ? "its files are too many or nested too deeply to check against" : "it exceeded";
-                layer.Eviction = EvictAsync(layer, $"{cause} the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)");
+                layer.Eviction = EvictAsync(layer, DescribeExcess(bytes, limit));
             }
         }
 
@@ -125,6 +133,12 @@ internal sealed class DiskEviction
                 DockerLog.DiskNotLimited(logger, layer.Id, e.Message);
             }
         }
+    }
+
+    private static string DescribeExcess(long bytes, long limit)
+    {
+        string cause = bytes == long.MaxValue ? "its files are too many or nested too deeply to check against" : "it exceeded";
+        return $"{cause} the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)";
     }
 
     internal static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
