@@ -167,6 +167,32 @@ internal sealed partial class GuestTaskController
         }
     }
 
+    // The container can exit or be evicted long before its next check is due.
+    private async Task WaitUntilHealthyAsync(CancellationToken stop)
+    {
+        if (Spec.Healthcheck is null)
+        {
+            return;
+        }
+
+        using var decided = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task healthy = CheckHealthAsync(untilHealthy: true, decided.Token);
+        Task stopped = _guest.WaitAsync(Operation.Wait, null, decided.Token);
+        try
+        {
+            Task first = await Task.WhenAny(healthy, stopped);
+
+            // A check that fails stops the container itself, and then says why.
+            await (_unhealthy is null ? first : healthy);
+        }
+        finally
+        {
+            await decided.CancelAsync();
+            await Task.WhenAll(healthy, stopped)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        }
+    }
+
     // Only a check in the spec applies. An image's check describes its own command, which a sandbox usually replaces.
     private async Task CheckHealthAsync(bool untilHealthy, CancellationToken stop)
     {

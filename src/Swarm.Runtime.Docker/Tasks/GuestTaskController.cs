@@ -428,7 +428,7 @@ internal sealed partial class GuestTaskController
         }
 
         using IDisposable? diskWatch = await WatchDiskAsync(stop);
-        await CheckHealthAsync(untilHealthy: true, stop);
+        await WaitUntilHealthyAsync(stop);
         if (wasStarted)
         {
             throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
