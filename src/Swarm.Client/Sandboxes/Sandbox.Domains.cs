@@ -22,16 +22,28 @@ public partial class Sandbox
         SetAllowedDomainsResponse change = await Session.SetAllowedDomainsAsync(AllowedDomains.Create(domains), cancellationToken);
         if (change.NeedsConfirmation)
         {
-            var request = new TaskRequest { ConfirmDomains = change.Version };
-            await Session.OnNodeAsync(() => Session.CallAsync(request, cancellationToken), cancellationToken);
+            await RefreshAsync(cancellationToken);
+            await Session.OnNodeAsync(ConfirmAsync, cancellationToken);
+        }
+
+        // A sandbox that has been suspended in the meantime resumes with the new list.
+        async Task ConfirmAsync()
+        {
+            SandboxInfo info = Info;
+            if (info.State is not (SandboxInfo.Types.State.Suspended or SandboxInfo.Types.State.Pending))
+            {
+                var request = new TaskRequest { TaskId = SandboxSession.GetCurrentTaskId(info), ConfirmDomains = change.Version };
+                await Session.CallAsync(request, cancellationToken);
+            }
         }
     }
 
     /// <summary>Lists the last 64 destinations that the node refused because of <c>AllowDomains</c>, oldest first.</summary>
-    /// <remarks>The list starts over when the node restarts. It omits programs that ignore the proxy, which have no network at all.</remarks>
+    /// <remarks>The list starts over when the sandbox resumes or its node restarts. It omits programs that ignore the proxy.</remarks>
     public virtual async Task<IReadOnlyList<RefusedConnection>> ListRefusedConnectionsAsync(CancellationToken cancellationToken = default)
     {
         var refused = new List<RefusedConnection>();
+        await RefreshAsync(cancellationToken);
         await Session.WaitForNodeAsync(progress: null, cancellationToken);
         await Session.OnNodeAsync(ListAsync, cancellationToken);
         return refused;
@@ -39,7 +51,8 @@ public partial class Sandbox
         async Task ListAsync()
         {
             refused.Clear();
-            await using TaskChannel channel = await Session.OpenAsync(new TaskRequest { ListRefusals = true }, cancellationToken);
+            var request = new TaskRequest { TaskId = SandboxSession.GetCurrentTaskId(Info), ListRefusals = true };
+            await using TaskChannel channel = await Session.OpenAsync(request, cancellationToken);
             while (refused.Count < RefusedConnection.MaxListed && await channel.ReadAsync(cancellationToken) is { Refusal: { } refusal })
             {
                 refused.Add(RefusedConnection.From(refusal));

@@ -27,7 +27,7 @@ internal sealed partial class SandboxService
         SetAllowedDomainsResponse Change(IStoreTransaction tx)
         {
             SandboxInfo info = Require(tx, request.Sandbox ?? new SandboxReference());
-            ClusterTask task = tx.Get<ClusterTask>(info.TaskId)
+            ClusterTask task = tx.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(Find(tx, info.Id)!))
                 ?? throw new SwarmException(SwarmErrorCode.NotFound, $"the task of sandbox '{info.Id}' no longer exists");
             if (!AllowedDomains.AppliesTo(task))
             {

@@ -73,6 +73,30 @@ public sealed class AllowedDomainsTests
     }
 
     [Fact]
+    public void Change_WhileSuspendedOrResumed_AppliesToEveryLaterTask()
+    {
+        using var world = Create();
+        Sandbox box = world.Open(Open.SuspendWhenIdle(TimeSpan.FromMinutes(5)));
+        Sandbox stale = world.Find()!;
+        world.Call(() => box.SuspendAsync());
+
+        world.Call(() => box.SetAllowedDomainsAsync(["c.test"]));
+        world.Call(() => box.WaitUntilReadyAsync());
+        Assert.Equal("c.test", GetRunning());
+
+        world.Call(() => stale.SetAllowedDomainsAsync([]));
+        Assert.Equal("", GetRunning());
+
+        world.Call(() => box.SuspendAsync());
+        world.Call(() => box.WaitUntilReadyAsync());
+        Assert.Equal("", GetRunning());
+        Assert.Empty(world.Call(_ => stale.ListRefusedConnectionsAsync()));
+
+        string GetRunning() =>
+            AllowedDomains.Of(world.Worker.Directory.Tasks.Tasks.Single(static t => t.Status?.State == Api.TaskState.Running).Task).ToString();
+    }
+
+    [Fact]
     public void ConflictingSettings_AreRejected()
     {
         using var world = Create();
