@@ -39,4 +39,10 @@ public enum AllowedCallers
     /// safe to offer to an attacker.
     /// </summary>
     ReservedWorker = 128,
+
+    /// <summary>
+    /// Clients that can use only their own sandboxes. Managers reject any request that they can't confine to those, so this value has no
+    /// use in your own features.
+    /// </summary>
+    SandboxClient = 256,
 }

@@ -98,7 +98,7 @@ public static class MethodRoles
             "Assignments"
         );
         Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Health/", "Check");
-        Add(table, Readers, "/docker.swarmkit.v1.Logs/", "SubscribeLogs");
+        Add(table, Readers | AllowedCallers.SandboxClient, "/docker.swarmkit.v1.Logs/", "SubscribeLogs");
         Add(table, AllNodes, "/docker.swarmkit.v1.LogBroker/", "ListenSubscriptions", "PublishLogs");
         Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.Raft/", "ProcessRaftMessage", "StreamRaftMessage", "ResolveAddress");
         Add(table, AllowedCallers.Manager, "/docker.swarmkit.v1.RaftMembership/", "Join", "Leave");
@@ -133,10 +133,10 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");
         Add(table, Nodes, "/swarm.ext.v1.SharedKeys/", "Add");
-        Add(table, Writers, "/swarm.ext.v1.TaskStreams/", "Open");
+        Add(table, Writers | AllowedCallers.SandboxClient, "/swarm.ext.v1.TaskStreams/", "Open");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.TaskStreams/", "Relay");
         Add(table, AllNodes, "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
-        Add(table, Readers, "/swarm.ext.v1.Usage/", "Read");
+        Add(table, Readers | AllowedCallers.SandboxClient, "/swarm.ext.v1.Usage/", "Read");
         return table;
     }
 

@@ -629,9 +629,10 @@ public sealed class SwarmManager : IAsyncDisposable
             manager.PerManagerServices.Add(Ext.Recovery.BindService(new RecoveryService(manager, _group, forceNewCluster)));
         }
 
+        var sandboxClients = new SandboxClientFilter(Writer);
         return ServiceCatalog.Combine(
-            _group.ForwardToLeader(SecuredServices.Create(this, manager.LeaderServices)),
-            SecuredServices.Create(this, manager.PerManagerServices)
+            _group.ForwardToLeader(SecuredServices.Create(this, manager.LeaderServices, sandboxClients)),
+            SecuredServices.Create(this, manager.PerManagerServices, sandboxClients)
         );
     }
 

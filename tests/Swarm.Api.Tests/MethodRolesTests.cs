@@ -52,11 +52,12 @@ public sealed class MethodRolesTests
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,
-            ("Watch" or "Logs" or "Usage", _) or ("Rebalancing", "GetPlan" or "GetStatus") or ("Images", "List") => Readers,
+            ("Logs" or "Usage", _) => Readers | AllowedCallers.SandboxClient,
+            ("Watch", _) or ("Rebalancing", "GetPlan" or "GetStatus") or ("Images", "List") => Readers,
             ("Rebalancing", "Start" or "Stop") or ("Revisions", "RollBack") or ("Images", _) => Writers,
             ("CustomResources", "Put" or "Remove") => Writers,
             ("Revisions", "Promote") or ("DataLocations", "Forget") or ("Drains", "Start") => Writers,
-            ("TaskStreams", "Open") => Writers,
+            ("TaskStreams", "Open") => Writers | AllowedCallers.SandboxClient,
             ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 
 

@@ -63,6 +63,7 @@ public sealed partial class WireCompatTests
     private static string Who(AllowedCallers callers) =>
         callers switch
         {
+            _ when callers.HasFlag(AllowedCallers.SandboxClient) => "sandbox-only client, " + Who(callers & ~AllowedCallers.SandboxClient),
             AllowedCallers.Manager => "manager",
             AllowedCallers.Manager | AllowedCallers.Worker => "worker, manager",
             AllowedCallers.Manager | AllowedCallers.Worker | AllowedCallers.ReservedWorker => "worker, reserved worker, manager",

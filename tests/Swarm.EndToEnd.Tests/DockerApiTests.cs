@@ -85,7 +85,8 @@ public sealed class DockerApiTests : IDisposable
         using var other = new TestCertificateAuthority();
         using X509Certificate2 stranger = other.Issue("localhost", TestCertificateAuthority.ClientUsage);
         using X509Certificate2 server = authority.Issue("localhost", TestCertificateAuthority.ServerUsage);
-        foreach (X509Certificate2? rejected in (X509Certificate2?[])[null, stranger, server])
+        using X509Certificate2 limited = authority.Issue("web", TestCertificateAuthority.ClientUsage, unit: "swarm-client-sandboxes");
+        foreach (X509Certificate2? rejected in (X509Certificate2?[])[null, stranger, server, limited])
         {
             using HttpClient rejectedHttp = ConnectWithTls(port, rejected);
             await Assert.ThrowsAsync<HttpRequestException>(() => rejectedHttp.GetAsync("/_ping", Cancellation));

@@ -28,10 +28,11 @@ internal sealed class TestCertificateAuthority : IDisposable
     /// <summary>Issues a certificate with a new private key.</summary>
     /// <param name="name">The common name, also used as the DNS or IP subject alternative name.</param>
     /// <param name="usage">The extended key usage OID, or null to allow both server and client authentication.</param>
-    public X509Certificate2 Issue(string name, string? usage = null)
+    /// <param name="unit">The organizational unit, if any.</param>
+    public X509Certificate2 Issue(string name, string? usage = null, string? unit = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest(unit is null ? $"CN={name}" : $"CN={name}, OU={unit}", key, HashAlgorithmName.SHA256);
         var names = new SubjectAlternativeNameBuilder();
         if (IPAddress.TryParse(name, out IPAddress? address))
         {

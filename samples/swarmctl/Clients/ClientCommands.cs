@@ -22,17 +22,19 @@ internal static class ClientCommands
         Argument<string> name = new("client name") { Description = "Name of the new client, for example alice" };
         Option<bool> readOnly = new("--read-only") { Description = "Create a read-only client" };
         Option<bool> enqueueOnly = new("--enqueue-only") { Description = "Only allow the client to enqueue jobs and read their states" };
+        Option<string[]> pools = Flag.Texts("--sandbox-pool", "Only allow the client to claim and use sandboxes from this pool", "name");
+        Option<ulong?> max = Flag.Number("--max-sandboxes", "How many sandboxes the client can have. Required with --sandbox-pool");
         Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity period, for example 30d or 12h (default: 90d)");
         Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path").WithAlias("-o");
         const string Description = "Create a client and write its certificate and key to a file";
-        return cli.CreateCommand("create", Description, [name, readOnly, enqueueOnly, expires, output], async run =>
+        return cli.CreateCommand("create", Description, [name, readOnly, enqueueOnly, pools, max, expires, output], async run =>
         {
             string path = run.Get(output) ?? run.Get(name) + ClientFile.Extension;
             Cli.Require(!Path.Exists(path), $"{path} already exists: delete it or specify another file with --output");
-            Cli.Require(!run.Get(readOnly) || !run.Get(enqueueOnly), "use --read-only or --enqueue-only, not both");
-            ClientFile file = run.Get(enqueueOnly)
-                ? await run.Client.Clients.CreateRestrictedAsync(run.Get(name), run.Get(expires), run.Cancellation)
-                : await run.Client.Clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
+            bool[] roles = [run.Get(readOnly), run.Get(enqueueOnly), run.Result.IsSet(pools)];
+            Cli.Require(roles.Count(static isSet => isSet) <= 1, "use only one of --read-only, --enqueue-only and --sandbox-pool");
+            Cli.Require(run.Result.IsSet(pools) == run.Result.IsSet(max), "use --sandbox-pool and --max-sandboxes together");
+            ClientFile file = await CreateFileAsync(run);
             try
             {
                 file.Save(path);
@@ -46,11 +48,26 @@ internal static class ClientCommands
 
             run.Output.WriteLine(path);
         });
+
+        Task<ClientFile> CreateFileAsync(Invocation run)
+        {
+            ClientOperations clients = run.Client.Clients;
+            if (run.Get(max) is { } number)
+            {
+                int limit = int.CreateSaturating(number);
+                return clients.CreateForSandboxesAsync(run.Get(name), run.Get(pools)!, limit, run.Get(expires), run.Cancellation);
+            }
+
+            return run.Get(enqueueOnly)
+                ? clients.CreateRestrictedAsync(run.Get(name), run.Get(expires), run.Cancellation)
+                : clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
+        }
     }
 
     private static string DescribeAccess(ClientInfo client) =>
         client switch
         {
+            { Sandboxes: { } access } => $"{access.MaxSandboxes} sandboxes from {string.Join(", ", access.Pools)}",
             { Restricted: true } => "enqueue-only",
             { ReadOnly: true } => "read-only",
             _ => "full",

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.Core;
+using Swarm.Rpc;
 using Swarm.Unix;
 
 namespace Swarmd.DockerApi;
@@ -78,6 +79,22 @@ internal sealed class ApiCertificates
 
     private bool IsTrusted(X509Certificate2 client, X509Chain? sent)
     {
+        // This API has no roles. If its CA is also the cluster's, a limited client file or a worker's key must not open it.
+        bool hasLimitedRole = client
+            .SubjectName.EnumerateRelativeDistinguishedNames()
+            .Any(static name =>
+                !name.HasMultipleElements
+                && name.GetSingleElementValue()
+                    is SwarmRoleNames.Worker
+                        or SwarmRoleNames.ReadOnlyClient
+                        or SwarmRoleNames.RestrictedClient
+                        or SwarmRoleNames.SandboxClient
+            );
+        if (hasLimitedRole)
+        {
+            return false;
+        }
+
         using var chain = new X509Chain();
         X509ChainPolicy policy = chain.ChainPolicy;
         policy.TrustMode = X509ChainTrustMode.CustomRootTrust;

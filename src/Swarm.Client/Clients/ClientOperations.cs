@@ -51,6 +51,32 @@ public class ClientOperations
         CancellationToken cancellationToken = default
     ) => CreateClientAsync(name, new CreateClientRequest { ReadOnly = true, Restricted = true }, validity, cancellationToken);
 
+    /// <summary>Creates a client that can only claim sandboxes from the specified pools, and use those that it has claimed.</summary>
+    /// <param name="name">The name of the client. A later client with the same name takes over its sandboxes.</param>
+    /// <param name="pools">The names of 1 to 256 container pools, which need not exist yet.</param>
+    /// <param name="maxSandboxes">How many sandboxes it can have at a time, in any state, from 1 to 10,000.</param>
+    /// <param name="validity">How long the client is valid. The default is 90 days and the minimum is 1 minute.</param>
+    /// <param name="cancellationToken">Cancels the call. The client may still be created.</param>
+    /// <returns>The client's credentials and connection details.</returns>
+    /// <exception cref="SwarmException">See <see cref="CreateAsync"/>.</exception>
+    public virtual Task<ClientFile> CreateForSandboxesAsync(
+        string name,
+        IEnumerable<string> pools,
+        int maxSandboxes,
+        TimeSpan? validity = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentNullException.ThrowIfNull(pools);
+        var request = new CreateClientRequest
+        {
+            ReadOnly = true,
+            Restricted = true,
+            Sandboxes = new SandboxAccess { Pools = { pools }, MaxSandboxes = maxSandboxes },
+        };
+        return CreateClientAsync(name, request, validity, cancellationToken);
+    }
+
     /// <summary>Lists all unrevoked clients. Expired clients are included until another client is created.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The clients, ordered by name.</returns>

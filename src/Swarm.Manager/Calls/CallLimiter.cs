@@ -15,7 +15,8 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class CallLimiter : Interceptor
 {
-    private const AllowedCallers Clients = AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.RestrictedClient;
+    private const AllowedCallers Clients =
+        AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.RestrictedClient | AllowedCallers.SandboxClient;
 
     private readonly Dictionary<string, CallQueue> _queues = new(StringComparer.Ordinal);
     private readonly HashSet<string> _critical;

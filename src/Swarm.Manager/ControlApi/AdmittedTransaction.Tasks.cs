@@ -79,9 +79,15 @@ internal sealed partial class AdmittedTransaction
     private void UpdateStandalone(ClusterTask requested)
     {
         ClusterTask stored = ReadCurrent(requested);
+        if (SandboxOwners.OnlyAddsOwner(stored, requested))
+        {
+            tx.Update(stored.WithServiceAnnotations(requested.ServiceAnnotations.Clone()));
+            return;
+        }
+
         if (TaskSettings.GetLease(requested) > TaskSettings.GetLease(stored))
         {
-            ClusterTask extended = stored.Clone();
+            ClusterTask extended = stored.WithServiceAnnotations(stored.ServiceAnnotations.Clone());
             extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = requested.ServiceAnnotations.Labels[TaskSettings.LeaseLabel];
             if (extended.Equals(requested))
             {

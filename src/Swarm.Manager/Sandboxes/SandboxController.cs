@@ -37,6 +37,8 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
 
     public string Name => "swarm.sandboxes";
 
+    public SandboxOwners Owners { get; } = new();
+
     public void Initialize(IControllerInitContext context)
     {
         _start = context.Time;
@@ -203,6 +205,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     private void OnRecordChanged(string key, SandboxRecord? before, SandboxRecord? after, IStoreReader head)
     {
         _changed.Add(key);
+        Owners.OnRecordChanged(before, after);
         _beforeClockStep.Remove(key);
         _specBytes += (after?.SpecBytes ?? 0) - (before?.SpecBytes ?? 0);
         if (before is { IsTombstone: true })

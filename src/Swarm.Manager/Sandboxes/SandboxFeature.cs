@@ -12,6 +12,9 @@ internal sealed class SandboxFeature : ManagerFeature
     private const string Prefix = "/swarm.ext.v1.Sandboxes/";
     private const AllowedCallers Readers = AllowedCallers.Client | AllowedCallers.ReadOnlyClient;
 
+    // SandboxClientFilter confines these callers to their own sandboxes, and rejects any request type that it doesn't know.
+    private const AllowedCallers Owners = AllowedCallers.SandboxClient;
+
     public override string Name => "sandboxes";
 
     public override IReadOnlyList<string> ResourceKinds => [SandboxRecords.Kind, SandboxRecords.PoolKind];
@@ -21,12 +24,12 @@ internal sealed class SandboxFeature : ManagerFeature
     public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
         new Dictionary<string, AllowedCallers>
         {
-            [Prefix + "CreateSandbox"] = AllowedCallers.Client,
-            [Prefix + "GetSandbox"] = Readers,
-            [Prefix + "ListSandboxes"] = Readers,
-            [Prefix + "RenewSandbox"] = AllowedCallers.Client,
+            [Prefix + "CreateSandbox"] = AllowedCallers.Client | Owners,
+            [Prefix + "GetSandbox"] = Readers | Owners,
+            [Prefix + "ListSandboxes"] = Readers | Owners,
+            [Prefix + "RenewSandbox"] = AllowedCallers.Client | Owners,
             [Prefix + "CancelRun"] = AllowedCallers.Client,
-            [Prefix + "RemoveSandbox"] = AllowedCallers.Client,
+            [Prefix + "RemoveSandbox"] = AllowedCallers.Client | Owners,
             [Prefix + "SetPool"] = AllowedCallers.Client,
             [Prefix + "ListPools"] = Readers,
             [Prefix + "RemovePool"] = AllowedCallers.Client,

@@ -66,7 +66,7 @@ internal static class SandboxRecords
         TimeSpan lifetime = record.Limits.Lifetime.ToTimeSpan();
         if (tx.Get<ClusterTask>(record.Info.TaskId) is { } task && TaskSettings.GetLease(task) < lifetime)
         {
-            ClusterTask extended = task.Clone();
+            ClusterTask extended = task.WithServiceAnnotations(task.ServiceAnnotations.Clone());
             extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(lifetime);
             tx.Update(extended);
         }

@@ -22,8 +22,10 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
     public override async Task<SandboxInfo> CreateSandbox(CreateSandboxRequest request, ServerCallContext context)
     {
         SandboxSpecs.Validate(request);
+        FeatureCaller caller = FeatureCaller.From(context);
+        SandboxOwners.CheckId(request.Id, caller);
         bool isKnown = request.Id.Length > 0 && manager.Committed.Get<Resource>(SandboxRecords.GetKey(request.Id)) is not null;
-        StartingRuns.Start? start = isKnown ? null : _starting.Add(FeatureCaller.From(context).NodeId, () => manager.Committed);
+        StartingRuns.Start? start = isKnown ? null : _starting.Add(caller.NodeId, () => manager.Committed);
         string specHash = request.Spec is { } spec ? SandboxSpecs.Hash(spec) : "";
         SandboxReference? existing = null;
         SandboxReference? created = null;
@@ -44,13 +46,13 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
             existing = Attach(tx, request, specHash);
             try
             {
-                created = existing is null ? manager.WriteOnce(tx, context, () => Create(tx, request, specHash)) : null;
+                created = existing is null ? manager.WriteOnce(tx, context, () => Create(tx, request, specHash, caller)) : null;
             }
             catch (SwarmException e) when (e.Reason == FeatureContext.SessionExpiredReason)
             {
                 // Safe to create again: the ID is unused, and any earlier run without an ID stays on hold because its caller never learned
                 // of it.
-                created = Create(tx, request, specHash);
+                created = Create(tx, request, specHash, caller);
             }
         }
     }
@@ -89,16 +91,17 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         int bytes = 0;
         foreach (Resource resource in remaining)
         {
-            if (bytes >= PageBytes)
-            {
-                page.NextPageToken = resource.Id;
-                break;
-            }
-
             SandboxInfo info = SandboxRecords.Read(resource).Info;
             bool hasLabels = request.Labels.All(label => info.Labels.TryGetValue(label.Key, out string? value) && value == label.Value);
-            if (info.Id.Length > 0 && (request.IncludeRuns || !info.IsRun) && hasLabels)
+            if (info.Id.Length > 0 && (request.IncludeRuns || !info.IsRun) && hasLabels && SandboxOwners.IsListed(info, request))
             {
+                // The token comes from a match, so that it reveals nothing about another client's sandboxes.
+                if (bytes >= PageBytes)
+                {
+                    page.NextPageToken = resource.Id;
+                    break;
+                }
+
                 page.Sandboxes.Add(info);
                 bytes += info.CalculateSize();
             }
@@ -286,7 +289,7 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
         return new SandboxReference { Id = request.Id, TaskId = record.Info.TaskId };
     }
 
-    private SandboxReference Create(IStoreTransaction tx, CreateSandboxRequest request, string specHash)
+    private SandboxReference Create(IStoreTransaction tx, CreateSandboxRequest request, string specHash, FeatureCaller caller)
     {
         if (manager.GetClusterStoppedError() is { } stopped)
         {
@@ -304,6 +307,7 @@ internal sealed class SandboxService(FeatureContext manager) : Sandboxes.Sandbox
             SandboxPoolRecord pool = SandboxRecords.FindPool(tx, request.Pool) ?? throw PoolNotFound(request.Pool);
             spec = pool.Settings.Spec;
             record = controller.Claim(tx, pool);
+            controller.Owners.Assign(tx, record, request, spec, caller);
         }
 
         SandboxInfo info = record.Info;

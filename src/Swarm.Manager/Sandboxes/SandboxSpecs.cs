@@ -23,7 +23,7 @@ internal static class SandboxSpecs
     {
         if (request is not { Id.Length: 0, Spec.IsRun: true })
         {
-            ValidateName(request.Id, "ID");
+            ValidateName(SandboxOwners.GetOwnId(request.Id), "ID");
         }
 
         if (request.SourceCase == CreateSandboxRequest.SourceOneofCase.Pool)

@@ -365,6 +365,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             CallerRole.Client => allowed.HasFlag(AllowedCallers.Client),
             CallerRole.ReadOnlyClient => allowed.HasFlag(AllowedCallers.ReadOnlyClient),
             CallerRole.RestrictedClient => allowed.HasFlag(AllowedCallers.RestrictedClient),
+            CallerRole.SandboxClient => allowed.HasFlag(AllowedCallers.SandboxClient),
             _ when allowed.HasFlag(AllowedCallers.Anyone) => true,
             CallerRole.Manager => allowed.HasFlag(AllowedCallers.Manager),
             CallerRole.Worker => allowed.HasFlag(AllowedCallers.Worker),
@@ -372,7 +373,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         };
 
     private static string Describe(AllowedCallers allowed) =>
-        (allowed & ~(AllowedCallers.ExceptWorkers | AllowedCallers.ReservedWorker)) switch
+        (allowed & ~(AllowedCallers.ExceptWorkers | AllowedCallers.ReservedWorker | AllowedCallers.SandboxClient)) switch
         {
             AllowedCallers.None => "nobody, because it has no declared roles (ManagerFeature.Roles)",
             AllowedCallers.Manager => "managers",
@@ -387,6 +388,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         {
             CallerRole.ReadOnlyClient => "a read-only client",
             CallerRole.RestrictedClient => "a restricted client",
+            CallerRole.SandboxClient => "a sandbox-only client",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
                 "a worker. An application on a worker needs a client file for this call. To create one, run on a manager: "
                     + "swarmctl client create",
@@ -411,6 +413,7 @@ internal static class CallerRoles
             SwarmRoleNames.Client => CallerRole.Client,
             SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
             SwarmRoleNames.RestrictedClient => CallerRole.RestrictedClient,
+            SwarmRoleNames.SandboxClient => CallerRole.SandboxClient,
             _ => CallerRole.None,
         };
 
@@ -423,12 +426,13 @@ internal static class CallerRoles
             CallerRole.Client => SwarmRoleNames.Client,
             CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
             CallerRole.RestrictedClient => SwarmRoleNames.RestrictedClient,
+            CallerRole.SandboxClient => SwarmRoleNames.SandboxClient,
             _ => "",
         };
 
     /// <summary>Checks whether the caller is a client rather than a node.</summary>
     public static bool IsClient(this CallerRole role) =>
-        role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient;
+        role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient or CallerRole.SandboxClient;
 }
 
 /// <summary>A simple implementation of <see cref="ICallerIdentity"/>.</summary>

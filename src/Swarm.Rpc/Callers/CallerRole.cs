@@ -21,4 +21,7 @@ public enum CallerRole
 
     /// <summary>A client limited to the methods that features explicitly allow for this role.</summary>
     RestrictedClient,
+
+    /// <summary>A client that can use only its own sandboxes.</summary>
+    SandboxClient,
 }

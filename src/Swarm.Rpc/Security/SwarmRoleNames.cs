@@ -22,6 +22,9 @@ public static class SwarmRoleNames
     /// <summary>The organizational unit of a client limited to the methods that features explicitly allow for this role.</summary>
     public const string RestrictedClient = "swarm-client-restricted";
 
+    /// <summary>The organizational unit of a client that can use only its own sandboxes.</summary>
+    public const string SandboxClient = "swarm-client-sandboxes";
+
     /// <summary>The common name of root certificates. Joining nodes also use it as the server name when calling a manager.</summary>
     public const string CertificateAuthority = "swarm-ca";
 

@@ -197,6 +197,23 @@ public sealed class FromFileTests
         (await managers.CtlAsync("client", "revoke", "bob")).FailedWith("client bob not found");
     }
 
+    [Fact]
+    public async Task Swarmctl_CreatesASandboxOnlyClient_OnlyWithPoolsAndALimit()
+    {
+        await using ServedManagers managers = await ServedManagers.StartAsync(1);
+        string path = Path.Combine(managers.Home, "web.swarm");
+        string[] create = ["client", "create", "web", "-o", path];
+
+        (await managers.CtlAsync([.. create, "--max-sandboxes", "3"])).FailedWith("together");
+        (await managers.CtlAsync([.. create, "--sandbox-pool", "a"])).FailedWith("together");
+        (await managers.CtlAsync([.. create, "--sandbox-pool", "a", "--max-sandboxes", "0"])).FailedWith("10000");
+        (await managers.CtlAsync([.. create, "--sandbox-pool", "a", "--max-sandboxes", "3", "--read-only"])).FailedWith("only one");
+        (await managers.CtlAsync([.. create, "--sandbox-pool", "a", "--sandbox-pool", "b", "--max-sandboxes", "3"])).Succeeded();
+
+        Assert.Contains("3 sandboxes from a, b", (await managers.CtlAsync("client", "ls")).Output, StringComparison.Ordinal);
+        (await managers.CtlAsync("--client", path, "node", "ls")).FailedWith("a sandbox-only client");
+    }
+
     private static async Task<string> NameOfClusterAsync(ServedManagers managers, string path)
     {
         string table = (await managers.CtlAsync("--client", path, "cluster", "ls")).Succeeded().Output;

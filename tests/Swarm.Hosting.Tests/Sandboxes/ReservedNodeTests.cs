@@ -435,7 +435,7 @@ public sealed class ReservedNodeTests : IDisposable
         }
     }
 
-    private sealed class MethodList : ServiceBinderBase
+    internal sealed class MethodList : ServiceBinderBase
     {
         public List<IMethod> All { get; } = [];
 

@@ -77,7 +77,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         }
 
         if (
-            caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient
+            caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient or CallerRole.SandboxClient
             && !IsAllowed(caller, manager.Writer.Committed)
         )
         {

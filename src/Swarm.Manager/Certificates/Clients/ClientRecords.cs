@@ -25,6 +25,9 @@ internal static class ClientRecords
     /// <summary>Checks whether a client exists and has not been revoked.</summary>
     public static bool Exists(IStoreReader state, string id) => state.Get<Resource>(id) is { Kind: Kind };
 
+    /// <summary>Gets a client, or null if it does not exist or has been revoked.</summary>
+    public static ClientInfo? Get(IStoreReader state, string id) => state.Get<Resource>(id) is { Kind: Kind } stored ? Read(stored) : null;
+
     /// <summary>
     /// Checks whether the cluster issued this exact certificate to a client. If so, it is valid until it expires, even after a root
     /// rotation. A signature from a previous root is not enough.
@@ -75,7 +78,7 @@ internal static class ClientRecords
         {
             // A retry has the same key and therefore the same ID. Both certificates are valid, so record the one that expires last.
             ClientInfo known = Read(stored);
-            if (known.ReadOnly != client.ReadOnly || known.Restricted != client.Restricted)
+            if (known.ReadOnly != client.ReadOnly || known.Restricted != client.Restricted || !Equals(known.Sandboxes, client.Sandboxes))
             {
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,

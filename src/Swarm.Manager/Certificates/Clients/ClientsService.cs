@@ -27,6 +27,9 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
 
     // The maximum number of clients that are neither revoked nor expired.
     private const int MaxClients = 1000;
+    private const int MaxPools = 256;
+    private const int MaxPoolNameLength = 256;
+    private const int MaxSandboxes = 10_000;
 
     private static readonly TimeSpan MinValidity = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxValidity = TimeSpan.FromDays(3650);
@@ -98,8 +101,9 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             Id = id,
             Name = request.Name,
-            ReadOnly = request.ReadOnly && !request.Restricted,
-            Restricted = request.Restricted,
+            ReadOnly = request is { ReadOnly: true, Restricted: false, Sandboxes: null },
+            Restricted = request is { Restricted: true, Sandboxes: null },
+            Sandboxes = request.Sandboxes,
             CreatedAt = Timestamp.FromDateTimeOffset(now),
             ExpiresAt = Timestamp.FromDateTimeOffset(_issuer.ReadSubject(certificate).NotAfter),
             CertificateDigest = PemCertificates.GetDigest(certificate),
@@ -159,10 +163,27 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     private static string DescribeAccess(ClientInfo client) =>
         client switch
         {
+            { Sandboxes: not null } => "use only its own sandboxes in",
             { Restricted: true } => "make restricted calls to",
             { ReadOnly: true } => "read",
             _ => "read and modify",
         };
+
+    private static void CheckAccess(SandboxAccess access)
+    {
+        if (access.Pools.Count is 0 or > MaxPools || !access.Pools.All(static pool => UntrustedText.IsPrintable(pool, MaxPoolNameLength)))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"a sandbox-only client needs 1 to {MaxPools} pool names, each with 1 to {MaxPoolNameLength} printable characters"
+            );
+        }
+
+        if (access.MaxSandboxes is < 1 or > MaxSandboxes)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"a client's sandbox limit must be between 1 and {MaxSandboxes}");
+        }
+    }
 
     private async Task<ByteString> SignAsync(
         CreateClientRequest request,
@@ -175,6 +196,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     {
         string unit = request switch
         {
+            { Sandboxes: not null } => SwarmRoleNames.SandboxClient,
             { Restricted: true } => SwarmRoleNames.RestrictedClient,
             { ReadOnly: true } => SwarmRoleNames.ReadOnlyClient,
             _ => SwarmRoleNames.Client,
@@ -209,6 +231,11 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
                 SwarmErrorCode.InvalidArgument,
                 $"a client's validity period must be between {MinValidity.TotalMinutes:0} minute and {MaxValidity.TotalDays:0.#} days"
             );
+        }
+
+        if (request.Sandboxes is { } access)
+        {
+            CheckAccess(access);
         }
 
         if (request.Csr.IsEmpty)

@@ -94,6 +94,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         await toClient.WriteAsync(new TaskFrame { Ready = true }, CancellationToken.None);
         TaskRequest request = (await ReadFirstAsync(fromClient, closed)).Request ?? new TaskRequest();
         TaskRequestRules.Check(request);
+        string? owner = SandboxClientFilter.CheckOperation(store.Committed, caller, request);
         try
         {
             if (++CountOf(request) > MaxStreams)
@@ -104,7 +105,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
                 );
             }
 
-            ClusterTask task = await FindTaskAsync(request.TaskId, closed);
+            ClusterTask task = await FindTaskAsync(request.TaskId, owner, closed);
             if (
                 caller.Role == CallerRole.Client
                 && store.Committed.Get<Node>(caller.NodeId) is not null
@@ -140,9 +141,13 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
     }
 
     // The task's state is deliberately not checked: only its node knows whether it is running right now.
-    private async Task<ClusterTask> FindTaskAsync(string id, CancellationToken closed)
+    private async Task<ClusterTask> FindTaskAsync(string id, string? owner, CancellationToken closed)
     {
-        ClusterTask? task = store.Committed.Get<ClusterTask>(id);
+        // To a sandbox-only client, anyone else's task is missing.
+        ClusterTask? Find(StoreView state) =>
+            state.Get<ClusterTask>(id) is { } found && (owner is null || SandboxOwners.Owns(owner, found)) ? found : null;
+
+        ClusterTask? task = Find(store.Committed);
         if (task is not { NodeId.Length: > 0 } && !store.IsLeading)
         {
             // The caller may have heard from the leader before this follower did.
@@ -153,7 +158,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             {
                 while (feed.TryRead(out FeedItem? item))
                 {
-                    task = item.View.Get<ClusterTask>(id);
+                    task = Find(item.View);
                 }
             }
         }

@@ -55,7 +55,11 @@ public sealed class ClientCredentials : IPeerCredentials
         ArgumentNullException.ThrowIfNull(rootPem);
         CertificateInfo info = issuer.ReadSubject(pair.CertificatePem);
         bool isClient =
-            info.Subject.OrganizationalUnit is SwarmRoleNames.Client or SwarmRoleNames.ReadOnlyClient or SwarmRoleNames.RestrictedClient;
+            info.Subject.OrganizationalUnit
+            is SwarmRoleNames.Client
+                or SwarmRoleNames.ReadOnlyClient
+                or SwarmRoleNames.RestrictedClient
+                or SwarmRoleNames.SandboxClient;
         if (!isClient || info.Subject.CommonName.Length == 0 || info.Subject.Organization.Length == 0)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a client certificate");

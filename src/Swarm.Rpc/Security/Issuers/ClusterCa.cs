@@ -133,7 +133,15 @@ public sealed class ClusterCa
     {
         ArgumentException.ThrowIfNullOrEmpty(clientId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
-        if (unit is not (SwarmRoleNames.Client or SwarmRoleNames.ReadOnlyClient or SwarmRoleNames.RestrictedClient))
+        if (
+            unit
+            is not (
+                SwarmRoleNames.Client
+                or SwarmRoleNames.ReadOnlyClient
+                or SwarmRoleNames.RestrictedClient
+                or SwarmRoleNames.SandboxClient
+            )
+        )
         {
             throw new ArgumentOutOfRangeException(nameof(unit));
         }

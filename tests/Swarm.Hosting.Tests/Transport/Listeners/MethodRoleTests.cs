@@ -24,7 +24,7 @@ public class MethodRoleTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public void Table_HoldsEveryKindOfRule() => Assert.Equal(10, TlsCluster.Roles.All.Values.Distinct().Count());
+    public void Table_HoldsEveryKindOfRule() => Assert.Equal(12, TlsCluster.Roles.All.Values.Distinct().Count());
 
     [Fact]
     public Task NoCertificate_MayOnlyJoin() =>

@@ -37,7 +37,11 @@ public sealed class SecuredServicesTests
             )
             .Build();
 
-        Dictionary<string, string> errors = CallAll(world, SecuredServices.Create(world.Manager, [service]), static _ => true);
+        Dictionary<string, string> errors = CallAll(
+            world,
+            SecuredServices.Create(world.Manager, [service], new SandboxClientFilter(world.Manager.Writer)),
+            static _ => true
+        );
 
         Assert.Contains(Revoked, Assert.Single(errors).Value, StringComparison.Ordinal);
     }
@@ -49,7 +53,11 @@ public sealed class SecuredServicesTests
 
         Dictionary<string, string> errors = CallAll(
             world,
-            SecuredServices.Create(world.Manager, [Api.Ext.Peer.BindService(new PeerService("1", []))]),
+            SecuredServices.Create(
+                world.Manager,
+                [Api.Ext.Peer.BindService(new PeerService("1", []))],
+                new SandboxClientFilter(world.Manager.Writer)
+            ),
             static _ => true
         );
 
