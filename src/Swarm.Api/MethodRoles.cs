@@ -108,7 +108,7 @@ public static class MethodRoles
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Backup/", "Save", "Restore");
         Add(table, Writers, "/swarm.ext.v1.BroadcastRelay/", "Exchange");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.Clients/", "Create", "List", "Revoke");
-        Add(table, Writers, "/swarm.ext.v1.DataLocations/", "Forget");
+        Add(table, Writers, "/swarm.ext.v1.DataLocations/", "Forget", "RemoveVolume");
         Add(table, Writers, "/swarm.ext.v1.CustomResources/", "Put", "Remove");
         Add(table, Writers, "/swarm.ext.v1.Drains/", "Start");
         Add(table, AllNodes, "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");

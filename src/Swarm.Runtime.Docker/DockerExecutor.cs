@@ -30,7 +30,7 @@ namespace Swarm.Runtime.Docker;
 /// <para>Disposing the executor does not stop the containers.</para>
 /// <para>Security: anyone who can create services can take control of this node, for example through bind mounts.</para>
 /// </remarks>
-public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
+public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable, ILocalVolumeRemover
 {
     private readonly Lock _lock = new();
     private readonly HashSet<string> _ownTaskIds = new(StringComparer.Ordinal);
@@ -106,6 +106,9 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     /// <inheritdoc/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public override INodeImages Images { get; }
+
+    Task ILocalVolumeRemover.RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken) =>
+        ContainerVolumes.RemoveAsync(name, identity, _services.Access, cancellationToken);
 
     /// <inheritdoc/>
     [EditorBrowsable(EditorBrowsableState.Never)]

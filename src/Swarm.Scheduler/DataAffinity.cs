@@ -9,7 +9,7 @@ namespace Swarm.Scheduler;
 
 /// <summary>Finds the node that holds a task's local volumes. This type is not thread-safe.</summary>
 /// <remarks>This cannot be a plugin, because a plugin makes one decision for all of a service's slots.</remarks>
-internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementContext context)
+internal sealed partial class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementContext context)
 {
     /// <summary>The pseudo-plugin name used in a <see cref="FailureCount"/>.</summary>
     public const string Name = "local-volumes";
@@ -26,7 +26,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         failure = null;
         if (context.Get<Service>(_task.ServiceId)?.Spec is not { } service)
         {
-            return null;
+            return SelectForStandalone(out failure);
         }
 
         NodeInfo? required = null;
@@ -112,12 +112,12 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
         string data = $"its data is on {name} (volume {location.Volume})";
         if (node is null)
         {
-            return Wait($"{data}, which is not in the cluster");
+            return Wait($"{data}, which is not in the cluster{StartOverHint}");
         }
 
         if (IsDown(node) && nodes.Nodes.Any(n => IsEmptySuccessor(n, location)))
         {
-            return WaitForDeleted($"its data was on {name}, which has rejoined without the volume {location.Volume}");
+            return WaitForDeleted($"its data was on {name}, which has rejoined without the volume {location.Volume}{StartOverHint}");
         }
 
         if (!node.IsReady)
@@ -130,7 +130,7 @@ internal sealed class DataAffinity(NodeSet nodes, PluginSet plugins, PlacementCo
             string other = DataLocationRecords.IsReplaced(location, node.Node)
                 ? ": it was deleted, and a different volume now has its name"
                 : "";
-            return WaitForDeleted($"its data was on {name}, but the volume {location.Volume} no longer exists there{other}");
+            return WaitForDeleted($"its data was on {name}, but the volume {location.Volume} no longer exists there{other}{StartOverHint}");
         }
 
         if (required is not null && required != node)

@@ -56,7 +56,7 @@ public sealed class MethodRolesTests
             ("Watch", _) or ("Rebalancing", "GetPlan" or "GetStatus") or ("Images", "List") => Readers,
             ("Rebalancing", "Start" or "Stop") or ("Revisions", "RollBack") or ("Images", _) => Writers,
             ("CustomResources", "Put" or "Remove") => Writers,
-            ("Revisions", "Promote") or ("DataLocations", "Forget") or ("Drains", "Start") => Writers,
+            ("Revisions", "Promote") or ("DataLocations", "Forget" or "RemoveVolume") or ("Drains", "Start") => Writers,
             ("TaskStreams", "Open") => Writers | AllowedCallers.SandboxClient,
             ("Recovery", _) or ("Gateways", "Renew") => Writers | AllowedCallers.ExceptWorkers,
 

@@ -167,12 +167,38 @@ internal static class VolumeCommands
         {
             Description = "Remove the volume from the cluster even if it is in use. The storage plugin keeps the data",
         };
-        return cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
+        return cli.CreateCommand("remove", "Remove cluster or sandbox volumes and their data", [ids, force], run =>
+            run.ForEachAsync(ids, async id =>
             {
-                Volume volume = await ResolveAsync(run, id);
-                await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
+                if (!await TryRemoveLocalAsync(run, id))
+                {
+                    Volume volume = await ResolveAsync(run, id);
+                    await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
+                }
+
                 run.Output.WriteLine(id);
-            }));
+            })
+        );
+    }
+
+    // A cluster volume with this exact name or ID comes first, but one whose ID only starts with it does not.
+    private static async Task<bool> TryRemoveLocalAsync(Invocation run, string name)
+    {
+        IReadOnlyList<Volume> volumes = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
+        if (name.Length == 0 || volumes.Any(v => v.Id == name || name.Equals(ObjectNaming.GetName(v), StringComparison.OrdinalIgnoreCase)))
+        {
+            return false;
+        }
+
+        try
+        {
+            return await run.Client.Volumes.RemoveLocalAsync(name, run.Cancellation);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+        {
+            // SwarmKit managers have no sandboxes.
+            return false;
+        }
     }
 
     private static Command Update(Cli cli)

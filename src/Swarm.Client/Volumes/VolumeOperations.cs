@@ -11,7 +11,7 @@ using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 
 namespace Swarm.Client;
 
-/// <summary>Manages cluster volumes and lists local volumes. Thread-safe.</summary>
+/// <summary>Manages cluster volumes and local volumes. Thread-safe.</summary>
 public class VolumeOperations : ObjectOperations<Volume, Filters>
 {
     /// <summary>Creates an instance for unit tests. Override every member that the test uses.</summary>
@@ -41,7 +41,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         ListNodesResponse response = await CallAsync(Control.ListNodesAsync(new(), cancellationToken: cancellationToken));
         IReadOnlyDictionary<string, string> replaced = response.Nodes.FindReplaced();
         Dictionary<string, Node> nodes = response.Nodes.ToDictionary(static n => n.Id, StringComparer.Ordinal);
-        ILookup<(string Volume, string NodeId), DataLocation> used = (await ListLocationsAsync(null, cancellationToken))
+        ILookup<(string Volume, string NodeId), DataLocation> used = (await ReadLocationsAsync(null, cancellationToken))
             .Where(l => !nodes.TryGetValue(l.NodeId, out Node? node) || !DataLocationRecords.IsDeleted(l, node))
             .ToLookup(l => (l.Volume, FindNodeId(l, nodes)));
         ListServicesResponse services = await CallAsync(Control.ListServicesAsync(new(), cancellationToken: cancellationToken));
@@ -58,7 +58,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
                     UntrustedText.Sanitize(key.Volume),
                     key.NodeId,
                     UntrustedText.Sanitize(nodes.TryGetValue(key.NodeId, out Node? node) ? NameText.Of(node) : used[key].First().Hostname),
-                    [.. used[key].Select(static l => $"{l.Service}.{l.Slot}")]
+                    [.. used[key].Where(static l => !DataLocationRecords.IsStandalone(l)).Select(static l => $"{l.Service}.{l.Slot}")]
                 )
                 {
                     IsNodeLost = node is null or { Status.State: NodeStatus.Types.State.Down },
@@ -66,13 +66,31 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
                     FormerSlots =
                     [
                         .. used[key]
-                            .Where(l => !services.Services.Any(s => HasSlot(s.Spec, l)))
+                            .Where(l => !DataLocationRecords.IsStandalone(l) && !services.Services.Any(s => HasSlot(s.Spec, l)))
                             .Select(static l => $"{l.Service}.{l.Slot}"),
                     ],
                 })
                 .OrderBy(static v => v.Name, StringComparer.Ordinal)
                 .ThenBy(static v => v.Node, StringComparer.Ordinal),
         ];
+    }
+
+    /// <summary>Deletes a named volume that runs or sandboxes have used, with its files. The next one to mount it gets an empty volume.</summary>
+    /// <remarks>You can call this right after removing a sandbox, because it waits for removed sandboxes to stop.</remarks>
+    /// <param name="name">The exact volume name.</param>
+    /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so call this again before you reuse the name.</param>
+    /// <returns>False if no run or sandbox has used the volume, in which case nothing is deleted.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the volume is in use, or its node is down or didn't confirm the removal. Other codes: the call failed.
+    /// </exception>
+    public virtual async Task<bool> RemoveLocalAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        RemoveLocalVolumeResponse response = await CallAsync(
+            Calls.DataLocations.RemoveVolumeAsync(new() { Name = name }, cancellationToken: cancellationToken),
+            "the leader does not support removing local volumes"
+        );
+        return response.Existed;
     }
 
     private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes) =>
@@ -96,7 +114,10 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         );
 
     /// <summary>Lists the data locations of the named service, or of all services if the name is null.</summary>
-    internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken)
+    internal async Task<IReadOnlyList<DataLocation>> ListLocationsAsync(string? service, CancellationToken cancellationToken) =>
+        [.. (await ReadLocationsAsync(service, cancellationToken)).Where(static l => !DataLocationRecords.IsStandalone(l))];
+
+    private async Task<IReadOnlyList<DataLocation>> ReadLocationsAsync(string? service, CancellationToken cancellationToken)
     {
         var request = new ListResourcesRequest { Filters = new() { IdPrefixes = { DataLocationRecords.GetPrefix(service) } } };
         ListResourcesResponse stored = await CallAsync(Control.ListResourcesAsync(request, cancellationToken: cancellationToken));

@@ -66,6 +66,20 @@ public static class DataLocationRecords
         return locations.DistinctBy(static l => l.NodeId).Count() == 1 ? locations[0] : null;
     }
 
+    /// <summary>Locates a volume for a run or a sandbox. A service that writes to it comes first, because it may have moved the data.</summary>
+    public static DataLocation? FindFollowed(
+        ClusterTask task,
+        string volume,
+        IEnumerable<Service> services,
+        Func<string, Resource?> find
+    ) => FindWritten(task, volume, services, find) ?? Read(find(GetStandaloneId(volume)));
+
+    /// <summary>Gets the resource ID of the location that all runs and sandboxes share for a volume.</summary>
+    public static string GetStandaloneId(string volume) => GetId("", 0, volume);
+
+    /// <summary>Checks whether a location belongs to runs and sandboxes instead of a service.</summary>
+    public static bool IsStandalone(DataLocation location) => location.Service.Length == 0;
+
     /// <summary>Gets the slot used by a single-replica service or batch job.</summary>
     public static ulong GetFirstSlot(ServiceSpec service) => service.ReplicatedJob is null ? 1UL : 0;
 

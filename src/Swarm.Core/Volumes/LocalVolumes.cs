@@ -42,6 +42,12 @@ public static class LocalVolumes
     public static IReadOnlyList<string> GetColocatedSources(ServiceSpec service, TaskSpec? task) =>
         MayLoseData(service.Annotations) || service.Global is not null || service.GlobalJob is not null ? [] : GetReadSources(task);
 
+    /// <summary>Gets the volumes that a run or a sandbox follows to their node, or none for any other task.</summary>
+    public static IReadOnlyList<string> GetFollowedSources(ClusterTask task) =>
+        task.Spec?.Container?.Mounts.Count > 0 && TaskSettings.IsStandalone(task) && !MayLoseData(task.ServiceAnnotations)
+            ? [.. GetSources(task.Spec).Concat(GetReadSources(task.Spec)).Where(static source => !HasTemplate(source))]
+            : [];
+
     /// <summary>Checks whether a name resolves to the same volume in every service.</summary>
     public static bool IsShareable(string source) => !source.Contains(".Service.", StringComparison.Ordinal);
 

@@ -43,6 +43,7 @@ internal sealed partial class AdmittedTransaction
     // Validates the task as if it were a single-task batch job.
     private ServiceSpec AdmitStandalone(ClusterTask task)
     {
+        StandaloneVolumes.RequireRoom(tx, task);
         var spec = new ServiceSpec
         {
             Annotations = task.ServiceAnnotations.Clone(),

@@ -112,7 +112,9 @@ internal sealed class DataLocationController : IController
 
     private void Enqueue(ClusterTask task)
     {
-        if ((HasStarted(task) || HasMissedData(task)) && LocalVolumes.GetSources(task.Spec).Count > 0)
+        // Every status of a run or sandbox counts, because a short run may already be removed when the first one arrives.
+        bool followsVolume = LocalVolumes.GetFollowedSources(task).Count > 0;
+        if (followsVolume || ((HasStarted(task) || HasMissedData(task)) && LocalVolumes.GetSources(task.Spec).Count > 0))
         {
             _tasks.Add(task.Id);
         }
@@ -149,6 +151,11 @@ internal sealed class DataLocationController : IController
         if (head.Get<ClusterTask>(taskId) is not { } task || head.Get<Node>(task.NodeId) is not { } node)
         {
             return true;
+        }
+
+        if (TaskSettings.IsStandalone(task))
+        {
+            return StandaloneVolumes.TryIdentify(context, task, node);
         }
 
         if (head.Get<Service>(task.ServiceId) is not { } service || !task.HasSlotNumber(service))
@@ -220,7 +227,7 @@ internal sealed class DataLocationController : IController
                     : other.DesiredState < TaskState.Remove
             );
 
-    private static void Describe(DataLocation location, Node node, IStoreReader head)
+    public static void Describe(DataLocation location, Node node, IStoreReader head)
     {
         string engine = EngineVolumes.GetEngineId(node);
         if (engine.Length > 0 && engine != location.EngineId)
@@ -231,7 +238,10 @@ internal sealed class DataLocationController : IController
         }
 
         location.Hostname = node.Description?.Hostname ?? node.Id;
-        if (EngineVolumes.Has(node, location.Volume) == true && !DataLocationRecords.IsReplaced(location, node))
+
+        // Until a task has identified a sandbox's volume, the report may be about a removed one with the same name.
+        bool trustsReport = location.Identity.Length > 0 || !DataLocationRecords.IsStandalone(location);
+        if (trustsReport && EngineVolumes.Has(node, location.Volume) == true && !DataLocationRecords.IsReplaced(location, node))
         {
             location.WasReported = true;
             location.Identity = EngineVolumes.GetIdentity(node, location.Volume) is { Length: > 0 } identity ? identity : location.Identity;
@@ -264,8 +274,9 @@ internal sealed class DataLocationController : IController
         _changedNodes.Clear();
     }
 
+    // A sandbox can return at any time, so its location stays until the user removes the volume.
     private static bool IsUsed(DataLocation location, Service? service) =>
-        LocalVolumes.GetSources(service?.Spec?.Task).Contains(location.Source);
+        DataLocationRecords.IsStandalone(location) || LocalVolumes.GetSources(service?.Spec?.Task).Contains(location.Source);
 
     // After a scale-down, the remaining slot numbers may not be contiguous.
     private static bool HasTask(DataLocation location, IStoreReader head) =>

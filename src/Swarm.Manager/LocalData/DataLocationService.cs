@@ -10,8 +10,8 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that lets a user abandon the data that pending tasks are waiting for. Thread-safe.</summary>
-internal sealed class DataLocationService(StoreWriter writer) : DataLocations.DataLocationsBase
+/// <summary>The gRPC service that lets a user abandon the data that pending tasks are waiting for, or remove a volume. Thread-safe.</summary>
+internal sealed class DataLocationService(StoreWriter writer, VolumeRemoval removal) : DataLocations.DataLocationsBase
 {
     public static readonly SpecRule TaskWaits = new(
         "data-task-waits",
@@ -90,6 +90,9 @@ internal sealed class DataLocationService(StoreWriter writer) : DataLocations.Da
             },
             context.CancellationToken
         );
+
+    public override Task<RemoveLocalVolumeResponse> RemoveVolume(RemoveLocalVolumeRequest request, ServerCallContext context) =>
+        removal.RemoveAsync(request.Name, context);
 
     // The copy may belong to a removed slot, which must not reclaim the volume if it comes back.
     private static void ReleaseCopy(IStoreTransaction tx, string serviceId, string id, DataLocation location, Node node)

@@ -29,7 +29,7 @@ internal static class SharedVolumes
             IEnumerable<Known> all =
                 from record in head.ResourcesByKind(DataLocationRecords.Kind)
                 let location = DataLocationRecords.Read(record)
-                where location?.Source == source
+                where location?.Source == source && (isOneVolume || !DataLocationRecords.IsStandalone(location))
                 select new Known(record, location, FindUser(head, location));
             foreach (var slot in all.GroupBy(known => isOneVolume ? DataLocationRecords.GetFirstSlot(spec) : known.Location.Slot).ToList())
             {
@@ -90,6 +90,12 @@ internal static class SharedVolumes
     // Returns the location to inherit, or null if there is none.
     private static Known? Select(IStoreReader head, Service service, Known[] all)
     {
+        // The location of runs and sandboxes is outdated if a service has moved the volume since.
+        if (Array.FindAll(all, static known => !DataLocationRecords.IsStandalone(known.Location)) is { Length: > 0 } ofServices)
+        {
+            all = ofServices;
+        }
+
         string name = service.Spec.Annotations.Name;
         if (Array.Exists(all, known => known.Location.Service == name && known.User is not null))
         {
@@ -122,7 +128,7 @@ internal static class SharedVolumes
     private static void Inherit(IStoreTransaction tx, Service service, ulong slot, Known known)
     {
         DataLocation location = known.Location.WithService(service.Spec.Annotations.Name).WithSlot(slot);
-        if (known.User is null)
+        if (known.User is null && !DataLocationRecords.IsStandalone(known.Location))
         {
             tx.Remove<Resource>(known.Record.Id);
         }

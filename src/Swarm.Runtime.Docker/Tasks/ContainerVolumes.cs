@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Formats.Tar;
+using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 
@@ -12,6 +14,10 @@ namespace Swarm.Runtime.Docker.Containers;
 internal static class ContainerVolumes
 {
     private const string All = "*";
+
+    // A task's container is removed in the background, after the managers have deleted the task.
+    private static readonly TimeSpan MaxReleaseTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReleasePollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Gets whether a task is a run, a sandbox or part of a batch job, whose anonymous volumes would pile up.</summary>
     public static bool IsShortLived(ClusterTask task) => TaskSettings.IsStandalone(task) || task.JobIteration is not null;
@@ -65,6 +71,7 @@ internal static class ContainerVolumes
                 string next = identity is null
                     ? "Check the Docker Engine's disk"
                     : "It was deleted, and a different volume now has its name";
+                next += TaskSettings.IsStandalone(task) ? ". To start over, call Volumes.RemoveLocalAsync" : "";
                 throw new TaskControllerException($"the volume {volume} that held this task's data no longer exists. {next}")
                 {
                     Reason = StatusReason.DataGone,
@@ -73,14 +80,49 @@ internal static class ContainerVolumes
         }
     }
 
+    /// <summary>Deletes a named volume, unless it is missing or has been replaced by another with the same name.</summary>
+    /// <exception cref="SwarmException">A container uses the volume, or the engine failed.</exception>
+    public static async Task RemoveAsync(string volume, string identity, EngineAccess access, CancellationToken stop)
+    {
+        long started = access.Time.GetTimestamp();
+        while (await FindIdentityAsync(volume, access, stop) is { } found && !VolumeIdentity.Differ(found, identity))
+        {
+            try
+            {
+                await access.CallAsync((client, token) => client.Volumes.RemoveAsync(volume, force: false, token), stop);
+                return;
+            }
+            catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
+            {
+                return;
+            }
+            catch (DockerApiException e)
+            {
+                if (e.StatusCode != HttpStatusCode.Conflict || access.Time.GetElapsedTime(started) >= MaxReleaseTime)
+                {
+                    string message = $"the Docker Engine rejected the request: {EngineAccess.GetMessage(e)}";
+                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, message, e);
+                }
+            }
+
+            await Task.Delay(ReleasePollInterval, access.Time, stop);
+        }
+    }
+
     /// <summary>Describes the volumes for the task status, or returns null if the engine cannot inspect them.</summary>
-    public static async Task<string?> DescribeAsync(ContainerInspectResponse container, EngineAccess access, CancellationToken stop)
+    public static async Task<string?> DescribeAsync(
+        ClusterTask task,
+        ContainerInspectResponse container,
+        EngineAccess access,
+        CancellationToken stop
+    )
     {
         var named = new List<(string Name, string Identity)>();
         try
         {
-            IEnumerable<MountPoint> written = (container.Mounts ?? []).Where(static m => IsLocal(m) && m.RW);
-            foreach (MountPoint mount in written.Where(static m => !VolumeIdentities.IsAnonymous(m.Name)))
+            IReadOnlyList<string> followed = LocalVolumes.GetFollowedSources(task);
+            IEnumerable<MountPoint> tracked = (container.Mounts ?? []).Where(m => IsLocal(m) && (m.RW || followed.Contains(m.Name)));
+            foreach (MountPoint mount in tracked.Where(static m => !VolumeIdentities.IsAnonymous(m.Name)))
             {
                 named.Add((mount.Name!, await FindIdentityAsync(mount.Name!, access, stop) ?? ""));
             }

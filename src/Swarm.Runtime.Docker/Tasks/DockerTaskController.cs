@@ -329,7 +329,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
             return _container.PrunedExitCode is { } code ? new ContainerStatus { ContainerId = _container.Id, ExitCode = code } : null;
         }
 
-        Volumes ??= await ContainerVolumes.DescribeAsync(container, services.Access, cancellationToken);
+        Volumes ??= await ContainerVolumes.DescribeAsync(_task, container, services.Access, cancellationToken);
         return new ContainerStatus
         {
             ContainerId = container.ID,

@@ -13,6 +13,7 @@ namespace Swarm.Testing;
 /// <summary>Controls one fake container. State that survives a node restart is kept in the engine.</summary>
 internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
     : TaskControllerBase(task),
+        IMountedVolumesSource,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,
@@ -32,6 +33,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     public IProgramControl? Control => Container?.MainProcess?.Control;
 
     public bool IsInteractive => true;
+
+    public string? Volumes => Container is null ? null : engine.Volumes.Describe(Definition);
 
     public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
 
@@ -195,6 +198,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             throw new TaskControllerException($"there is no fake image '{spec.Image}'. Register it with UseFakeImage");
         }
 
+        engine.Volumes.Mount(Definition);
         var template = new TaskTemplate(Definition, node);
         if (!engine.TryAdd(new FakeContainer(engine, Definition, image, [.. spec.Env.Select(template.ExpandVariable)])))
         {

@@ -19,6 +19,8 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
 
     public bool IsDiskFull { get; set; }
 
+    public FakeVolumes Volumes { get; } = new();
+
     /// <summary>Gets or sets whether a restarted node is unable to read the output of earlier commands, as with Docker.</summary>
     public bool LosesCommandOutput { get; set; }
 

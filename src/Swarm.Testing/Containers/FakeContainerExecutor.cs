@@ -4,11 +4,14 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Testing;
 
 /// <summary>Stands in for the Docker executor. Thread-safe.</summary>
-internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumerable<FakeImage> images) : ExecutorBase(RuntimePlugins.Docker)
+internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumerable<FakeImage> images)
+    : ExecutorBase(RuntimePlugins.Docker),
+        ILocalVolumeRemover
 {
     private const long NanoCpus = 16_000_000_000;
     private const long MemoryBytes = 64L << 30;
@@ -34,6 +37,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         NodeDescription description = await base.DescribeAsync(cancellationToken);
         description.Resources = new Resources { NanoCpus = NanoCpus, MemoryBytes = MemoryBytes };
         description.Engine.EngineVersion = "fake";
+        engine.Volumes.Describe(description.Engine);
         foreach (string capability in Capabilities)
         {
             description.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
@@ -54,6 +58,26 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     {
         engine.RemoveAllExcept(knownTaskIds);
         return Task.CompletedTask;
+    }
+
+    public async Task RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken)
+    {
+        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
+        if (engine.Volumes.Has(name, identity))
+        {
+            if (
+                engine.Containers.Any(c =>
+                    c.Definition.DesiredState != TaskState.Remove && LocalVolumes.GetFollowedSources(c.Definition).Contains(name)
+                )
+            )
+            {
+                throw new SwarmException(SwarmErrorCode.FailedPrecondition, "a container uses the volume");
+            }
+
+            engine.Volumes.Identities.TryRemove(name, out _);
+        }
+
+        await Task.Delay(engine.Latency, engine.Time, cancellationToken);
     }
 
     protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>

@@ -36,6 +36,22 @@ public sealed class SandboxCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task VolumeRm_RemovesASandboxVolume_OnceItIsUnused()
+    {
+        Sandbox box = await _cluster.Client.Sandboxes.GetOrCreateAsync(
+            "ana",
+            Sandbox.Image("app").Container(c => c.Volume("home", "/home"))
+        );
+
+        Assert.Matches(@"(?m)^- +home +local +- +- +\S+$", (await CtlAsync("volume", "ls")).Succeeded().Output);
+        (await CtlAsync("volume", "rm", "home")).FailedWith("sandbox 'ana'");
+        await box.RemoveAsync();
+
+        Assert.Equal("home\n", (await CtlAsync("volume", "rm", "home")).Succeeded().Output);
+        Assert.False(await _cluster.Client.Volumes.RemoveLocalAsync("home"));
+    }
+
+    [Fact]
     public async Task Run_WithAnId_AppliesItsLimitsAndStartsOnce()
     {
         string[] words = "run --id once -m 64m --cpus 0.5 --pids-limit 9 app echo".Split(' ');

@@ -89,6 +89,38 @@ public sealed class SandboxClusterTests
         );
 
     [Fact]
+    public Task NamedVolume_IsFollowedAcrossEngines_UntilItIsRemoved() =>
+        SandboxLab.RunAsync(static async lab =>
+        {
+            ApplicationProcess[] hosts = await StartHostsAsync(lab);
+            SwarmClient swarm = hosts[0].Client;
+            ContainerSandboxBuilder plain = Sandbox.Image(SandboxLab.Image);
+            ContainerSandboxBuilder home = plain.Container(c => c.Volume("home", "/home"));
+            ContainerRunBuilder reader = RunBuilder.Image(SandboxLab.Image).Container(c => c.Volume("home", "/home", readOnly: true));
+            Sandbox box = await swarm.Sandboxes.GetOrCreateAsync("ana", home);
+            await box.Files.WriteAsync("/home/thesis", "three years of work");
+            await box.RemoveAsync();
+
+            // The volume's node becomes the busiest.
+            Sandbox other = await swarm.Sandboxes.GetOrCreateAsync("bob", plain.Constraint($"node.id=={box.NodeId}"));
+            Assert.Equal("three years of work", (await swarm.RunAsync(reader.Command("cat", "/home/thesis"))).StandardOutput.Text);
+            box = await hosts[1].Client.Sandboxes.GetOrCreateAsync("ana", home);
+            Assert.Equal("three years of work", await box.Files.ReadTextAsync("/home/thesis"));
+            var inUse = await Assert.ThrowsAsync<Core.SwarmException>(() => swarm.Volumes.RemoveLocalAsync("home"));
+            Assert.Equal(Core.SwarmErrorCode.FailedPrecondition, inUse.Code);
+
+            await box.RemoveAsync();
+            Assert.True(await hosts[2].Client.Volumes.RemoveLocalAsync("home"));
+            Assert.DoesNotContain("volume home", await lab.ListEngineObjectsAsync(), StringComparison.Ordinal);
+            box = await swarm.Sandboxes.GetOrCreateAsync("ana", home);
+            Assert.Null(await box.Files.GetInfoAsync("/home/thesis"));
+
+            await Task.WhenAll(box.RemoveAsync(), other.RemoveAsync());
+            Assert.True(await swarm.Volumes.RemoveLocalAsync("home"));
+            await lab.WaitForNoLeftoversAsync(swarm);
+        });
+
+    [Fact]
     [Needs("/usr/bin/python3")]
     public Task Proxy_500WebSocketsToAnotherHost_SurviveAnElection() =>
         SandboxLab.RunAsync(static async lab =>

@@ -79,6 +79,14 @@ internal sealed partial class ImageRunner(
 
     private async Task<IReadOnlyList<NodeImage>> ExecuteAsync(IAsyncStreamReader<NodeImagesRequest> requests)
     {
+        if (requests.Current.RemoveVolume is { } volume)
+        {
+            ILocalVolumeRemover remover = executors.OfType<ILocalVolumeRemover>().FirstOrDefault()
+                ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "no executor can remove volumes");
+            await remover.RemoveVolumeAsync(volume.Volume, volume.Identity, stopping);
+            return [];
+        }
+
         IExecutor executor = executors.FirstOrDefault(static e => e.Images is not null)
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node has no images because it does not run containers");
         INodeImages images = executor.Images!;

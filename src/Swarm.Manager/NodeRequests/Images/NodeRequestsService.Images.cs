@@ -98,13 +98,38 @@ internal sealed partial class NodeRequestsService
         );
     }
 
+    /// <summary>Deletes a local volume. Returns the node's error, or an empty string.</summary>
+    internal async Task<string> RemoveVolumeAsync(string nodeId, DataLocation volume, CancellationToken client)
+    {
+        string error = "";
+        var request = new NodeImagesRequest { RemoveVolume = volume };
+        await _runner.Mailbox.RunAsync(() =>
+            UseImagesAsync(new ImageNodes { NodeIds = { nodeId } }, request, KeepError, static _ => Task.CompletedTask, client)
+        );
+        return error;
+
+        Task KeepError(NodeImagesResult result)
+        {
+            error = result.Error;
+            return Task.CompletedTask;
+        }
+    }
+
     internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a local user" : $"{caller.Role} {caller.NodeId}";
+
+    private Task UseImagesAsync(
+        ImageNodes? nodes,
+        NodeImagesRequest first,
+        IServerStreamWriter<NodeImagesResult> results,
+        Func<IReadOnlyList<NodeImagesCall>, Task> send,
+        CancellationToken client
+    ) => UseImagesAsync(nodes, first, result => results.WriteAsync(result, CancellationToken.None), send, client);
 
     // A node's failure is returned as its result, so that the other nodes can continue.
     private async Task UseImagesAsync(
         ImageNodes? nodes,
         NodeImagesRequest first,
-        IServerStreamWriter<NodeImagesResult> results,
+        Func<NodeImagesResult, Task> report,
         Func<IReadOnlyList<NodeImagesCall>, Task> send,
         CancellationToken client
     )
@@ -132,7 +157,7 @@ internal sealed partial class NodeRequestsService
             await send(calls);
             foreach (NodeImagesCall call in calls)
             {
-                await results.WriteAsync(await call.GetResultAsync(client), CancellationToken.None);
+                await report(await call.GetResultAsync(client));
             }
         }
         finally

@@ -150,14 +150,16 @@ internal sealed class SchedulingController : IController
         }
     }
 
-    private static ClusterTask ExpectData(IStoreReader state, ClusterTask task)
+    private static ClusterTask ExpectData(IStoreTransaction tx, ClusterTask task)
     {
-        if (state.Get<Service>(task.ServiceId)?.Spec is not { } service || state.Get<Node>(task.NodeId) is not { } node)
+        if (tx.Get<Node>(task.NodeId) is not { } node)
         {
             return task;
         }
 
-        DataLocation[] expected = ExpectedData.Find(state, service, task, node);
+        DataLocation[] expected = tx.Get<Service>(task.ServiceId)?.Spec is { } service
+            ? ExpectedData.Find(tx, service, task, node)
+            : StandaloneVolumes.Place(tx, task, node);
         return expected.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, expected);
     }
 
