@@ -43,6 +43,7 @@ internal sealed partial class AdmittedTransaction
     // Validates the task as if it were a single-task batch job.
     private ServiceSpec AdmitStandalone(ClusterTask task)
     {
+        StandaloneVolumes.RequireRoom(tx, task);
         var spec = new ServiceSpec
         {
             Annotations = task.ServiceAnnotations.Clone(),
@@ -88,9 +89,15 @@ internal sealed partial class AdmittedTransaction
     private void UpdateStandalone(ClusterTask requested)
     {
         ClusterTask stored = ReadCurrent(requested);
+        if (SandboxOwners.OnlyAddsOwner(stored, requested))
+        {
+            tx.Update(stored.WithServiceAnnotations(requested.ServiceAnnotations.Clone()));
+            return;
+        }
+
         if (TaskSettings.GetLease(requested) > TaskSettings.GetLease(stored))
         {
-            ClusterTask extended = stored.Clone();
+            ClusterTask extended = stored.WithServiceAnnotations(stored.ServiceAnnotations.Clone());
             extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = requested.ServiceAnnotations.Labels[TaskSettings.LeaseLabel];
             if (extended.Equals(requested))
             {

@@ -14,6 +14,7 @@ namespace Swarm.Testing;
 internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
     : TaskControllerBase(task),
         IDomainFilter,
+        IMountedVolumesSource,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,
@@ -33,6 +34,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     public IProgramControl? Control => Container?.MainProcess?.Control;
 
     public bool IsInteractive => true;
+
+    public string? Volumes => Container is null ? null : engine.Volumes.Describe(Definition);
 
     public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
 
@@ -203,6 +206,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
             throw new TaskControllerException($"there is no fake image '{spec.Image}'. Register it with UseFakeImage");
         }
 
+        engine.Volumes.Mount(Definition);
         var template = new TaskTemplate(Definition, node);
         string[] variables = [.. spec.Env.Select(template.ExpandVariable)];
         if (ContainerId != Definition.Id && Container is null)
