@@ -59,7 +59,7 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
                 throw Deny($"raise a command's output limit above {MaxOutputBytes >> 20} MiB");
             case Operation.StartCommand or Operation.ReadOutput or Operation.Control or Operation.CancelCommand or Operation.ListCommands:
             case Operation.Upload or Operation.Download or Operation.ListFiles or Operation.MoveFile or Operation.DeleteFile:
-            case Operation.Connect:
+            case Operation.Connect or Operation.ListRefusals:
                 return GetClient(state, caller.NodeId).Name;
             default:
                 throw Deny($"use the operation {request.OperationCase}");
@@ -194,6 +194,9 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
                 break;
             case GetSandboxRequest get:
                 Confine(get.Sandbox, client);
+                break;
+            case SuspendSandboxRequest suspension:
+                Confine(suspension.Sandbox, client);
                 break;
             case RenewSandboxRequest renewal:
                 Confine(renewal.Sandbox, client);

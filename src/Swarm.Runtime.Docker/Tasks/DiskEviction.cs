@@ -92,7 +92,7 @@ internal sealed class DiskEviction
             if (bytes > limit)
             {
                 isFreeingSpace = true;
-                layer.Eviction = EvictAsync(layer, DescribeExcess(bytes, limit));
+                layer.Eviction = EvictAsync(layer, DescribeExcess(bytes.Value, limit));
             }
         }
 

@@ -88,6 +88,7 @@ public class SandboxClientTests : IAsyncLifetime
             "Open: OK",
             "RemoveSandbox: OK",
             "RenewSandbox: InvalidArgument",
+            "SuspendSandbox: InvalidArgument",
         ];
         Assert.Equal(expected, reached.Order(StringComparer.Ordinal));
         Assert.Superset(
@@ -126,6 +127,22 @@ public class SandboxClientTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task OwnWorkspace_CanBeSuspendedAndResumed_ButKeepsItsDomains()
+    {
+        await Admin.Sandboxes.SetPoolAsync(Pool, Box.AllowDomains("a.test").SuspendWhenIdle(TimeSpan.FromMinutes(5)), size: 1);
+        Sandbox box = await _web.Sandboxes.ClaimAsync(Pool, "ana");
+        await box.Files.WriteAsync("/notes", "text");
+
+        await box.SuspendAsync();
+
+        Assert.Equal(SandboxState.Suspended, box.State);
+        Assert.Equal("text", await box.Files.ReadTextAsync("/notes"));
+        Assert.Equal("ready\n", (await box.ReadLogsAsync(follow: true).FirstAsync()).Text);
+        Assert.Empty(await box.ListRefusedConnectionsAsync());
+        await AssertDeniedAsync(() => box.SetAllowedDomainsAsync(["*"]));
+    }
+
+    [Fact]
     public async Task OtherSandboxes_LookLikeMissingOnes()
     {
         Sandbox admins = await Admin.Sandboxes.ClaimAsync(Pool, "ana");
@@ -155,7 +172,8 @@ public class SandboxClientTests : IAsyncLifetime
             Task[] calls =
             [
                 api.GetSandboxAsync(new() { Sandbox = reference }).ResponseAsync,
-                api.RenewSandboxAsync(new() { Sandbox = reference }).ResponseAsync,
+                api.SuspendSandboxAsync(new() { Sandbox = reference }).ResponseAsync,
+                api.RenewSandboxAsync(new() { Sandbox = reference, Resume = true }).ResponseAsync,
                 api.RenewSandboxAsync(
                     new()
                     {
