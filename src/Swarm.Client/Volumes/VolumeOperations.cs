@@ -75,10 +75,10 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         ];
     }
 
-    /// <summary>Deletes a named volume that runs or sandboxes have used, with its files. The next one to mount it gets an empty volume.</summary>
+    /// <summary>Deletes a named volume that runs or sandboxes have used, so that the next one gets an empty volume.</summary>
     /// <remarks>You can call this right after removing a sandbox, because it waits for removed sandboxes to stop.</remarks>
     /// <param name="name">The exact volume name.</param>
-    /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so call this again before you reuse the name.</param>
+    /// <param name="cancellationToken">Cancels the call. The volume may still be deleted, so retry before you reuse the name.</param>
     /// <returns>False if no run or sandbox has used the volume, in which case nothing is deleted.</returns>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the volume is in use, or its node is down or didn't confirm the removal. Other codes: the call failed.

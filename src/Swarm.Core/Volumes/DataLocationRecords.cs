@@ -66,7 +66,7 @@ public static class DataLocationRecords
         return locations.DistinctBy(static l => l.NodeId).Count() == 1 ? locations[0] : null;
     }
 
-    /// <summary>Locates a volume for a run or a sandbox. A service that writes to it comes first, because it may have moved the data.</summary>
+    /// <summary>Locates a volume for a run or a sandbox. A service that writes to it comes first: it may have moved the data.</summary>
     public static DataLocation? FindFollowed(
         ClusterTask task,
         string volume,

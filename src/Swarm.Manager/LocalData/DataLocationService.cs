@@ -10,7 +10,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that lets a user abandon the data that pending tasks are waiting for, or remove a volume. Thread-safe.</summary>
+/// <summary>The gRPC service that lets a user abandon the data that tasks are waiting for, or remove a volume. Thread-safe.</summary>
 internal sealed class DataLocationService(StoreWriter writer, VolumeRemoval removal) : DataLocations.DataLocationsBase
 {
     public static readonly SpecRule TaskWaits = new(

@@ -11,8 +11,8 @@ namespace Swarm.Manager;
 
 /// <summary>Removes a volume of runs and sandboxes: first from its node, and then from the store. Thread-safe.</summary>
 /// <remarks>
-/// In that order, an interrupted removal leaves a location without a volume, which makes sandboxes fail instead of starting empty, and which
-/// a retry removes. The engine refuses to delete the volume of a task that was placed in the meantime.
+/// In that order, an interrupted removal leaves a location without a volume, which makes sandboxes fail instead of starting empty, and
+/// which a retry removes. The engine refuses to delete the volume of a task that was placed in the meantime.
 /// </remarks>
 #pragma warning disable CA1001 // The semaphore's wait handle is never created.
 internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, NodeRequestsService nodes, TimeProvider time)

@@ -202,7 +202,7 @@ public sealed class SandboxVolumeTests
         world.Open(another, "bob");
     }
 
-    /// <summary>Kills a machine at a random moment of each call. Only a removal may change the volume, and it must always take effect.</summary>
+    /// <summary>Kills a machine during each call. Only a removal may change the volume, and it must always take effect.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -219,6 +219,9 @@ public sealed class SandboxVolumeTests
             Assert.Single(Copies(world));
             Assert.Equal(volume is [] ? Copies(world) : volume, Copies(world));
             volume = Copies(world);
+
+            // Otherwise, the scheduler would choose the same node again anyway.
+            world.Open(Anywhere.Constraint($"node.id=={box.NodeId}"), $"load-{round}");
             Disturb(c => c.Sandboxes.RemoveAsync(box.Id));
             if (random.Next(2) == 0)
             {
