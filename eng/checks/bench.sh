@@ -43,8 +43,8 @@
 #   docker [--runs N] [--replicas N] [--rounds N]
 #                             container startup: Engine API, docker run, our executor, our service and a Docker Swarm mode service
 #   runs process|container|sandbox|pool [ROUNDS]
-#                             RunAsync versus Process.Start or Docker.DotNet, a sandbox's commands and files versus Docker.DotNet, or a
-#                             warm claim versus a cold start (default: 3 rounds)
+#                             RunAsync versus Process.Start or Docker.DotNet, a sandbox's commands, files and resumes versus Docker.DotNet,
+#                             or a warm claim versus a cold start (default: 3 rounds)
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
 #                             clients that wait for services, as `docker service create` does, compared with a Docker Engine
 #   net [ROUNDS]              kernel configuration versus the standard tools, DNS, and overlays (default: 7 rounds). If this kernel lacks

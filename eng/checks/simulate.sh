@@ -21,8 +21,8 @@
 #                                        Set SWARM_RAFT_SIM_ONLY=WithLostDirectories to run only that variant
 #   rollouts FIRST_SEED SEEDS [ACTIONS]  a Kubernetes model replaces, adds and removes full hosts, under all other faults (default: 20,000
 #                                        seeds). For single seeds and ACTIONS, see managers
-#   sandboxes FIRST_SEED SEEDS [ACTIONS] runs, commands and a warm pool under crashes, power cuts, partitions and clock jumps (default: 300
-#                                        seeds). For single seeds and ACTIONS, see managers
+#   sandboxes FIRST_SEED SEEDS [ACTIONS] runs, commands, suspensions and a warm pool under crashes, power cuts, partitions and clock jumps
+#                                        (default: 300 seeds). For single seeds and ACTIONS, see managers
 #   two-clusters FIRST_SEED SEEDS        two clusters behind one name, under faults and commands; one must stop (default: 200 seeds)
 set -euo pipefail
 cd "$(dirname "$0")/../.."

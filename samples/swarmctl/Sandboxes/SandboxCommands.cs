@@ -9,7 +9,8 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl sandbox</c> commands.</summary>
 internal static class SandboxCommands
 {
-    public static Command Build(Cli cli) => Cli.CreateGroup("sandbox", "Manage sandboxes and runs", List(cli), Suspend(cli), Resume(cli), Remove(cli));
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup("sandbox", "Manage sandboxes and runs", List(cli), Suspend(cli), Resume(cli), Remove(cli));
 
     private static Command List(Cli cli)
     {

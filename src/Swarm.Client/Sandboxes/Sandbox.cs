@@ -356,12 +356,13 @@ public class Sandbox
     {
         using IDisposable activity = KeepAlive();
         TaskChannel? channel = null;
+        bool wasSent = false;
         try
         {
             await Session.OnRunningTaskAsync(SendAsync, cancellationToken);
             return await use(channel!);
         }
-        catch (Exception e) when (options.Id is null && e is not SandboxStoppedException && !(CanSuspend && channel is null))
+        catch (Exception e) when (options.Id is null && e is not SandboxStoppedException && wasSent)
         {
             // Nobody else knows this command's ID.
             await Session.BestEffortAsync(token => Session.CancelCommandAsync(start.Id, token));
@@ -375,6 +376,7 @@ public class Sandbox
         async Task SendAsync(string taskId)
         {
             channel?.Abort();
+            wasSent = true;
             channel = await Session.OpenAsync(new TaskRequest { TaskId = taskId, StartCommand = start }, cancellationToken);
             while (await channel.ReadAsync(cancellationToken) is { Accepted: true })
             {

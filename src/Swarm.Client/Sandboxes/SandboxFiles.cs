@@ -112,9 +112,7 @@ public class SandboxFiles
     )
     {
         ArgumentNullException.ThrowIfNull(destination);
-        await foreach (
-            TaskFile file in ReceiveAsync(taskId => Tasks.ReadFilesAsync(taskId, path, cancellationToken), cancellationToken)
-        )
+        await foreach (TaskFile file in ReceiveAsync(taskId => Tasks.ReadFilesAsync(taskId, path, cancellationToken), cancellationToken))
         {
             if (file.Kind != TaskFileKind.File)
             {
@@ -232,7 +230,12 @@ public class SandboxFiles
             // It is already gone.
         }
 
-        TaskRequest CreateRequest(string taskId) => new() { TaskId = taskId, DeleteFile = new() { Path = path, Recursive = recursive } };
+        TaskRequest CreateRequest(string taskId) =>
+            new()
+            {
+                TaskId = taskId,
+                DeleteFile = new() { Path = path, Recursive = recursive },
+            };
     }
 
     private static SandboxFile Describe(string root, TaskFile file) =>
@@ -243,7 +246,12 @@ public class SandboxFiles
         LocalFiles.CheckTaskPath(path);
         return ReceiveAsync(taskId => Tasks.ReceiveFilesAsync(CreateRequest(taskId), path, cancellationToken), cancellationToken);
 
-        TaskRequest CreateRequest(string taskId) => new() { TaskId = taskId, ListFiles = new() { Path = path, Depth = depth } };
+        TaskRequest CreateRequest(string taskId) =>
+            new()
+            {
+                TaskId = taskId,
+                ListFiles = new() { Path = path, Depth = depth },
+            };
     }
 
     private async Task SendAsync(Func<IEnumerable<TaskFile>> files, CancellationToken cancellationToken)

@@ -65,10 +65,19 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
             )
         );
 
-    public async Task RenewAsync(Google.Protobuf.WellKnownTypes.Duration? lifetime, CancellationToken cancellationToken, bool resume = false)
+    public async Task RenewAsync(
+        Google.Protobuf.WellKnownTypes.Duration? lifetime,
+        CancellationToken cancellationToken,
+        bool resume = false
+    )
     {
         long sent = calls.Time.GetTimestamp();
-        var request = new RenewSandboxRequest { Sandbox = _reference, Lifetime = lifetime, Resume = resume };
+        var request = new RenewSandboxRequest
+        {
+            Sandbox = _reference,
+            Lifetime = lifetime,
+            Resume = resume,
+        };
         await UpdateAsync(calls.Sandboxes.RenewSandboxAsync(request, cancellationToken: cancellationToken));
         OnRenewed(sent);
     }

@@ -61,16 +61,17 @@ internal sealed class SandboxCache(
         sandbox.State switch
         {
             SandboxState.Stopped or SandboxState.Lost => throw new SandboxStoppedException($"it has stopped: {sandbox.Message}"),
-            SandboxState.Pending or SandboxState.Starting or SandboxState.Suspending or SandboxState.Suspended => throw new SwarmException(
+            SandboxState.Pending or SandboxState.Starting => throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"it is not running yet: {sandbox.Message}"
+                $"it is still starting: {sandbox.Message}"
             ),
             _ => sandbox,
         };
 
     // A request must not race an idle suspension, so after a pause it waits for the leader.
     private bool MayBeSuspended(Entry entry) =>
-        entry.Sandbox is { CanSuspend: true } sandbox && time.GetElapsedTime(entry.UpdatedAt) >= sandbox.IdleTimeout / 2;
+        entry.Sandbox is { CanSuspend: true } sandbox
+        && (sandbox.State != SandboxState.Running || time.GetElapsedTime(entry.UpdatedAt) >= sandbox.IdleTimeout / 2);
 
     private void MakeRoom()
     {
@@ -110,7 +111,7 @@ internal sealed class SandboxCache(
             await sandbox.RefreshAsync(stopping);
             Store(entry, RequireRunning(sandbox));
         }
-        catch (SwarmException e) when (SandboxProxy.IsTransient(e) && !(sandbox.CanSuspend && sandbox.State != SandboxState.Running))
+        catch (SwarmException e) when (SandboxProxy.IsTransient(e))
         {
             Store(entry, sandbox);
         }

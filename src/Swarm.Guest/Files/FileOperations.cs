@@ -29,9 +29,10 @@ internal sealed class FileOperations
         try
         {
             // The links in a resumed container may be hostile, so nothing is created there with the guest's permissions.
-            using Descriptor directory = isResumed && !Directory.Exists(workingDirectory)
-                ? user.Run(() => OpenParent($"{workingDirectory}/", "create", isCreating: true).Parent)
-                : OpenParent($"{workingDirectory}/", "create", isCreating: !isResumed, isTrusted: true).Parent;
+            using Descriptor directory =
+                isResumed && !Directory.Exists(workingDirectory)
+                    ? user.Run(() => OpenParent($"{workingDirectory}/", "create", isCreating: true).Parent)
+                    : OpenParent($"{workingDirectory}/", "create", isCreating: !isResumed, isTrusted: true).Parent;
 
             // The image may reach it through a link.
             _workingDirectory = new FileInfo($"/proc/self/fd/{directory.Fd}").LinkTarget ?? workingDirectory;

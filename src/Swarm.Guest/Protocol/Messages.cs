@@ -92,7 +92,16 @@ internal sealed record GuestSettings(
         new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time()) { CreatedAt = r.Number() };
 
     public Writer Write() =>
-        new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome).Add(EngineFiles).Add(Lease).Add(CreatedAt);
+        new Writer()
+            .Add(Command)
+            .Add(User)
+            .Add(Groups)
+            .Add(Directory)
+            .Add(BorrowedCapabilities)
+            .Add(HasHome)
+            .Add(EngineFiles)
+            .Add(Lease)
+            .Add(CreatedAt);
 }
 
 /// <summary>A program to start, unless one with the same ID exists. Empty and zero values select the task's defaults.</summary>

@@ -33,7 +33,8 @@ internal sealed class SandboxFeature : ManagerFeature
             [Prefix + "RemovePool"] = AllowedCallers.Client,
         };
 
-    public override IReadOnlyList<string> IdempotentMethods => [Prefix + "CreateSandbox", Prefix + "RenewSandbox", Prefix + "SuspendSandbox"];
+    public override IReadOnlyList<string> IdempotentMethods =>
+        [Prefix + "CreateSandbox", Prefix + "RenewSandbox", Prefix + "SuspendSandbox"];
 
     public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [_ => new SandboxController(MaxRecords)];
 

@@ -114,7 +114,12 @@ public static class TaskStateMachine
                 Delay = RetryDelay,
             },
             _ when outcome.Operation == TaskOperation.Shutdown => Stay(observed, TaskOperation.Terminate) with { Error = outcome.Error },
-            _ => new TaskDecision(TaskState.Failed, StatusText.Create("could not be stopped", outcome.Reason), outcome.Error, TaskOperation.None),
+            _ => new TaskDecision(
+                TaskState.Failed,
+                StatusText.Create("could not be stopped", outcome.Reason),
+                outcome.Error,
+                TaskOperation.None
+            ),
         };
 
     private static bool IsStop(TaskState desired) => desired > TaskState.Complete;

@@ -85,6 +85,30 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Sandbox_ResumedAfterANetworkPrune_KeepsItsPolicy()
+    {
+        await AddNodeAddressesAsync();
+        Sandbox sandbox = await _client.Sandboxes.GetOrCreateAsync(
+            "box",
+            Server.AllowInternet().SuspendWhenIdle(TimeSpan.FromHours(1)),
+            Cancel
+        );
+        string box = await _lab.FindAsync(sandbox.TaskId);
+        foreach (string meanwhile in (string[])["true", "docker network rm $(docker network ls -qf name=swarm-egress)"])
+        {
+            await sandbox.SuspendAsync(Cancel);
+            await _lab.ShellAsync(meanwhile);
+
+            await sandbox.WaitUntilReadyAsync(Cancel);
+
+            Assert.Equal(Allowed, await _lab.ProbeAsync(box, Everything));
+        }
+
+        await sandbox.RemoveAsync(Cancel);
+        await UntilCleanAsync();
+    }
+
+    [Fact]
     public async Task Sandbox_OfAnotherCluster_IsUnreachableAndKeepsItsRules()
     {
         (_, SwarmClient second) = await _lab.StartNodeAsync("second", 4243);

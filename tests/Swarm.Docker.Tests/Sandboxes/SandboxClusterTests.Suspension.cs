@@ -66,7 +66,9 @@ public sealed partial class SandboxClusterTests
             hosts[0]
                 .Client.Sandboxes.GetOrCreateAsync(
                     Id,
-                    lab.Box($"p=/shared/{Id}-pipe; [ -p $p ] || mkfifo $p; timeout 0.05 sh -c \": >$p\" && echo >>/shared/{Id}-twice; exec sleep 9999 <>$p")
+                    lab.Box(
+                            $"p=/shared/{Id}-pipe; [ -p $p ] || mkfifo $p; timeout 0.05 sh -c \": >$p\" && echo >>/shared/{Id}-twice; exec sleep 9999 <>$p"
+                        )
                         .Constraint($"node.hostname=={hosts[number % hosts.Length].Name}")
                         .Limit(memory: "64m")
                         .SuspendWhenIdle(TimeSpan.FromMinutes(10))
@@ -79,9 +81,7 @@ public sealed partial class SandboxClusterTests
                 string name = $"{Cycles:D4}";
                 await RetryAsync(box => box.Files.WriteAsync($"/files/{name}", name));
                 _files.Add(name);
-                await RetryAsync(box =>
-                    box.ExecAsync(["sh", "-c", $"echo >>/shared/{Id}-{name}"], new() { Id = name })
-                );
+                await RetryAsync(box => box.ExecAsync(["sh", "-c", $"echo >>/shared/{Id}-{name}"], new() { Id = name }));
                 await RetryAsync(static box => box.SuspendAsync());
                 Interlocked.Increment(ref _cycles);
             }

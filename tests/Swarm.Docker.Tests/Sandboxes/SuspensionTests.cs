@@ -56,7 +56,13 @@ public sealed class SuspensionTests
         RunAsync(async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync();
-            await app.Client.Secrets.CreateAsync(new() { Annotations = new() { Name = "key" }, Data = ByteString.CopyFromUtf8("secret") });
+            await app.Client.Secrets.CreateAsync(
+                new()
+                {
+                    Annotations = new() { Name = "key" },
+                    Data = ByteString.CopyFromUtf8("secret"),
+                }
+            );
             Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace.Container(static c => c.Secret("key")));
             for (int generation = 2; generation <= 3; generation++)
             {

@@ -210,13 +210,15 @@ public sealed class SandboxSuspensionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void SuspendedSandbox_Expires(bool whenIdle)
+    public void SuspendedSandbox_IsCounted_AndExpires(bool whenIdle)
     {
         using var world = Create();
         world.Open(whenIdle ? Workspace.ExpireWhenIdle(Seconds(60)) : Workspace.ExpireAfter(Seconds(80)));
 
         world.RunFor(70);
 
+        var count = Assert.Single(new SandboxFeature().CreateGauges().First().Observe(world.State));
+        Assert.Equal((1, "suspended"), (count.Value, count.Tags[1].Value));
         Assert.Equal(SandboxState.Suspended, world.Find()!.State);
         world.AssertCleansUp();
     }
@@ -251,7 +253,9 @@ public sealed class SandboxSuspensionTests
         // With this label, a sandbox would get another one's container.
         Api.Ext.SandboxSpec spec = Box.Build();
         spec.Labels[TaskSettings.ResumesLabel] = plain.TaskId;
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => SandboxSpecs.Validate(new Api.Ext.CreateSandboxRequest { Id = "a", Spec = spec }));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () =>
+            SandboxSpecs.Validate(new Api.Ext.CreateSandboxRequest { Id = "a", Spec = spec })
+        );
     }
 
     private static Sandbox OpenWithNotes(SandboxWorld world, SandboxBuilder spec)

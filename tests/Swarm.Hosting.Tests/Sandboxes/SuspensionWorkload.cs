@@ -51,7 +51,9 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
 
     public void Step()
     {
-        foreach ((Workspace workspace, SimulatedHost caller, Task result) in _calls.FindAll(static c => c.Result.IsCompleted || c.Caller.Crashed))
+        foreach (
+            (Workspace workspace, SimulatedHost caller, Task result) in _calls.FindAll(static c => c.Result.IsCompleted || c.Caller.Crashed)
+        )
         {
             _calls.Remove((workspace, caller, result));
             Judge(workspace, caller.Crashed ? null : result.Exception?.InnerException);
@@ -138,9 +140,10 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
     private async Task<bool> CallAsync(SwarmClient client, Workspace workspace, int kind)
     {
         string path = $"/file-{_numbers++}";
-        Sandbox box = kind == 1
-            ? await client.Sandboxes.GetOrCreateAsync(workspace.Id, workspace.Spec)
-            : await client.Sandboxes.FindAsync(workspace.Id) ?? throw new InvariantViolationException($"{workspace.Id} has vanished");
+        Sandbox box =
+            kind == 1
+                ? await client.Sandboxes.GetOrCreateAsync(workspace.Id, workspace.Spec)
+                : await client.Sandboxes.FindAsync(workspace.Id) ?? throw new InvariantViolationException($"{workspace.Id} has vanished");
         switch (kind)
         {
             case 0:
@@ -191,7 +194,11 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         // A caller whose clock is far behind cannot validate the managers' certificates.
         bool isOutage =
             error is SwarmException e
-            && (CallRetry.IsUnavailable(e) || e.Code == SwarmErrorCode.DeadlineExceeded || e.Message.Contains("certificate", StringComparison.Ordinal));
+            && (
+                CallRetry.IsUnavailable(e)
+                || e.Code == SwarmErrorCode.DeadlineExceeded
+                || e.Message.Contains("certificate", StringComparison.Ordinal)
+            );
         Require(isOutage, workspace, $"failed: {error}");
     }
 

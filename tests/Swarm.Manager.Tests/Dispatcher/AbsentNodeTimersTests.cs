@@ -142,6 +142,9 @@ public sealed class AbsentNodeTimersTests
             _state.Put(TestObjects.Task($"t{i}", "n1", TaskState.Running));
         }
 
+        ClusterTask keepsFiles = TestObjects.Task("suspendable", "n1", TaskState.Running);
+        keepsFiles.ServiceAnnotations = new Annotations { Labels = { [Core.Internal.TaskSettings.SuspendableLabel] = "true" } };
+        _state.Put(keepsFiles);
         _state.Put(TestObjects.Task("ended", "n1", TaskState.Failed));
         _liveness.OnNodeChanged(node, _state.Now);
 

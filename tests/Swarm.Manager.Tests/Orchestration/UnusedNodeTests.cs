@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 
 namespace Swarm.Manager.Tests.Orchestration;
@@ -85,6 +86,36 @@ public sealed class UnusedNodeTests : IAsyncDisposable
         Advance(TimeSpan.FromHours(1));
 
         Assert.Equal(["first", "n2"], _world.View.All<Node>().Select(static n => n.Id));
+    }
+
+    [Fact]
+    public void StoppedPeer_StaysWhileItHasASuspendedSandbox()
+    {
+        var task = new ClusterTask
+        {
+            Id = "sandbox",
+            NodeId = "n1",
+            Spec = new TaskSpec { Container = new ContainerSpec { Image = "box" } },
+            ServiceAnnotations = new Annotations { Labels = { [TaskSettings.SuspendableLabel] = "true" } },
+            DesiredState = TaskState.Shutdown,
+            Status = new ClusterTaskStatus { State = TaskState.Shutdown },
+        };
+        var peer = new NodeDescription { Engine = new EngineDescription { Labels = { ["swarm.ext.v1.peer"] = "persistent" } } };
+        var stopped = new NodeStatus
+        {
+            State = NodeStatus.Types.State.Down,
+            Message = StatusText.Create("down", StatusReason.NodeStopping),
+        };
+        Join("n1");
+        _world.ChangeNode("n1", n => n.WithDescription(peer).WithStatus(stopped));
+        _world.Do(tx => tx.Create(task));
+
+        Advance(TimeSpan.FromDays(2));
+        Assert.NotNull(_world.View.Get<Node>("n1"));
+        _world.Do(tx => tx.Remove<ClusterTask>(task.Id));
+        Advance(TimeSpan.FromDays(2));
+
+        Assert.Null(_world.View.Get<Node>("n1"));
     }
 
     private Cluster GetCluster() => _world.View.Get<Cluster>(World.Cluster)!;
