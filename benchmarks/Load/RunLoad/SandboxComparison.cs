@@ -8,7 +8,7 @@ using Swarm.Tests.Engines;
 
 namespace Load.RunLoad;
 
-/// <summary>Compares a sandbox's commands, files, resumes and idle memory with direct Docker calls on an equally confined container.</summary>
+/// <summary>Compares a sandbox's commands, files, resumes and idle memory with an equally confined plain container.</summary>
 internal sealed class SandboxComparison(SwarmClient swarm, DockerClient docker, int rounds, CancellationToken stop)
 {
     private const int SmallBytes = 1000;

@@ -37,7 +37,7 @@ internal sealed partial class SandboxSession
         ThrowIfStopped();
     }
 
-    /// <summary>Resumes the sandbox if necessary, and returns a status in which it is running and won't be found idle for a while.</summary>
+    /// <summary>Resumes the sandbox if necessary, and returns once it is running and won't be found idle for a while.</summary>
     private async Task<SandboxInfo> ResumeAsync(CancellationToken cancellationToken)
     {
         if (Info is { State: State.Running } known && IsRenewed(known))

@@ -184,7 +184,7 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
         }
     }
 
-    /// <summary>Like <see cref="OnNodeAsync"/>, for an operation that needs the main program to be running. It gets the task's ID.</summary>
+    /// <summary>Like <see cref="OnNodeAsync"/>, for an operation that needs the ID of a running task.</summary>
     public async Task OnRunningTaskAsync(Func<string, Task> operation, CancellationToken cancellationToken)
     {
         if (Info.CanSuspend)
@@ -206,7 +206,7 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
         }
     }
 
-    /// <summary>Like <see cref="OnRunningTaskAsync"/>, for reading files, which is also possible after the main program has exited.</summary>
+    /// <summary>Like <see cref="OnRunningTaskAsync"/>, for reading files, which outlive the main program.</summary>
     public Task OnFilesAsync(Func<string, Task> operation, CancellationToken cancellationToken) =>
         Info.CanSuspend ? OnResumedTaskAsync(operation, cancellationToken) : OnNodeAsync(() => operation(Info.TaskId), cancellationToken);
 

@@ -250,7 +250,7 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         /// <summary>Checks whether a task may still be running on its node.</summary>
-        /// <remarks>An orphaned task is deleted along with its container, so a sandbox that keeps its files waits until it expires.</remarks>
+        /// <remarks>An orphaned task is deleted along with its container, so one that keeps files is spared.</remarks>
         public static bool CanBeOrphaned(ClusterTask task) =>
             task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running && !Core.Internal.TaskSettings.IsSuspendable(task);
     }

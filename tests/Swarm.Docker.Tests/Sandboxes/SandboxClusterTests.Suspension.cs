@@ -67,7 +67,8 @@ public sealed partial class SandboxClusterTests
                 .Client.Sandboxes.GetOrCreateAsync(
                     Id,
                     lab.Box(
-                            $"p=/shared/{Id}-pipe; [ -p $p ] || mkfifo $p; timeout 0.05 sh -c \": >$p\" && echo >>/shared/{Id}-twice; exec sleep 9999 <>$p"
+                            $"p=/shared/{Id}-pipe; [ -p $p ] || mkfifo $p; "
+                                + $"timeout 0.05 sh -c \": >$p\" && echo >>/shared/{Id}-twice; exec sleep 9999 <>$p"
                         )
                         .Constraint($"node.hostname=={hosts[number % hosts.Length].Name}")
                         .Limit(memory: "64m")

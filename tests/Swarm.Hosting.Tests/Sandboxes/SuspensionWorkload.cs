@@ -15,7 +15,7 @@ internal enum SuspensionPath
 }
 
 /// <summary>
-/// Writes to, suspends and resumes a few sandboxes from every host. Each start must find all acknowledged files, and no running predecessor.
+/// Writes to, suspends and resumes a few sandboxes from every host. Each start must find all acknowledged files, and run alone.
 /// </summary>
 internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random)
 {
