@@ -103,7 +103,7 @@ public sealed class AllowedDomains
     /// <summary>Returns a copy of a task that has this list as its next version.</summary>
     public ClusterTask ApplyTo(ClusterTask task)
     {
-        ClusterTask changed = task.Clone();
+        ClusterTask changed = task.WithServiceAnnotations(task.ServiceAnnotations.Clone());
         changed.ServiceAnnotations.Labels[Label] = ToString();
         changed.ServiceAnnotations.Labels[VersionLabel] = (GetVersion(task) + 1).ToString(CultureInfo.InvariantCulture);
         return changed;

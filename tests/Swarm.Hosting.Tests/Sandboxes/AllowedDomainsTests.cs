@@ -73,6 +73,17 @@ public sealed class AllowedDomainsTests
     }
 
     [Fact]
+    public void Changes_InOneLogEntry_AllSucceed()
+    {
+        using var world = Create();
+        Sandbox box = world.Open(Open);
+
+        world.Call(() => Task.WhenAll(Enumerable.Range(0, 8).Select(_ => box.SetAllowedDomainsAsync(["c.test"]))));
+
+        Assert.Equal(8, AllowedDomains.GetVersion(world.State.Get<ClusterTask>(box.TaskId)!));
+    }
+
+    [Fact]
     public void Change_WhileSuspendedOrResumed_AppliesToEveryLaterTask()
     {
         using var world = Create();
