@@ -16,6 +16,9 @@ internal sealed unsafe record Account(uint User, uint Group, uint[] Groups, stri
     private static ulong _permitted;
     private static ulong _borrowed;
 
+    /// <summary>Gets whether the container was given CAP_SYS_PTRACE. Valid after <see cref="Isolate"/>.</summary>
+    public static bool CanTrace => (_permitted & (1 << 19)) != 0;
+
     /// <summary>Switches the guest from root to its own user, keeping its capabilities.</summary>
     /// <param name="isSealed">Whether to keep even that user from tracing it or lowering its limits, which needs equal group IDs.</param>
     public static void Isolate(long borrowedCapabilities, bool isSealed)

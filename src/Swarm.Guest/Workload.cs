@@ -117,6 +117,11 @@ internal sealed class Workload(bool isInit)
         {
             Launcher.Initialize();
             Account.Isolate(settings.BorrowedCapabilities, isSealed: true);
+            if (!Account.CanTrace)
+            {
+                SyscallFilter.Install();
+            }
+
             _settings = settings;
         }
 

@@ -213,7 +213,9 @@ internal static unsafe class Launcher
         int status;
         for (int pid; (pid = wait4(-1, &status, 0, null)) > 0 || Errno == EINTR; )
         {
-            if (pid == program)
+            // A program that has asked its parent to trace it also reports its stops.
+            bool isStopped = (status & 0xFF) == 0x7F;
+            if (pid == program && !isStopped)
             {
                 Send(reports, Measure(ReportKind.Exited, status));
                 program = 0;

@@ -80,6 +80,14 @@ public sealed class HostileCodeTests
 
             SandboxCommand command = await new HostileCorpus(lab, present.Client).BlockGuestAsync("watched");
 
+            Sandbox box = (await present.Client.Sandboxes.FindAsync("watched"))!;
+            RunResult later;
+            do
+            {
+                later = await box.ExecAsync(["true"]);
+            } while (later.IsSuccess);
+
+            later.Expect(static r => r.Outcome == RunOutcome.Canceled);
             (await command.WaitAsync()).Expect(static r => r.Outcome == RunOutcome.Canceled);
             using DockerClient docker = new DockerClientBuilder().WithEndpoint(present.Engine.Endpoint).Build();
             await Eventually.TrueAsync("both have exited", async () => (await docker.Containers.ListContainersAsync(new())).Count == 0);

@@ -29,6 +29,7 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         #include <sys/resource.h>
         #include <sys/socket.h>
         #include <sys/syscall.h>
+        #include <sys/wait.h>
         #include <time.h>
         #include <unistd.h>
 
@@ -75,6 +76,28 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
                 if (bind(listener, &address, sizeof address) || listen(listener, 1) || connect(client, &address, sizeof address)) return 1;
                 if (fork() == 0) splice(client, 0, 1, 0, 100, 0);
                 return sleep(1);
+            }
+
+            if (!strcmp(words[1], "stop")) {
+                // Its parent sees a traced process's stop as it would see an exit.
+                ptrace(PTRACE_TRACEME, 0, 0, 0);
+                raise(SIGUSR1);
+                pause();
+            }
+
+            if (!strcmp(words[1], "trace")) {
+                // Two processes that trace each other's exits would survive their container. Debuggers don't need that option.
+                int child = fork();
+                if (child == 0) { ptrace(PTRACE_TRACEME, 0, 0, 0); raise(SIGSTOP); pause(); }
+                waitpid(child, 0, 0);
+                int canTraceExit = ptrace(PTRACE_SETOPTIONS, child, 0, PTRACE_O_TRACEEXIT) == 0;
+                int other = fork();
+                if (other == 0) pause();
+                canTraceExit |= ptrace(PTRACE_SEIZE, other, 0, PTRACE_O_TRACEEXIT) == 0;
+                kill(other, SIGKILL);
+                int canDebug = ptrace(PTRACE_SETOPTIONS, child, 0, PTRACE_O_TRACEFORK) == 0;
+                kill(child, SIGKILL);
+                return canTraceExit ? 1 : canDebug ? 0 : 2;
             }
 
             if (!strcmp(words[1], "impersonate")) {
@@ -126,13 +149,15 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         "exec >&- 2>&- <&-; kill -STOP $$",
         "cat /dev/zero >&2 & while :; do printf x; done",
         "kill -9 -1; kill -STOP -1; sleep 7777",
+        $"exec {Attack} stop",
         $"exec {Attack} hop",
     ];
 
     // gVisor's own threads count toward the pid limit, and it exits when it reaches that.
     private bool IsGVisor => runtime == "runsc";
 
-    private IEnumerable<string> Endless => EndlessScripts.Where(script => !IsGVisor || !script.Contains("hop", StringComparison.Ordinal));
+    // Under gVisor, "hop" reaches that limit, and "stop" is not traced, so its signal kills it.
+    private IEnumerable<string> Endless => EndlessScripts.Where(script => !IsGVisor || !script.Contains(Attack, StringComparison.Ordinal));
 
     public async Task RunAsync()
     {
@@ -195,6 +220,7 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box());
         (await ShellAsync(box, @"rm /bin/sh; printf '#!/bin/ash\nexec sleep 7777\n' >/bin/sh; chmod +x /bin/sh")).ExpectExit(0);
         (await box.ExecAsync([Attack, "guest"])).ExpectExit(0);
+        (await box.ExecAsync([Attack, "trace"])).ExpectExit(0);
         foreach (string script in Endless)
         {
             (await ShellAsync(box, script, Timeout)).Expect(static r => r.Outcome == RunOutcome.TimedOut, script);

@@ -276,7 +276,12 @@ internal sealed class SandboxCommands
         else if (!_scope.IsStopped)
         {
             // If the connection to the executor was lost, the program may or may not have started.
-            Outcome outcome = ProgramWatchdog.IsTransient(error) || error is TaskExitException ? Outcome.NodeLost : Outcome.FailedToStart;
+            Outcome outcome = error switch
+            {
+                TaskExitException { IsEvicted: true } or TaskExitException { IsOutOfMemory: true } => Outcome.Canceled,
+                TaskExitException => Outcome.NodeLost,
+                _ => ProgramWatchdog.IsTransient(error) ? Outcome.NodeLost : Outcome.FailedToStart,
+            };
             await FinishAsync(command, TaskExits.Create(outcome, error!.Message));
         }
 
