@@ -31,7 +31,7 @@ internal static class SandboxCommands
             } while (request.PageToken.Length > 0);
 
             SandboxInfo[] found = Names.Sort(matches, static s => s.Id);
-            Names names = await run.ReadNamesAsync();
+            Names names = await ReadNamesAsync(run);
             run.PrintList(
                 flags,
                 found,
@@ -50,6 +50,19 @@ internal static class SandboxCommands
                     )
             );
         });
+    }
+
+    private static async Task<Names> ReadNamesAsync(Invocation run)
+    {
+        try
+        {
+            return await run.ReadNamesAsync();
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.PermissionDenied)
+        {
+            // A sandbox-only client can't list nodes, so it sees their IDs.
+            return await Names.ReadAsync(run.Client, resolve: false, run.Cancellation);
+        }
     }
 
     private static Command Suspend(Cli cli) =>
