@@ -163,7 +163,7 @@ public sealed class SuspensionTests
 
                 // One sandbox reserves the rest of this machine's memory, and uses none of it.
                 long memory = (await docker.System.GetSystemInfoAsync()).MemTotal;
-                Assert.SkipWhen(memory < 4200L << 20, "This machine has less than 4 GiB of memory.");
+                Assert.True(memory > 4200L << 20, "This test needs a machine with more than 4 GiB of memory.");
                 await sandboxes.GetOrCreateAsync("ballast", Sandbox.Image(Image).Limit(memory: $"{(memory >> 20) - 4096}m"));
                 var boxes = new Sandbox[count];
                 await Parallel.ForAsync(0, count, concurrency, async (i, token) =>
