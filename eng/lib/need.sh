@@ -240,6 +240,19 @@ need_sandbox_programs() {
   return 1
 }
 
+# need_mcp_client: downloads the official TypeScript MCP client from npm to artifacts/tools/mcp. It runs on the sandbox tests' Node.js.
+need_mcp_client() {
+  local folder=$PWD/artifacts/tools/mcp version=1.32.2
+  [ -e "$folder/version-$version" ] && return 0
+  need_sandbox_programs || return 1
+  echo "Downloading the MCP client"
+  rm -rf "$folder" && mkdir -p "$folder" || return 1
+  PATH=$PWD/artifacts/tools/programs/conda/bin:$PATH npm install --prefix "$folder" --ignore-scripts --no-audit --no-fund --no-package-lock \
+    "@modelcontextprotocol/sdk@$version" >/dev/null 2>&1 && touch "$folder/version-$version" && return 0
+  echo "Error: npm could not download @modelcontextprotocol/sdk." >&2
+  return 1
+}
+
 # need_postgresql: installs Debian's PostgreSQL binaries without creating a database, so no server starts.
 need_postgresql() {
   local setting=/etc/postgresql-common/createcluster.d/swarm.conf
@@ -313,6 +326,7 @@ need_for_long_tests() {
   need_traefik
   need_runtimes
   need_sandbox_programs
+  need_mcp_client
   need_btrfs
   need_podman
   need socat socat musl-tools musl-gcc

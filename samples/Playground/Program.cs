@@ -3,7 +3,13 @@
 // Start with 'dotnet run --project samples/Playground', and open http://localhost:5000.
 // To run it in a container, publish it to bin/publish and use compose.yaml.
 // To use another image that has BusyBox's sh and httpd, append '--Playground:Image IMAGE'.
+// To use the MCP server at /mcp/CONVERSATION, append '--Playground:ApiKeys:USER KEY', and send the key as a bearer token.
 using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Mvc;
+using ModelContextProtocol.Server;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Jobs;
@@ -25,9 +31,34 @@ SandboxBuilder webServer = Sandbox
     .Directory("/www")
     .ReadyOnPort(WebPort)
     .ExpireWhenIdle(TimeSpan.FromMinutes(10));
+SandboxBuilder workspace = Sandbox
+    .Image(image)
+    .Limit(cpus: 0.5, memory: "256m")
+    .Directory("/work")
+    .AllowDomains(builder.Configuration.GetSection("Playground:AllowedDomains").Get<string[]>() ?? [])
+    .SuspendWhenIdle(TimeSpan.FromMinutes(5))
+    .ExpireAfter(TimeSpan.FromDays(7));
 
 builder.Services.AddSingleton(container).AddScoped<ScriptRunner>();
-builder.Services.AddAuthorization().AddAuthentication().AddCookie(options => options.Cookie.Name = "playground");
+builder.Services.AddSingleton(new ApiKeys(builder.Configuration.GetSection("Playground:ApiKeys")));
+builder
+    .Services.AddAuthorization()
+    .AddAuthentication(CookieAuthenticationDefaults.AuthenticationScheme)
+    .AddCookie(options => options.Cookie.Name = "playground")
+    .AddScheme<AuthenticationSchemeOptions, ApiKeyHandler>(ApiKeyHandler.Name, configureOptions: null);
+
+// Without sessions, every request gets the tools of its own user, and clients keep working when the application restarts.
+builder
+    .Services.AddMcpServer()
+    .WithHttpTransport(transport =>
+    {
+        transport.Stateless = true;
+        transport.ConfigureSessionOptions = (http, server, _) =>
+        {
+            server.ToolCollection = [.. ToolsOf(http).CreateFunctions().Select(function => McpServerTool.Create(function))];
+            return Task.CompletedTask;
+        };
+    });
 builder
     .Services.AddSwarmNode(builder.Configuration.GetSection("Swarm"))
     .UseDockerExecutor()
@@ -95,7 +126,18 @@ app.MapSandboxProxy("/site", UserOf, WebPort)
             return next(context);
         }
     );
+
+// Only an API key is accepted here, because anyone can get a guest cookie.
+var apiKey = new AuthorizeAttribute { AuthenticationSchemes = ApiKeyHandler.Name };
+app.MapMcp("/mcp/{conversation:maxlength(64)}").RequireAuthorization(apiKey).WithMetadata(new RequestSizeLimitAttribute(1024 * 1024));
+app.MapDelete("/workspaces/{conversation:maxlength(64)}", async (HttpContext http, CancellationToken stop) =>
+        await ToolsOf(http).RemoveWorkspaceAsync(stop) ? Results.NoContent() : Results.NotFound()
+    )
+    .RequireAuthorization(apiKey);
 await app.RunAsync();
+
+AgentTools ToolsOf(HttpContext http) =>
+    new(http.RequestServices.GetRequiredService<SwarmClient>(), workspace, UserOf(http), (string)http.GetRouteValue("conversation")!);
 
 static string UserOf(HttpContext http) => http.User.Identity!.Name!;
 

@@ -1,0 +1,137 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Text;
+using Microsoft.Extensions.AI;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Samples.Playground;
+
+/// <summary>An agent's tools for one conversation. They share a workspace, which is created on first use.</summary>
+/// <param name="swarm">The cluster's client.</param>
+/// <param name="workspace">What a new workspace runs.</param>
+/// <param name="user">The authenticated user. Never let the model choose this or the conversation.</param>
+/// <param name="conversation">The conversation's ID, which only has to be unique for this user.</param>
+public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, string user, string conversation)
+{
+    private const int MaxBytes = 16 * 1024;
+    private const int MaxEntries = 100;
+    private const int MaxWorkspacesPerUser = 10;
+    private const int MaxSeconds = 45; // MCP clients usually give up after a minute.
+
+    // Keeps concurrent calls from exceeding a user's limit. On several hosts, use a distributed lock.
+    private static readonly ConcurrentDictionary<string, SemaphoreSlim> CreationLocks = new();
+
+    // Escaping keeps one user from spelling another user's ID.
+    private readonly string _id = $"workspace/{Uri.EscapeDataString(user)}/{conversation}";
+
+    /// <summary>Creates the tools, for <see cref="ChatOptions.Tools"/> or an MCP server.</summary>
+    public IReadOnlyList<AIFunction> CreateFunctions() =>
+        [
+            Create(RunAsync, "run_command", $"Runs a shell command in your Linux workspace, for up to {MaxSeconds} seconds."),
+            Create(ReadAsync, "read_file", $"Reads a text file of up to {MaxBytes} bytes."),
+            Create(WriteAsync, "write_file", "Creates or replaces a text file, and creates its directory if necessary."),
+            Create(ListAsync, "list_files", $"Lists up to {MaxEntries} entries of a directory."),
+        ];
+
+    /// <summary>Deletes the workspace and its files, and returns whether it existed.</summary>
+    public Task<bool> RemoveWorkspaceAsync(CancellationToken stop) => swarm.Sandboxes.RemoveAsync(_id, stop);
+
+    // By default, a result would be quoted and escaped as JSON.
+    private static AIFunction Create(Delegate tool, string name, string description) =>
+        AIFunctionFactory.Create(tool, new() { Name = name, Description = description, MarshalResult = (text, _, _) => new(text) });
+
+    private static string Show(RunOutput output) => output.IsTruncated ? $"{output}\n[Truncated. Use grep or tail.]\n" : output.Text;
+
+    private Task<string> RunAsync(string command, int timeoutSeconds = MaxSeconds, CancellationToken stop = default) =>
+        UseAsync(async box =>
+        {
+            var timeout = TimeSpan.FromSeconds(Math.Clamp(timeoutSeconds, 1, MaxSeconds));
+            IReadOnlyList<RefusedConnection> earlier = await box.ListRefusedConnectionsAsync(stop);
+            RunResult result = await box.ExecAsync(["sh", "-c", command], new() { Timeout = timeout, MaxOutputBytes = MaxBytes }, stop);
+            IEnumerable<RefusedConnection> refused = (await box.ListRefusedConnectionsAsync(stop)).Except(earlier).Take(10);
+            string notes = string.Concat(refused.Select(r => $"[The network policy refused {r.Host}:{r.Port}: {r.Reason}]\n"));
+            return $"{result}\n{notes}{Show(result.StandardOutput)}{Show(result.StandardError)}";
+        }, stop);
+
+    private Task<string> ReadAsync(string path, CancellationToken stop) =>
+        UseAsync(async box =>
+        {
+            if (await box.Files.GetInfoAsync(path, stop) is { Length: > MaxBytes } file)
+            {
+                return $"Error: the file has {file.Length} bytes. Read parts of it with run_command, using head, sed or grep.";
+            }
+
+            using var content = new MemoryStream();
+            await box.Files.ReadAsync(path, content, MaxBytes, stop);
+            return Encoding.UTF8.GetString(content.ToArray());
+        }, stop);
+
+    private Task<string> WriteAsync(string path, string content, CancellationToken stop) =>
+        UseAsync(async box =>
+        {
+            await box.Files.WriteAsync(path, content, stop);
+            return "Saved.";
+        }, stop);
+
+    private Task<string> ListAsync(string path, CancellationToken stop) =>
+        UseAsync(async box =>
+        {
+            List<SandboxFile> files = await box.Files.ListAsync(path, recursive: false, stop).Take(MaxEntries + 1).ToListAsync(stop);
+            IEnumerable<string> lines = files.Take(MaxEntries).Select(f => $"{Path.GetFileName(f.Path)} ({f.Kind}, {f.Length} bytes)\n");
+            return string.Concat(lines.Order(StringComparer.Ordinal)) + (files.Count > MaxEntries ? "[Truncated. Use find.]" : "");
+        }, stop);
+
+    // Errors are returned as results, because chat clients and MCP servers hide an exception's message from the model.
+    private async Task<string> UseAsync(Func<Sandbox, Task<string>> tool, CancellationToken stop)
+    {
+        Sandbox? box = null;
+        string result;
+        int generation = 0;
+        try
+        {
+            box = await swarm.Sandboxes.FindAsync(_id, stop);
+            generation = box?.Generation ?? 0;
+            box ??= await CreateWorkspaceAsync(stop);
+            await box.WaitUntilReadyAsync(stop);
+            result = await tool(box);
+        }
+        catch (SandboxStoppedException e) when (box is not null)
+        {
+            await box.RemoveAsync(stop);
+            return $"Error: the workspace and its files were lost ({e.Message}). Your next call gets an empty one.";
+        }
+        catch (Exception e) when (e is SwarmException or ArgumentException)
+        {
+            result = $"Error: {e.Message}";
+        }
+
+        if (box is null || box.Generation == generation)
+        {
+            return result;
+        }
+
+        return (generation == 0 ? "[This is a new workspace.]\n" : "[Restarted: files were kept, but processes were not.]\n") + result;
+    }
+
+    private async Task<Sandbox> CreateWorkspaceAsync(CancellationToken stop)
+    {
+        SemaphoreSlim creating = CreationLocks.GetOrAdd(user, _ => new SemaphoreSlim(1));
+        await creating.WaitAsync(stop);
+        try
+        {
+            IAsyncEnumerable<Sandbox> owned = swarm.Sandboxes.ListAsync(new() { Labels = { ["user"] = user } }, stop);
+            if (await owned.CountAsync(other => other.Id != _id, stop) >= MaxWorkspacesPerUser)
+            {
+                string message = $"the user already has {MaxWorkspacesPerUser} workspaces. Ask them to delete one";
+                throw new SwarmException(SwarmErrorCode.ResourceExhausted, message);
+            }
+
+            return await swarm.Sandboxes.GetOrCreateAsync(_id, workspace.Label("user", user), stop);
+        }
+        finally
+        {
+            creating.Release();
+        }
+    }
+}
