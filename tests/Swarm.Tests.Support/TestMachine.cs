@@ -15,6 +15,9 @@ internal static class TestMachine
     /// <summary>Python, Node, a JVM and other programs that tests run inside sandboxes.</summary>
     public const string SandboxPrograms = "artifacts/tools/programs/debian.tar";
 
+    /// <summary>The official TypeScript MCP client.</summary>
+    public const string McpClient = "artifacts/tools/mcp/node_modules/@modelcontextprotocol/sdk/package.json";
+
     /// <summary>Requires a kernel with IPVS.</summary>
     public const string Ipvs = "IPVS";
 
@@ -85,7 +88,7 @@ internal static class TestMachine
             case CurrentDocker:
                 bool isDownloaded = File.Exists(Path.Combine(Repository, "artifacts", "tools", "docker", "usr", "sbin", "dockerd"));
                 return isDownloaded ? null : $"This test needs {need}. {Install}";
-            case SandboxPrograms:
+            case SandboxPrograms or McpClient:
                 return File.Exists(Path.Combine(Repository, need)) ? null : $"This test needs {need}. {Install}";
             case ['/', ..]:
                 return Path.Exists(need) ? null : $"This test needs {need}. {Install}";

@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.AI;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Client;
+using Swarm.Samples.Playground;
+using Swarm.Testing;
+
+namespace Swarm.Docker.Tests.Sandboxes;
+
+/// <summary>Drives the Playground sample's tools with a scripted model, on fake containers.</summary>
+[Level(TestLevel.Fast)]
+public sealed class AgentToolsTests : IAsyncLifetime
+{
+    private const string Created = "[This is a new workspace.]\n";
+    private static readonly SandboxBuilder Workspace = Sandbox.Image("shell").AllowDomains().SuspendWhenIdle(TimeSpan.FromMinutes(30));
+    private static readonly (string, object) Write = ("write_file", new { path = "/notes", content = "say \"é\"\n" });
+    private static readonly (string, object) Read = ("read_file", new { path = "/notes" });
+    private TestCluster _cluster = null!;
+
+    public async ValueTask InitializeAsync() =>
+        _cluster = await TestCluster.StartAsync(new TestClusterOptions { ConfigureNode = node => node.UseFakeImage("shell", RunShellAsync) });
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task ToolLoop_SharesOneWorkspace_AndReturnsErrorsAsResults()
+    {
+        string[] results = await ChatAsync(
+            "alice",
+            "1",
+            Read,
+            Write,
+            Read,
+            ("run_command", new { command = "cat" }),
+            ("list_files", new { path = "/notes" }),
+            ("read_file", new { path = "/../notes" })
+        );
+
+        Assert.StartsWith(Created + "Error:", results[0], StringComparison.Ordinal);
+        Assert.Equal(["Saved.", "say \"é\"\n", "Exited with code 3\nsay \"é\"\n"], results[1..4]);
+        Assert.All(results[4..], result => Assert.StartsWith("Error:", result, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task HugeOutputFilesAndListings_AreBounded()
+    {
+        string[] results = await ChatAsync(
+            "alice",
+            "1",
+            ("run_command", new { command = "flood" }),
+            ("read_file", new { path = "/huge" }),
+            ("list_files", new { path = "/many" })
+        );
+
+        Assert.InRange(results[0].Length, 16 * 1024, 17 * 1024);
+        Assert.Contains("1000000", results[1], StringComparison.Ordinal);
+        Assert.InRange(results[1].Length, 1, 200);
+        Assert.Equal(100, results[2].Count('\n'));
+        Assert.All([results[0], results[2]], result => Assert.Contains("[Truncated", result, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("alice", "a/2")]
+    [InlineData("bob", "a/1")]
+    [InlineData("alice/a", "1")]
+    public async Task OtherUserOrConversation_GetsItsOwnWorkspace(string user, string conversation)
+    {
+        await ChatAsync("alice", "a/1", Write);
+
+        Assert.StartsWith(Created + "Error:", (await ChatAsync(user, conversation, Read))[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Resume_KeepsFiles_AndIsReportedOnce()
+    {
+        await ChatAsync("alice", "1", Write);
+        await (await _cluster.Client.Sandboxes.ListAsync().SingleAsync()).SuspendAsync();
+
+        string[] results = await ChatAsync("alice", "1", Read, Read);
+
+        Assert.StartsWith("[Restarted", results[0], StringComparison.Ordinal);
+        Assert.Equal("say \"é\"\n", results[1]);
+    }
+
+    [Fact]
+    public async Task ConcurrentConversations_StayWithinTheUsersLimit()
+    {
+        string[][] chats = await Task.WhenAll(Enumerable.Range(0, 12).Select(i => ChatAsync("alice", $"{i}", Write)));
+
+        Assert.Equal(2, chats.Count(results => results[0].StartsWith("Error:", StringComparison.Ordinal)));
+        Assert.Equal(10, await _cluster.Client.Sandboxes.ListAsync().CountAsync());
+        Assert.Equal([Created + "Saved."], await ChatAsync("bob", "1", Write));
+    }
+
+    private static async Task<int> RunShellAsync(FakeProcess process)
+    {
+        switch (process.Command)
+        {
+            case ["sh", "-c", "cat"]:
+                process.Write(process.Files["/notes"]);
+                return 3;
+            case ["sh", "-c", "flood"]:
+                process.Write(new string('x', 1_000_000));
+                process.Files["/huge"] = new byte[1_000_000];
+                for (int i = 0; i < 500; i++)
+                {
+                    process.Files[$"/many/{i}"] = [];
+                }
+
+                return 0;
+            default:
+                return await process.RunUntilKilledAsync();
+        }
+    }
+
+    private async Task<string[]> ChatAsync(string user, string conversation, params (string, object)[] calls)
+    {
+        var tools = new AgentTools(_cluster.Client, Workspace, user, conversation);
+        using var model = new ScriptedModel(calls);
+        using IChatClient agent = model.AsBuilder().UseFunctionInvocation().Build();
+        await agent.GetResponseAsync("Go.", new() { Tools = [.. tools.CreateFunctions()] }).WaitAsync(TestLimits.Hang);
+        return model.Results;
+    }
+}
