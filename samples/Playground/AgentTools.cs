@@ -26,61 +26,74 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
     private readonly string _id = $"workspace/{Uri.EscapeDataString(user)}/{conversation}";
 
     /// <summary>Creates the tools, for <see cref="ChatOptions.Tools"/> or an MCP server.</summary>
-    public IReadOnlyList<AIFunction> CreateFunctions() =>
+    public IReadOnlyList<AIFunction> CreateFunctions()
+    {
+        return
         [
-            Create(RunAsync, "run_command", $"Runs a shell command in your Linux workspace, for up to {MaxSeconds} seconds."),
-            Create(ReadAsync, "read_file", $"Reads a text file of up to {MaxBytes} bytes."),
-            Create(WriteAsync, "write_file", "Creates or replaces a text file, and creates its directory if necessary."),
-            Create(ListAsync, "list_files", $"Lists up to {MaxEntries} entries of a directory."),
+            Create(Run, "run_command", $"Runs a shell command in your Linux workspace, for up to {MaxSeconds} seconds."),
+            Create(Read, "read_file", $"Reads a text file of up to {MaxBytes} bytes."),
+            Create(Write, "write_file", "Creates or replaces a text file, and creates its directory if necessary."),
+            Create(List, "list_files", $"Lists up to {MaxEntries} entries of a directory."),
         ];
+
+        Task<string> Run(string command, int timeoutSeconds = MaxSeconds, CancellationToken stop = default) =>
+            UseAsync(box => RunAsync(box, command, timeoutSeconds, stop), stop);
+        Task<string> Read(string path, CancellationToken stop) => UseAsync(box => ReadAsync(box, path, stop), stop);
+        Task<string> Write(string path, string text, CancellationToken stop) => UseAsync(box => WriteAsync(box, path, text, stop), stop);
+        Task<string> List(string path, CancellationToken stop) => UseAsync(box => ListAsync(box, path, stop), stop);
+    }
 
     /// <summary>Deletes the workspace and its files, and returns whether it existed.</summary>
     public Task<bool> RemoveWorkspaceAsync(CancellationToken stop) => swarm.Sandboxes.RemoveAsync(_id, stop);
 
     // By default, a result would be quoted and escaped as JSON.
     private static AIFunction Create(Delegate tool, string name, string description) =>
-        AIFunctionFactory.Create(tool, new() { Name = name, Description = description, MarshalResult = (text, _, _) => new(text) });
+        AIFunctionFactory.Create(
+            tool,
+            new()
+            {
+                Name = name,
+                Description = description,
+                MarshalResult = (text, _, _) => new(text),
+            }
+        );
 
     private static string Show(RunOutput output) => output.IsTruncated ? $"{output}\n[Truncated. Use grep or tail.]\n" : output.Text;
 
-    private Task<string> RunAsync(string command, int timeoutSeconds = MaxSeconds, CancellationToken stop = default) =>
-        UseAsync(async box =>
-        {
-            var timeout = TimeSpan.FromSeconds(Math.Clamp(timeoutSeconds, 1, MaxSeconds));
-            IReadOnlyList<RefusedConnection> earlier = await box.ListRefusedConnectionsAsync(stop);
-            RunResult result = await box.ExecAsync(["sh", "-c", command], new() { Timeout = timeout, MaxOutputBytes = MaxBytes }, stop);
-            IEnumerable<RefusedConnection> refused = (await box.ListRefusedConnectionsAsync(stop)).Except(earlier).Take(10);
-            string notes = string.Concat(refused.Select(r => $"[The network policy refused {r.Host}:{r.Port}: {r.Reason}]\n"));
-            return $"{result}\n{notes}{Show(result.StandardOutput)}{Show(result.StandardError)}";
-        }, stop);
+    private static async Task<string> RunAsync(Sandbox box, string command, int timeoutSeconds, CancellationToken stop)
+    {
+        var timeout = TimeSpan.FromSeconds(Math.Clamp(timeoutSeconds, 1, MaxSeconds));
+        IReadOnlyList<RefusedConnection> earlier = await box.ListRefusedConnectionsAsync(stop);
+        RunResult result = await box.ExecAsync(["sh", "-c", command], new() { Timeout = timeout, MaxOutputBytes = MaxBytes }, stop);
+        IEnumerable<RefusedConnection> refused = (await box.ListRefusedConnectionsAsync(stop)).Except(earlier).Take(10);
+        string notes = string.Concat(refused.Select(r => $"[The network policy refused {r.Host}:{r.Port}: {r.Reason}]\n"));
+        return $"{result}\n{notes}{Show(result.StandardOutput)}{Show(result.StandardError)}";
+    }
 
-    private Task<string> ReadAsync(string path, CancellationToken stop) =>
-        UseAsync(async box =>
+    private static async Task<string> ReadAsync(Sandbox box, string path, CancellationToken stop)
+    {
+        if (await box.Files.GetInfoAsync(path, stop) is { Length: > MaxBytes } file)
         {
-            if (await box.Files.GetInfoAsync(path, stop) is { Length: > MaxBytes } file)
-            {
-                return $"Error: the file has {file.Length} bytes. Read parts of it with run_command, using head, sed or grep.";
-            }
+            return $"Error: the file has {file.Length} bytes. Read parts of it with run_command, using head, sed or grep.";
+        }
 
-            using var content = new MemoryStream();
-            await box.Files.ReadAsync(path, content, MaxBytes, stop);
-            return Encoding.UTF8.GetString(content.ToArray());
-        }, stop);
+        using var content = new MemoryStream();
+        await box.Files.ReadAsync(path, content, MaxBytes, stop);
+        return Encoding.UTF8.GetString(content.ToArray());
+    }
 
-    private Task<string> WriteAsync(string path, string content, CancellationToken stop) =>
-        UseAsync(async box =>
-        {
-            await box.Files.WriteAsync(path, content, stop);
-            return "Saved.";
-        }, stop);
+    private static async Task<string> WriteAsync(Sandbox box, string path, string text, CancellationToken stop)
+    {
+        await box.Files.WriteAsync(path, text, stop);
+        return "Saved.";
+    }
 
-    private Task<string> ListAsync(string path, CancellationToken stop) =>
-        UseAsync(async box =>
-        {
-            List<SandboxFile> files = await box.Files.ListAsync(path, recursive: false, stop).Take(MaxEntries + 1).ToListAsync(stop);
-            IEnumerable<string> lines = files.Take(MaxEntries).Select(f => $"{Path.GetFileName(f.Path)} ({f.Kind}, {f.Length} bytes)\n");
-            return string.Concat(lines.Order(StringComparer.Ordinal)) + (files.Count > MaxEntries ? "[Truncated. Use find.]" : "");
-        }, stop);
+    private static async Task<string> ListAsync(Sandbox box, string path, CancellationToken stop)
+    {
+        List<SandboxFile> files = await box.Files.ListAsync(path, recursive: false, stop).Take(MaxEntries + 1).ToListAsync(stop);
+        IEnumerable<string> lines = files.Take(MaxEntries).Select(f => $"{Path.GetFileName(f.Path)} ({f.Kind}, {f.Length} bytes)\n");
+        return string.Concat(lines.Order(StringComparer.Ordinal)) + (files.Count > MaxEntries ? "[Truncated. Use find.]" : "");
+    }
 
     // Errors are returned as results, because chat clients and MCP servers hide an exception's message from the model.
     private async Task<string> UseAsync(Func<Sandbox, Task<string>> tool, CancellationToken stop)

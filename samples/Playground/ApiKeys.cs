@@ -33,8 +33,12 @@ internal sealed class ApiKeys
 }
 
 /// <summary>Authenticates requests that have an API key as their bearer token.</summary>
-internal sealed class ApiKeyHandler(ApiKeys keys, IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logs, UrlEncoder urls)
-    : AuthenticationHandler<AuthenticationSchemeOptions>(options, logs, urls)
+internal sealed class ApiKeyHandler(
+    ApiKeys keys,
+    IOptionsMonitor<AuthenticationSchemeOptions> options,
+    ILoggerFactory logs,
+    UrlEncoder urls
+) : AuthenticationHandler<AuthenticationSchemeOptions>(options, logs, urls)
 {
     public const string Name = "ApiKey";
     private const string Prefix = "Bearer ";

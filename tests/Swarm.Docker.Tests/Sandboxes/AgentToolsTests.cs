@@ -13,12 +13,14 @@ public sealed class AgentToolsTests : IAsyncLifetime
 {
     private const string Created = "[This is a new workspace.]\n";
     private static readonly SandboxBuilder Workspace = Sandbox.Image("shell").AllowDomains().SuspendWhenIdle(TimeSpan.FromMinutes(30));
-    private static readonly (string, object) Write = ("write_file", new { path = "/notes", content = "say \"é\"\n" });
+    private static readonly (string, object) Write = ("write_file", new { path = "/notes", text = "say \"é\"\n" });
     private static readonly (string, object) Read = ("read_file", new { path = "/notes" });
     private TestCluster _cluster = null!;
 
     public async ValueTask InitializeAsync() =>
-        _cluster = await TestCluster.StartAsync(new TestClusterOptions { ConfigureNode = node => node.UseFakeImage("shell", RunShellAsync) });
+        _cluster = await TestCluster.StartAsync(
+            new TestClusterOptions { ConfigureNode = node => node.UseFakeImage("shell", RunShellAsync) }
+        );
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 

@@ -57,7 +57,7 @@ public sealed class PlaygroundMcpTests : IAsyncDisposable
         using HttpResponseMessage removal = await http.DeleteAsync(new Uri($"{_url}/workspaces/1"));
         Assert.Equal(401, (int)removal.StatusCode);
         Assert.Equal(
-            ["list_files(path)", "read_file(path)", "run_command(command,timeoutSeconds)", "write_file(path,content)"],
+            ["list_files(path)", "read_file(path)", "run_command(command,timeoutSeconds)", "write_file(path,text)"],
             await CallAsync(Alice, "1")
         );
     }
@@ -71,8 +71,8 @@ public sealed class PlaygroundMcpTests : IAsyncDisposable
         string[] results = await CallAsync(
             Alice,
             "1",
-            ("write_file", new { path = "notes", content = "mine\n" }),
-            ("write_file", new { path = "long", content = new string('x', 50_000) }),
+            ("write_file", new { path = "notes", text = "mine\n" }),
+            ("write_file", new { path = "long", text = new string('x', 50_000) }),
             Run("truncate -s 5G huge; mkdir many; cd many; seq 5000 | xargs touch; seq 1000000; seq 1000000 >&2"),
             ("read_file", new { path = "huge" }),
             ("list_files", new { path = "many" }),
@@ -89,6 +89,8 @@ public sealed class PlaygroundMcpTests : IAsyncDisposable
         Assert.Contains("example.com:80: NotAllowed", results[6], StringComparison.Ordinal);
         Assert.Equal("Exited with code 0\n", results[7]);
         Assert.Contains("long (File, 50000 bytes)", results[8], StringComparison.Ordinal);
+        Assert.StartsWith("OutOfMemory", (await CallAsync(Alice, "1", Run("tail /dev/zero")))[0], StringComparison.Ordinal);
+        Assert.EndsWith("mine\n", (await CallAsync(Alice, "1", Run("kill -9 -1; kill -9 1"), Read))[1], StringComparison.Ordinal);
         Assert.StartsWith(Created + "Error:", (await CallAsync(Alice, "2", Read))[0], StringComparison.Ordinal);
         Assert.StartsWith(Created + "Error:", (await CallAsync(Bob, "1", Read))[0], StringComparison.Ordinal);
 

@@ -41,7 +41,10 @@ public sealed class WorkspaceGuideTests
             Assert.Equal("Keep this.", await RunAsync("RemoveLocalAsync"));
             Assert.EndsWith(
                 "\n42",
-                await RunAsync("UseFunctionInvocation", ("model = null!", """model = (IChatClient)AppContext.GetData("workspace-model")!""")),
+                await RunAsync(
+                    "UseFunctionInvocation",
+                    ("model = null!", """model = (IChatClient)AppContext.GetData("workspace-model")!""")
+                ),
                 StringComparison.Ordinal
             );
 
