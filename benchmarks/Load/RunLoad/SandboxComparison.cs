@@ -105,7 +105,8 @@ internal sealed class SandboxComparison(SwarmClient swarm, DockerClient docker, 
         List<double> resumes = [];
         for (int i = 0; i < warmUps + (10 * rounds); i++)
         {
-            await docker.Containers.StopContainerAsync(plain, new() { WaitBeforeKillSeconds = 0 }, stop);
+            await docker.Containers.KillContainerAsync(plain, new(), stop);
+            await docker.Containers.WaitContainerAsync(plain, stop);
             await box.SuspendAsync(stop);
             long started = Stopwatch.GetTimestamp();
             await docker.Containers.StartContainerAsync(plain, new(), stop);
