@@ -93,7 +93,10 @@ internal sealed record GuestSettings(
     public long CreatedAt { get; init; }
 
     public static GuestSettings Read(Reader r) =>
-        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number(), r.Flag()) { CreatedAt = r.Number() };
+        new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number(), r.Flag())
+        {
+            CreatedAt = r.Number(),
+        };
 
     public Writer Write()
     {

@@ -104,7 +104,9 @@ public sealed class AllowedDomainsTests
         Assert.Empty(world.Call(_ => stale.ListRefusedConnectionsAsync()));
 
         string GetRunning() =>
-            AllowedDomains.Of(world.Worker.Directory.Tasks.Tasks.Single(static t => t.Status?.State == Api.TaskState.Running).Task).ToString();
+            AllowedDomains
+                .Of(world.Worker.Directory.Tasks.Tasks.Single(static t => t.Status?.State == Api.TaskState.Running).Task)
+                .ToString();
     }
 
     [Fact]
