@@ -21,6 +21,8 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     /// <summary>Gets the ID of the task that created the container.</summary>
     public string Id { get; } = TaskSettings.GetResumedTaskId(definition) ?? definition.Id;
 
+    public TaskCompletionSource Removed { get; init; } = new();
+
     public FakeFileSystem FileSystem { get; init; } = new(definition.Spec.Container.Dir);
 
     /// <summary>Gets the main program and then all commands, including those that have exited.</summary>

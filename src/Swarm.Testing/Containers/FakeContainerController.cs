@@ -212,7 +212,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         if (ContainerId != Definition.Id && Container is null)
         {
             ThrowIfFilesAreGone();
-            engine.Restart(new FakeContainer(engine, Definition, image, variables) { FileSystem = engine.Find(ContainerId)!.FileSystem });
+            FakeContainer stopped = engine.Find(ContainerId)!;
+            engine.Restart(new FakeContainer(engine, Definition, image, variables) { FileSystem = stopped.FileSystem, Removed = stopped.Removed });
         }
         else if (!engine.TryAdd(new FakeContainer(engine, Definition, image, variables)))
         {

@@ -38,6 +38,7 @@ internal sealed class FakeContainerEngine(IMailboxFactory mailboxes, TimeProvide
         if (_containers.TryRemove(taskId, out FakeContainer? container))
         {
             container.Stop(FakeProcess.KilledExitCode);
+            container.Removed.SetResult();
         }
     }
 

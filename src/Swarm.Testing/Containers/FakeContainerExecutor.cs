@@ -16,6 +16,9 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     private const long NanoCpus = 16_000_000_000;
     private const long MemoryBytes = 64L << 30;
 
+    // A task's container is removed in the background, after the managers have deleted the task.
+    private static readonly TimeSpan MaxReleaseTime = TimeSpan.FromSeconds(10);
+
     private static readonly string[] Capabilities =
     [
         NodeCapabilities.NoNetwork,
@@ -66,11 +69,12 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         await Task.Delay(engine.Latency, engine.Time, cancellationToken);
         if (engine.Volumes.Has(name, identity))
         {
-            if (
-                engine.Containers.Any(c =>
-                    c.Definition.DesiredState != TaskState.Remove && LocalVolumes.GetFollowedSources(c.Definition).Contains(name)
-                )
-            )
+            IEnumerable<FakeContainer> users = engine.Containers.Where(c => LocalVolumes.GetFollowedSources(c.Definition).Contains(name));
+            try
+            {
+                await Task.WhenAll(users.Select(static c => c.Removed.Task)).WaitAsync(MaxReleaseTime, engine.Time, cancellationToken);
+            }
+            catch (TimeoutException)
             {
                 throw new SwarmException(SwarmErrorCode.FailedPrecondition, "a container uses the volume");
             }
