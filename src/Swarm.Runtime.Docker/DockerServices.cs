@@ -71,6 +71,9 @@ internal sealed record DockerServices(
     /// <summary>Evicts runs and sandboxes that write too much.</summary>
     public DiskEviction Eviction { get; } = new();
 
+    /// <summary>Checks that a suspended sandbox is safe to start.</summary>
+    public AccountFiles AccountFiles { get; } = new(Access);
+
     /// <summary>Decides whether a task that exited early keeps its anonymous volumes.</summary>
     public EarlyExitTracker EarlyExits { get; } = new();
 

@@ -62,7 +62,7 @@ internal sealed partial class SandboxSession
             }
             else if (info.IsStalled || ++resumes > MaxResumes)
             {
-                throw Stalled($"{Name} could not be resumed: {info.Message}. It is still suspended, so you can try again");
+                throw Stalled($"{Name} could not be resumed: {info.Message}. It is still suspended, and has kept its files");
             }
             else
             {

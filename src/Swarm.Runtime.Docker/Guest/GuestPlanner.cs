@@ -22,7 +22,7 @@ internal static class GuestPlanner
     // Long enough to outlast a restart of the application, or an extension that is still on its way.
     private static readonly TimeSpan MinLease = TimeSpan.FromSeconds(30);
 
-    private static readonly string[] EngineFiles = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];
+    public static readonly string[] EngineFiles = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];
 
     // What the guest needs to act as other users. Docker and Podman grant all of these by default.
     private static readonly (string Name, int Bit)[] Capabilities =

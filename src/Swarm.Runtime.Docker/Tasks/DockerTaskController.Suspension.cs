@@ -17,6 +17,24 @@ internal sealed partial class DockerTaskController
     public static TaskControllerException FilesGone(string? reason = null) =>
         new(reason ?? "its container was removed, for example by a prune, so its files are gone") { Reason = StatusReason.DataGone };
 
+    /// <summary>Rejects a new container that could never be resumed, before it has files to lose.</summary>
+    public Task RequireResumableAsync(CancellationToken cancellationToken) =>
+        CallAsync(
+            async stop =>
+            {
+                if (
+                    await _container.FindAsync(stop) is { } found
+                    && await services.AccountFiles.FindProblemAsync(_task.Id, found, stop) is { } problem
+                )
+                {
+                    throw new TaskControllerException($"the image can't be used with SuspendWhenIdle: {problem}");
+                }
+
+                services.AccountFiles.Forget(_task.Id);
+            },
+            cancellationToken
+        );
+
     /// <summary>Starts the existing container with a new guest. Never creates one.</summary>
     /// <returns>The container's state before the start.</returns>
     public async Task<ContainerInspectResponse> ResumeAsync(CancellationToken cancellationToken)
@@ -45,7 +63,13 @@ internal sealed partial class DockerTaskController
                     await CopiedFiles.CopyAsync(services.Access, found.ID, plan.Files, _task.Spec.Container.ReadOnly, stop);
                 }
 
+                if (await services.AccountFiles.FindProblemAsync(_task.Id, found, stop) is { } problem)
+                {
+                    throw new TaskControllerException($"it is not safe to start: {problem}");
+                }
+
                 await RestoreEgressAsync(found, stop);
+                services.AccountFiles.Forget(_task.Id);
                 _container.ForgetExit();
                 _hasStartedContainer = true;
                 await _container.StartAsync(stop);
@@ -66,7 +90,13 @@ internal sealed partial class DockerTaskController
                 if (await _container.FindIdAsync(stop))
                 {
                     await _container.KillAsync(stop);
-                    exists = !ContainerExitStatus.IsRemoved(await _container.FindAsync(stop));
+                    ContainerInspectResponse? stopped = await _container.FindAsync(stop);
+                    exists = !ContainerExitStatus.IsRemoved(stopped);
+                    if (exists)
+                    {
+                        // A resume repeats the check unless it has passed.
+                        await services.AccountFiles.FindProblemAsync(_task.Id, stopped!, stop);
+                    }
                 }
 
                 services.Files.Delete(_task.NodeId, _task.Id);

@@ -294,6 +294,11 @@ internal sealed partial class GuestTaskController
     private async Task PrepareGuestAsync(CancellationToken stop)
     {
         bool wasPrepared = !await IsFirstAsync(_container.PrepareAsync(stop));
+        if (IsSuspendable && !wasPrepared)
+        {
+            await _container.RequireResumableAsync(stop);
+        }
+
         GuestConnection connection;
         try
         {

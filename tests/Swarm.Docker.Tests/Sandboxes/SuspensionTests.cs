@@ -126,6 +126,44 @@ public sealed class SuspensionTests
         });
 
     [Fact]
+    public Task AccountFiles_ThatWouldHarmTheEngine_FailTheResumeAndLeaveNothing() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            (string Path, string Script)[] attacks =
+            [
+                ("/etc/group", "rm -f /etc/group; mkfifo /etc/group"),
+                ("/etc/passwd", "yes a | head -c 1000000 >/etc/passwd"),
+                ("/etc/passwd", "mkfifo /pipe; ln -sf /pipe /etc/passwd"),
+                ("/etc", "rm /etc/passwd; mkfifo /etc/passwd; mv /a /c; mkdir /a; ln -s /etc /a/b"),
+            ];
+            foreach ((string path, string script) in attacks)
+            {
+                Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace.Container(static c => c.Volume("home", "/a/b")));
+
+                // An earlier check must not vouch for later changes.
+                await box.SuspendAsync();
+                await ShellAsync(box, script);
+                await box.SuspendAsync();
+
+                await ExpectRefusalAsync(box, path);
+                await app.RestartAsync();
+                await ExpectRefusalAsync((await app.Client.Sandboxes.FindAsync("box"))!, path);
+                await app.Client.Sandboxes.RemoveAsync("box");
+                Assert.True(await app.Client.Volumes.RemoveLocalAsync("home"));
+            }
+
+            await lab.WaitForNoLeftoversAsync(app.Client);
+
+            static async Task ExpectRefusalAsync(Sandbox box, string path)
+            {
+                SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => box.ExecAsync(["true"]));
+                Assert.Contains(path, error.Message, StringComparison.Ordinal);
+                Assert.Equal(SandboxState.Suspended, box.State);
+            }
+        });
+
+    [Fact]
     public Task DiskLimit_CountsTheFilesOfEveryGeneration() =>
         RunAsync(static async lab =>
         {
