@@ -82,6 +82,7 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
         // After an interruption, only a retry with the same idempotency key can tell the outcome, so outlast an overload too.
         bool isTemporary = HasNoLeader(error) || LoadShedding.GetRetryDelay(error) is not null;
         bool isStillLost = WasNotSent(error) ? wasConnected || _failures > 0 : isTemporary && _failures > 0;
+        isStillLost |= error.Reason == RetryProtocol.NodeStartingReason;
         if (!IsUnavailable(error) || !(IsInterruption(error) || isStillLost))
         {
             return false;

@@ -165,7 +165,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
         private readonly Lock _gate = new();
         private bool _disposed;
 
-        public AsyncUnaryCall<T> Last { get; private set; } = start(false);
+        public AsyncUnaryCall<T> Last { get; private set; } = Start(start, mayBeApplied: false);
 
         public async Task<bool> RetryAsync(CallRetry retry, bool mayBeApplied, CancellationToken cancellationToken)
         {
@@ -176,7 +176,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
                 {
                     ObjectDisposedException.ThrowIf(_disposed, this);
                     Last.Dispose();
-                    Last = start(mayBeApplied);
+                    Last = Start(start, mayBeApplied);
                     return true;
                 }
             }
@@ -211,6 +211,26 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             {
                 _disposed = true;
                 Last.Dispose();
+            }
+        }
+
+        // An embedded node's router throws instead of returning a failed call.
+        private static AsyncUnaryCall<T> Start(Func<bool, AsyncUnaryCall<T>> start, bool mayBeApplied)
+        {
+            try
+            {
+                return start(mayBeApplied);
+            }
+            catch (SwarmException e) when (e.Reason == RetryProtocol.NodeStartingReason)
+            {
+                RpcException error = RpcErrors.ToRpcException(e);
+                return new(
+                    Task.FromException<T>(error),
+                    Task.FromResult(Metadata.Empty),
+                    () => error.Status,
+                    () => error.Trailers,
+                    () => { }
+                );
             }
         }
     }

@@ -26,6 +26,9 @@ public static class RetryProtocol
     /// <summary>Like <see cref="NoLeaderReason"/>, but the manager knows that the quorum is lost.</summary>
     public const string NoQuorumReason = "no-quorum";
 
+    /// <summary>The client's own node is still starting, so the call was not sent.</summary>
+    public const string NodeStartingReason = "node-starting";
+
     /// <summary>
     /// The reason reported when a restore is rejected because another is in progress, possibly the same caller's interrupted attempt.
     /// </summary>

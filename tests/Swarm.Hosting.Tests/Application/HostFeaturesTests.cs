@@ -243,6 +243,25 @@ public sealed class HostFeaturesTests : IDisposable
     }
 
     [Fact]
+    public void Client_WhileItsNodeIsStarting_WaitsForIt()
+    {
+        using var world = new NodeWorld();
+        world.Run(async () =>
+        {
+            SwarmNode node = world.Node(world.AddMachine("a"));
+            Task start = node.StartAsync();
+            while (node.Status.Phase == SwarmNodePhase.New)
+            {
+                await Task.Yield();
+            }
+
+            Assert.Equal(SwarmNodePhase.Starting, node.Status.Phase);
+            Assert.Single(await node.Client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken));
+            await start;
+        });
+    }
+
+    [Fact]
     public void Client_OnAWorker_WorksIfTheClusterAllowsIt()
     {
         using var world = new NodeWorld();

@@ -170,6 +170,15 @@ internal sealed partial class ManagerRouter(NodeContext context, ManagerRunner o
             return otherInvoker;
         }
 
+        // A web server accepts requests in the meantime, so the client retries.
+        if (context.State.Phase == SwarmNodePhase.Starting)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "the node is still starting. Its log says what it is waiting for")
+            {
+                Reason = RetryProtocol.NodeStartingReason,
+            };
+        }
+
         throw new SwarmException(
             SwarmErrorCode.Unavailable,
             "the node is not running, so it cannot send requests to the cluster. Start the host first, or wait for ApplicationStarted. "
