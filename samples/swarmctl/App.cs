@@ -2,7 +2,9 @@
 using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
+using Grpc.Core;
 using Swarm.Core;
+using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -51,6 +53,15 @@ internal static class App
         {
             // The user pressed Ctrl-C, or a reader such as "head" closed the pipe.
             return Interrupted;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled && cancellationToken.IsCancellationRequested)
+        {
+            return Interrupted;
+        }
+        catch (RpcException e)
+        {
+            await cli.Error.WriteLineAsync("Error: " + RpcErrors.ToSwarmException(e).Explain());
+            return Failure;
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {

@@ -3,7 +3,6 @@ using System.CommandLine;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Rpc;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -36,11 +35,6 @@ internal static class DashboardCommands
                         + "Debian package) and restart it, or use another manager",
                     e
                 );
-            }
-            catch (RpcException e)
-            {
-                run.Cancellation.ThrowIfCancellationRequested();
-                throw RpcErrors.ToSwarmException(e);
             }
 
             run.Output.WriteLine(link.Address);

@@ -2,11 +2,9 @@
 using System.CommandLine;
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Rpc;
 using Source = Swarm.Api.Ext.HostStatus.Types.Source;
 
 namespace Swarm.Samples.Swarmctl;
@@ -27,18 +25,11 @@ internal static class HostCommands
         var name = new Argument<string>("host") { Description = "The host name" };
         return cli.CreateCommand("renew", "Request a new certificate for a host name now", [name], async run =>
         {
-            try
-            {
-                HostStatus host = await new Gateways.GatewaysClient(run.Client.Invoker).RenewAsync(
-                    new RenewHostRequest { Host = run.Get(name) },
-                    cancellationToken: run.Cancellation
-                );
-                run.Output.WriteLine($"The leader is requesting a new certificate for {host.Host}. Check with 'swarmctl host ls'.");
-            }
-            catch (RpcException e)
-            {
-                throw RpcErrors.ToSwarmException(e);
-            }
+            HostStatus host = await new Gateways.GatewaysClient(run.Client.Invoker).RenewAsync(
+                new RenewHostRequest { Host = run.Get(name) },
+                cancellationToken: run.Cancellation
+            );
+            run.Output.WriteLine($"The leader is requesting a new certificate for {host.Host}. Check with 'swarmctl host ls'.");
         });
     }
 
@@ -69,20 +60,13 @@ internal static class HostCommands
 
     private static async Task<IEnumerable<HostStatus>> ReadAsync(Invocation run)
     {
-        try
-        {
-            ListResourcesResponse response = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
-                new ListResourcesRequest { Filters = new() { Kind = Kind } },
-                cancellationToken: run.Cancellation
-            );
-            return response
-                .Resources.Where(static r => r.Payload?.Is(HostStatus.Descriptor) == true)
-                .Select(static r => r.Payload.Unpack<HostStatus>());
-        }
-        catch (RpcException e)
-        {
-            throw RpcErrors.ToSwarmException(e);
-        }
+        ListResourcesResponse response = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
+            new ListResourcesRequest { Filters = new() { Kind = Kind } },
+            cancellationToken: run.Cancellation
+        );
+        return response
+            .Resources.Where(static r => r.Payload?.Is(HostStatus.Descriptor) == true)
+            .Select(static r => r.Payload.Unpack<HostStatus>());
     }
 
     private static string Describe(HostStatus host, DateTimeOffset now)

@@ -36,6 +36,16 @@ public sealed class SandboxCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Ls_WithoutAManager_ExplainsTheError()
+    {
+        using var error = new StringWriter();
+        var cli = new Cli(TextWriter.Null, error, TimeProvider.System, _ => new SwarmClient("/missing.sock"), live: false);
+
+        Assert.Equal(App.Failure, await App.RunAsync(cli, ["sandbox", "ls"]));
+        Assert.DoesNotContain("Exception", error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task VolumeRm_RemovesASandboxVolume_OnceItIsUnused()
     {
         Sandbox box = await _cluster.Client.Sandboxes.GetOrCreateAsync(
