@@ -7,7 +7,7 @@ using Swarm.Core;
 
 namespace Swarm.Samples.Playground;
 
-/// <summary>An agent's tools for one conversation. They share a workspace, which is created on first use.</summary>
+/// <summary>An agent's tools for one conversation. They share a workspace, which is created on first use and kept for a week after the last.</summary>
 /// <param name="swarm">The cluster's client.</param>
 /// <param name="workspace">What a new workspace runs.</param>
 /// <param name="user">The authenticated user. Never let the model choose this or the conversation.</param>
@@ -19,11 +19,14 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
     private const int MaxWorkspacesPerUser = 10;
     private const int MaxSeconds = 45; // MCP clients usually give up after a minute.
 
+    private static readonly TimeSpan Retention = TimeSpan.FromDays(7);
+
     // Keeps concurrent calls from exceeding a user's limit. On several hosts, use a distributed lock.
     private static readonly ConcurrentDictionary<string, SemaphoreSlim> CreationLocks = new();
 
     // Escaping keeps one user from spelling another user's ID.
     private readonly string _id = $"workspace/{Uri.EscapeDataString(user)}/{conversation}";
+    private int _lastGeneration = int.MaxValue;
 
     /// <summary>Creates the tools, for <see cref="ChatOptions.Tools"/> or an MCP server.</summary>
     public IReadOnlyList<AIFunction> CreateFunctions()
@@ -32,7 +35,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         [
             Create(Run, "run_command", $"Runs a shell command in your Linux workspace, for up to {MaxSeconds} seconds."),
             Create(Read, "read_file", $"Reads a text file of up to {MaxBytes} bytes."),
-            Create(Write, "write_file", "Creates or replaces a text file, and creates its directory if necessary."),
+            Create(Write, "write_file", "Creates or replaces a text file and its directory. Paths are literal, so don't use ~."),
             Create(List, "list_files", $"Lists up to {MaxEntries} entries of a directory."),
         ];
 
@@ -72,7 +75,13 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
 
     private static async Task<string> ReadAsync(Sandbox box, string path, CancellationToken stop)
     {
-        if (await box.Files.GetInfoAsync(path, stop) is { Length: > MaxBytes } file)
+        SandboxFile? file = await box.Files.GetInfoAsync(path, stop);
+        if (file?.Kind == TaskFileKind.Directory)
+        {
+            return "Error: this is a directory. Use list_files.";
+        }
+
+        if (file?.Length > MaxBytes)
         {
             return $"Error: the file has {file.Length} bytes. Read parts of it with run_command, using head, sed or grep.";
         }
@@ -104,9 +113,10 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         try
         {
             box = await swarm.Sandboxes.FindAsync(_id, stop);
-            generation = box?.Generation ?? 0;
+            generation = Math.Min(box?.Generation ?? 0, _lastGeneration);
             box ??= await CreateWorkspaceAsync(stop);
             await box.WaitUntilReadyAsync(stop);
+            await box.ExtendAsync(Retention, stop);
             result = await tool(box);
         }
         catch (SandboxStoppedException e) when (box is not null)
@@ -114,11 +124,16 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
             await box.RemoveAsync(stop);
             return $"Error: the workspace and its files were lost ({e.Message}). Your next call gets an empty one.";
         }
+        catch (SwarmException e) when (box is null && e.Code == SwarmErrorCode.PermissionDenied)
+        {
+            throw; // Only the application can fix its credentials.
+        }
         catch (Exception e) when (e is SwarmException or ArgumentException)
         {
             result = $"Error: {e.Message}";
         }
 
+        _lastGeneration = box?.Generation ?? _lastGeneration;
         if (box is null || box.Generation == generation)
         {
             return result;

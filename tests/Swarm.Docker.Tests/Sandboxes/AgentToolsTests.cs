@@ -85,6 +85,19 @@ public sealed class AgentToolsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task EachCall_ExtendsTheLifetime()
+    {
+        await ChatAsync("alice", "1", Write);
+        Sandbox box = await _cluster.Client.Sandboxes.ListAsync().SingleAsync();
+        await box.ExtendAsync(TimeSpan.FromMinutes(10));
+
+        await ChatAsync("alice", "1", Read);
+
+        await box.RefreshAsync();
+        Assert.Equal(7, (box.ExpiresAt!.Value - box.CreatedAt).Days);
+    }
+
+    [Fact]
     public async Task ConcurrentConversations_StayWithinTheUsersLimit()
     {
         string[][] chats = await Task.WhenAll(Enumerable.Range(0, 12).Select(i => ChatAsync("alice", $"{i}", Write)));
