@@ -94,12 +94,13 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
         foreach (ClusterTask task in left.OrderBy(NameText.Of, StringComparer.Ordinal))
         {
             string state = Describe(task, slots[(task.ServiceId, task.Slot)]);
-            _reported.TryAdd(task.Id, (NameText.Of(task), []));
+            string name = TaskSettings.IsStandalone(task) ? $"{NameText.Of(task)} (task {task.Id})" : NameText.Of(task);
+            _reported.TryAdd(task.Id, (name, []));
 
             // Strip IDs before deduplicating, because each attempt's error may name a different task or container.
             if (_reported[task.Id].States.Add(Ids().Replace(state, "")))
             {
-                progress?.Report($"{NameText.Of(task)} {state}.");
+                progress?.Report($"{name} {state}.");
             }
         }
     }

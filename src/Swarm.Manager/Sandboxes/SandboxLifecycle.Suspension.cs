@@ -80,7 +80,13 @@ internal static partial class SandboxLifecycle
         }
         else
         {
-            Enter(record, State.Pending, $"its files are on node {ObjectNaming.GetName(node)}: {DescribeWait(task)}", now);
+            string wait = node.Spec?.Availability switch
+            {
+                NodeSpec.Types.Availability.Drain => "it is drained, and must be activated first",
+                NodeSpec.Types.Availability.Pause => "it is paused, and must be activated first",
+                _ => DescribeWait(task),
+            };
+            Enter(record, State.Pending, $"its files are on node {ObjectNaming.GetName(node)}: {wait}", now);
         }
     }
 

@@ -282,7 +282,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
                 $"{(record.Info.IsRun ? "run" : "sandbox")} '{request.Id}' already exists with a different spec, input or pool. "
-                    + "Use another ID, or remove it first"
+                    + "Use another ID, call FindAsync to keep using it unchanged, or remove it with its files"
             );
         }
 

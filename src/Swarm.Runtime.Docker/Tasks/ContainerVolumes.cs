@@ -69,7 +69,7 @@ internal static class ContainerVolumes
             if (identity is null || VolumeIdentity.Differ(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
             {
                 string next = identity is null
-                    ? "Check the Docker Engine's disk"
+                    ? "It was removed or pruned, or the Docker Engine's disk was replaced"
                     : "It was deleted, and a different volume now has its name";
                 next += TaskSettings.IsStandalone(task) ? ". To start over, call Volumes.RemoveLocalAsync" : "";
                 throw new TaskControllerException($"the volume {volume} that held this task's data no longer exists. {next}")

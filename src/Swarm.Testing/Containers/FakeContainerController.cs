@@ -213,7 +213,9 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
         {
             ThrowIfFilesAreGone();
             FakeContainer stopped = engine.Find(ContainerId)!;
-            engine.Restart(new FakeContainer(engine, Definition, image, variables) { FileSystem = stopped.FileSystem, Removed = stopped.Removed });
+            engine.Restart(
+                new FakeContainer(engine, Definition, image, variables) { FileSystem = stopped.FileSystem, Removed = stopped.Removed }
+            );
         }
         else if (!engine.TryAdd(new FakeContainer(engine, Definition, image, variables)))
         {

@@ -111,6 +111,14 @@ public sealed class DomainProxyTests : IAsyncDisposable
         Assert.Empty(_queries.Concat(_dialed));
     }
 
+    [Fact]
+    public async Task HttpsUrl_WithoutConnect_IsRefusedUnderItsHostName()
+    {
+        await ReadToEndAsync(await SendAsync("GET https://a.test/ HTTP/1.1\r\n\r\n"));
+
+        Assert.Equal("a.test:443", Assert.Single(_proxy.GetRefusals().Select(static r => $"{r.Host}:{r.Port}")));
+    }
+
     [Theory]
     [InlineData("127.0.0.1", null)]
     [InlineData("0.0.0.0", null)]

@@ -17,11 +17,11 @@ internal sealed record Destination(string Host, int Port, IPAddress? Address)
     public string Authority => Port == HttpPort ? Host : ToString();
 
     /// <exception cref="ProxyException">The host or port is invalid.</exception>
-    public static Destination Parse(string authority)
+    public static Destination Parse(string authority, ushort defaultPort = HttpPort)
     {
         int colon = authority.EndsWith(']') ? -1 : authority.LastIndexOf(':');
         string host = colon < 0 ? authority : authority[..colon];
-        ushort port = HttpPort;
+        ushort port = defaultPort;
         if (
             colon >= 0
             && (!ushort.TryParse(authority.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port) || port == 0)

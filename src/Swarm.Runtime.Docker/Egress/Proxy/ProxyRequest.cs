@@ -9,12 +9,14 @@ namespace Swarm.Runtime.Docker.Egress;
 internal sealed class ProxyRequest
 {
     private const string Scheme = "http://";
+    private const string SecureScheme = "https://";
 
     private readonly HttpHead _head;
     private readonly string _method;
     private readonly string _version;
     private readonly string _path = "";
     private readonly bool _isChunked;
+    private readonly bool _isSecure;
     private readonly long _length;
 
     /// <param name="tunnel">The destination of the CONNECT request that this one is inside, if any.</param>
@@ -43,6 +45,12 @@ internal sealed class ProxyRequest
             string rest = target[(Scheme.Length + authority.Length)..];
             Destination = Destination.Parse(authority);
             _path = rest.StartsWith('/') ? rest : "/" + rest;
+        }
+        else if (tunnel is null && target.StartsWith(SecureScheme, StringComparison.OrdinalIgnoreCase))
+        {
+            // Parsed only so that the refusal names the host.
+            Destination = Destination.Parse(target[SecureScheme.Length..].Split('/', '?')[0], defaultPort: 443);
+            _isSecure = true;
         }
         else if (tunnel is not null && !IsConnect && target.StartsWith('/'))
         {
@@ -77,6 +85,11 @@ internal sealed class ProxyRequest
     /// <summary>Rejects a request that must not be forwarded.</summary>
     public void Check()
     {
+        if (_isSecure)
+        {
+            throw ProxyException.Invalid("use CONNECT for HTTPS");
+        }
+
         // An upstream proxy would echo the node's credentials.
         if (_method.Equals("TRACE", StringComparison.OrdinalIgnoreCase))
         {
