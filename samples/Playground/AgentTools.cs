@@ -110,6 +110,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
         Sandbox? box = null;
         string result;
         int generation = 0;
+        bool isOpen = false;
         try
         {
             box = await swarm.Sandboxes.FindAsync(_id, stop);
@@ -117,6 +118,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
             box ??= await CreateWorkspaceAsync(stop);
             await box.WaitUntilReadyAsync(stop);
             await box.ExtendAsync(Retention, stop);
+            isOpen = true;
             result = await tool(box);
         }
         catch (SandboxStoppedException e) when (box is not null)
@@ -124,7 +126,7 @@ public sealed class AgentTools(SwarmClient swarm, SandboxBuilder workspace, stri
             await box.RemoveAsync(stop);
             return $"Error: the workspace and its files were lost ({e.Message}). Your next call gets an empty one.";
         }
-        catch (SwarmException e) when (box is null && e.Code == SwarmErrorCode.PermissionDenied)
+        catch (SwarmException e) when (!isOpen && e.Code == SwarmErrorCode.PermissionDenied)
         {
             throw; // Only the application can fix its credentials.
         }

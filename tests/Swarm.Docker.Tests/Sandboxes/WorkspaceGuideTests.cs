@@ -18,7 +18,7 @@ public sealed class WorkspaceGuideTests
 
             string printed = await DocumentedCode.RunAsync(
                 Document,
-                "OpenWorkspaceAsync",
+                "CreateApplicationBuilder",
                 Image,
                 ("swarm-state", lab.PathOf("state")),
                 ("UseDockerExecutor()", $"UseDockerExecutor(o => o.Endpoint = new Uri(\"{engine.Endpoint}\"))"),
