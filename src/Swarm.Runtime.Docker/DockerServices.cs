@@ -72,7 +72,7 @@ internal sealed record DockerServices(
     public DiskEviction Eviction { get; } = new();
 
     /// <summary>Checks that a suspended sandbox is safe to start.</summary>
-    public AccountFiles AccountFiles { get; } = new(Access);
+    public RestartCheck RestartCheck { get; } = new(Access);
 
     /// <summary>Decides whether a task that exited early keeps its anonymous volumes.</summary>
     public EarlyExitTracker EarlyExits { get; } = new();

@@ -24,13 +24,11 @@ internal sealed partial class DockerTaskController
             {
                 if (
                     await _container.FindAsync(stop) is { } found
-                    && await services.AccountFiles.FindProblemAsync(_task.Id, found, stop) is { } problem
+                    && await services.RestartCheck.FindProblemAsync(_task.Id, found, isFinal: false, stop) is { } problem
                 )
                 {
                     throw new TaskControllerException($"the image can't be used with SuspendWhenIdle: {problem}");
                 }
-
-                services.AccountFiles.Forget(_task.Id);
             },
             cancellationToken
         );
@@ -55,6 +53,11 @@ internal sealed partial class DockerTaskController
                     await _container.KillAsync(stop);
                 }
 
+                if (await services.RestartCheck.FindProblemAsync(_task.Id, found, isFinal: true, stop) is { } problem)
+                {
+                    throw new TaskControllerException($"it is not safe to start: {problem}");
+                }
+
                 if (services.Files.IsNeeded(_task))
                 {
                     _copiesFiles = found.Config?.Labels?.ContainsKey(ContainerLabels.CopiedFiles) == true;
@@ -63,13 +66,8 @@ internal sealed partial class DockerTaskController
                     await CopiedFiles.CopyAsync(services.Access, found.ID, plan.Files, _task.Spec.Container.ReadOnly, stop);
                 }
 
-                if (await services.AccountFiles.FindProblemAsync(_task.Id, found, stop) is { } problem)
-                {
-                    throw new TaskControllerException($"it is not safe to start: {problem}");
-                }
-
                 await RestoreEgressAsync(found, stop);
-                services.AccountFiles.Forget(_task.Id);
+                services.RestartCheck.Forget(_task.Id);
                 _container.ForgetExit();
                 _hasStartedContainer = true;
                 await _container.StartAsync(stop);
@@ -95,7 +93,7 @@ internal sealed partial class DockerTaskController
                     if (exists)
                     {
                         // A resume repeats the check unless it has passed.
-                        await services.AccountFiles.FindProblemAsync(_task.Id, stopped!, stop);
+                        await services.RestartCheck.FindProblemAsync(_task.Id, stopped!, isFinal: false, stop);
                     }
                 }
 

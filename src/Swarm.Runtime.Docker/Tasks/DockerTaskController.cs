@@ -292,7 +292,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         CallAsync(
             async stop =>
             {
-                services.AccountFiles.Forget(_task.Id);
+                services.RestartCheck.Forget(_task.Id);
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.

@@ -294,11 +294,6 @@ internal sealed partial class GuestTaskController
     private async Task PrepareGuestAsync(CancellationToken stop)
     {
         bool wasPrepared = !await IsFirstAsync(_container.PrepareAsync(stop));
-        if (IsSuspendable && !wasPrepared)
-        {
-            await _container.RequireResumableAsync(stop);
-        }
-
         GuestConnection connection;
         try
         {
@@ -320,6 +315,11 @@ internal sealed partial class GuestTaskController
             throw wasPrepared && _image is null
                 ? AlreadyPrepared()
                 : new TaskControllerException($"the container did not start: {e.Message}", e);
+        }
+
+        if (IsSuspendable && !wasPrepared)
+        {
+            await _container.RequireResumableAsync(stop);
         }
 
         if (!connection.IsConfigured)

@@ -126,20 +126,30 @@ public sealed class SuspensionTests
         });
 
     [Fact]
-    public Task AccountFiles_ThatWouldHarmTheEngine_FailTheResumeAndLeaveNothing() =>
+    public Task Files_ThatWouldHarmTheEngine_FailTheResumeAndLeaveNothing() =>
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = await lab.StartApplicationAsync();
+            await app.Client.Secrets.CreateAsync(
+                new()
+                {
+                    Annotations = new() { Name = "key" },
+                    Data = ByteString.CopyFromUtf8("secret"),
+                }
+            );
+            ContainerSandboxBuilder spec = Workspace.Container(static c => c.Volume("home", "/a/b").Secret("key", "/keys/key"));
             (string Path, string Script)[] attacks =
             [
                 ("/etc/group", "rm -f /etc/group; mkfifo /etc/group"),
                 ("/etc/passwd", "yes a | head -c 1000000 >/etc/passwd"),
                 ("/etc/passwd", "mkfifo /pipe; ln -sf /pipe /etc/passwd"),
-                ("/etc", "rm /etc/passwd; mkfifo /etc/passwd; mv /a /c; mkdir /a; ln -s /etc /a/b"),
+                ("/a/b", "mv /a /c; mkdir /a; ln -s /etc /a/b"),
+                ("/a ", "mkdir -p /a/b/d/b /etc/d; mv /a /c; ln -s etc/d /a; ln -s .. /etc/d/b"),
+                ("/keys/key", "mv /keys /c; mkdir /keys; mkfifo /keys/key"),
             ];
             foreach ((string path, string script) in attacks)
             {
-                Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace.Container(static c => c.Volume("home", "/a/b")));
+                Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", spec);
 
                 // An earlier check must not vouch for later changes.
                 await box.SuspendAsync();

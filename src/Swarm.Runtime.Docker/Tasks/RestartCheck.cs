@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
+using System.Formats.Tar;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Runtime.Docker.Engine;
+
+namespace Swarm.Runtime.Docker;
+
+/// <summary>Checks that the engine can safely start a container in which hostile code has run. Thread-safe.</summary>
+/// <remarks>
+/// The engine opens <c>/etc/passwd</c>, <c>/etc/group</c> and the mount points in its own process. A named pipe blocks it forever, so that
+/// the container can't even be removed, and a large <c>/etc/passwd</c> costs it 200 times its size in memory. Only an export shows these
+/// files safely: the archive calls open the mount points too, and code can move a mount to hide a file from them.
+/// </remarks>
+internal sealed class RestartCheck(EngineAccess access)
+{
+    private const long MaxAccountBytes = 256 << 10;
+
+    private static readonly TimeSpan EarlyTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan FinalTimeout = TimeSpan.FromMinutes(2);
+
+    // When each container that passed had stopped, by task ID. This keeps the check from slowing down a resume.
+    private readonly ConcurrentDictionary<string, string?> _passed = new(StringComparer.Ordinal);
+
+    private enum Expected
+    {
+        Directory,
+        MountPoint,
+        AccountFile,
+    }
+
+    /// <summary>Returns why a container must not be started, or null. Nothing may be running in it.</summary>
+    /// <param name="taskId">The task that created the container.</param>
+    /// <param name="container">The container.</param>
+    /// <param name="isFinal">True just before a start. An earlier check gives up quickly, and then returns null.</param>
+    /// <param name="stop">Cancels the check.</param>
+    public async Task<string?> FindProblemAsync(string taskId, ContainerInspectResponse container, bool isFinal, CancellationToken stop)
+    {
+        bool isStopped = container.State is { Running: false };
+        if (isStopped && _passed.TryGetValue(taskId, out string? stoppedAt) && stoppedAt == container.State!.FinishedAt)
+        {
+            return null;
+        }
+
+        using var timeout = new CancellationTokenSource(isFinal ? FinalTimeout : EarlyTimeout, access.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, timeout.Token);
+        try
+        {
+            string? problem = await ScanAsync(container, either.Token);
+            if (problem is null && isStopped)
+            {
+                _passed[taskId] = container.State!.FinishedAt;
+            }
+
+            return problem;
+        }
+        catch (Exception) when (timeout.IsCancellationRequested && !stop.IsCancellationRequested)
+        {
+            return isFinal ? $"its files could not be checked within {FinalTimeout.TotalMinutes} minutes" : null;
+        }
+        catch (DockerApiException e)
+        {
+            return isFinal ? $"its files could not be checked: {EngineAccess.GetMessage(e)}" : null;
+        }
+        catch (Exception e) when (e is IOException or InvalidDataException or HttpRequestException)
+        {
+            throw access.CreateUnreachableError($"the export of a container was interrupted: {e.Message}");
+        }
+    }
+
+    /// <summary>Call this before a container is started or removed.</summary>
+    public void Forget(string taskId) => _passed.TryRemove(taskId, out _);
+
+    private static Dictionary<string, Expected> GetPaths(ContainerInspectResponse container)
+    {
+        Dictionary<string, Expected> paths = new(StringComparer.Ordinal);
+        foreach (string mount in Guest.GuestPlanner.EngineFiles.Concat((container.Mounts ?? []).Select(static m => m.Destination)))
+        {
+            // A mount point can be replaced only by renaming one of its parents, which is impossible for the root.
+            string path = mount.TrimEnd('/');
+            for (int slash = path.LastIndexOf('/'); slash > 0; slash = path.LastIndexOf('/', slash - 1))
+            {
+                paths.TryAdd(path, Expected.MountPoint);
+                paths[path[..slash]] = Expected.Directory;
+            }
+        }
+
+        paths["/etc/passwd"] = Expected.AccountFile;
+        paths["/etc/group"] = Expected.AccountFile;
+        return paths;
+    }
+
+    private static string? Check(string path, Expected expected, TarEntry entry)
+    {
+        bool isDirectory = entry.EntryType == TarEntryType.Directory;
+        bool isFile = entry.EntryType is TarEntryType.RegularFile or TarEntryType.V7RegularFile;
+        return expected switch
+        {
+            Expected.Directory when !isDirectory => $"{path} contains a mount point, so it must be a directory and not a link",
+            Expected.MountPoint when !isDirectory && !isFile => $"the mount point {path} must be a directory or a regular file",
+            Expected.AccountFile when !isFile || entry.Length > MaxAccountBytes =>
+                $"{path} must be a regular file of at most {MaxAccountBytes >> 10} KiB",
+            _ => null,
+        };
+    }
+
+    // An export is sorted by name, so this rarely has to read more than its beginning.
+    private async Task<string?> ScanAsync(ContainerInspectResponse container, CancellationToken stop)
+    {
+        Dictionary<string, Expected> paths = GetPaths(container);
+        await using Stream export = await access.CallAsync(
+            (client, token) => client.Containers.ExportContainerAsync(container.ID, token),
+            stop
+        );
+        await using var entries = new TarReader(export, leaveOpen: true);
+        while (paths.Count > 0 && await entries.GetNextEntryAsync(copyData: false, stop) is { } entry)
+        {
+            string path = "/" + entry.Name.Trim('/');
+            if (paths.Remove(path, out Expected expected) && Check(path, expected, entry) is { } problem)
+            {
+                return problem;
+            }
+        }
+
+        return null;
+    }
+}
