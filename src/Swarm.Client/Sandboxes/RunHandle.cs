@@ -83,9 +83,11 @@ public class RunHandle : ProgramHandle
                 await Session.OnNodeAsync(() => CollectAsync(either.Token), either.Token);
             }
             catch (Exception e)
-                when (e is SwarmException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
+                when (e is SwarmException { Code: not SwarmErrorCode.Aborted }
+                    || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
+                )
             {
-                // Files that can't be collected must not cost the rest of the result.
+                // Files that can't be collected must not cost the rest of the result. If this client was closed, another can get both.
                 string reason = timeout.IsCancellationRequested ? $"the files did not arrive within {limit.TotalSeconds:0} s" : e.Message;
                 result.SetFiles(new Dictionary<string, byte[]>(), paths.Distinct().ToDictionary(static path => path, _ => reason));
             }

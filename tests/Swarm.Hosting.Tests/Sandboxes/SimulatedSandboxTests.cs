@@ -14,7 +14,7 @@ public sealed class SimulatedSandboxTests
             fast: 2,
             all: 30,
             static seed => new SandboxScenario(seed, [.. Enumerable.Range(0, 10)]),
-            failedBefore: [3, 13, 60]
+            failedBefore: [3, 13, 53, 60]
         );
 
     [Fact]
