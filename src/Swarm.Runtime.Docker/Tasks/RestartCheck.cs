@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Formats.Tar;
 using Docker.DotNet;
 using Docker.DotNet.Models;
+using Swarm.Runtime.Docker.Archives;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker;
@@ -59,13 +60,13 @@ internal sealed class RestartCheck(EngineAccess access)
         {
             return isFinal ? $"its files could not be checked within {FinalTimeout.TotalMinutes} minutes" : null;
         }
-        catch (DockerApiException e)
+        catch (Exception e) when (e is DockerApiException or InvalidDataException)
         {
-            return isFinal ? $"its files could not be checked: {EngineAccess.GetMessage(e)}" : null;
+            return isFinal ? $"its files could not be checked: {e.Message}" : null;
         }
-        catch (Exception e) when (e is IOException or InvalidDataException or HttpRequestException)
+        catch (Exception e) when (e is IOException or HttpRequestException)
         {
-            throw access.CreateUnreachableError($"the export of a container was interrupted: {e.Message}");
+            return isFinal ? throw access.CreateUnreachableError(e) : null;
         }
     }
 
@@ -91,16 +92,16 @@ internal sealed class RestartCheck(EngineAccess access)
         return paths;
     }
 
-    private static string? Check(string path, Expected expected, TarEntry entry)
+    private static string? Check(string path, Expected expected, TarEntryType type, long length)
     {
-        bool isDirectory = entry.EntryType == TarEntryType.Directory;
-        bool isFile = entry.EntryType is TarEntryType.RegularFile or TarEntryType.V7RegularFile;
+        bool isDirectory = type == TarEntryType.Directory;
+        bool isFile = type is TarEntryType.RegularFile or TarEntryType.V7RegularFile;
         return expected switch
         {
             Expected.Directory when !isDirectory => $"{path} contains a mount point, so it must be a directory and not a link",
             Expected.MountPoint when !isDirectory && !isFile => $"the mount point {path} must be a directory or a regular file",
-            Expected.AccountFile when !isFile || entry.Length > MaxAccountBytes =>
-                $"{path} must be a regular file of at most {MaxAccountBytes >> 10} KiB",
+            Expected.AccountFile when !isFile || length > MaxAccountBytes =>
+                $"{path} must be a regular file of at most {MaxAccountBytes >> 10} KiB, without other hard links",
             _ => null,
         };
     }
@@ -113,13 +114,17 @@ internal sealed class RestartCheck(EngineAccess access)
             (client, token) => client.Containers.ExportContainerAsync(container.ID, token),
             stop
         );
-        await using var entries = new TarReader(export, leaveOpen: true);
-        while (paths.Count > 0 && await entries.GetNextEntryAsync(copyData: false, stop) is { } entry)
+        await foreach ((string name, TarEntryType type, long length) in TarListing.ReadAsync(export, stop))
         {
-            string path = "/" + entry.Name.Trim('/');
-            if (paths.Remove(path, out Expected expected) && Check(path, expected, entry) is { } problem)
+            string path = "/" + name;
+            if (paths.Remove(path, out Expected expected) && Check(path, expected, type, length) is { } problem)
             {
                 return problem;
+            }
+
+            if (paths.Count == 0)
+            {
+                break;
             }
         }
 
