@@ -51,6 +51,11 @@ internal static class GuestPlanner
             throw new TaskControllerException("runs and sandboxes can't use a log driver. Read their output or logs through the client");
         }
 
+        if (host.SecurityOpt?.Contains("no-new-privileges") == true)
+        {
+            CheckVolumes(task, host, image);
+        }
+
         create.Entrypoint = [GuestProtocol.Executable];
         create.Cmd = ["init"];
         create.User = "0:0";
@@ -116,6 +121,29 @@ internal static class GuestPlanner
             StopSignal: Signals.GetNumber(spec.StopSignal.Length > 0 ? spec.StopSignal : image.Config?.StopSignal ?? "") ?? SigTerm,
             HasProxy: AllowedDomains.AppliesTo(task)
         );
+    }
+
+    // The runtime reads /etc/passwd after mounting, and a named pipe there blocks it, so that the container can't be removed. Code could leave
+    // one in a volume that is mounted on /etc, or that it moves there by replacing the volume's parent directory with a link.
+    private static void CheckVolumes(ClusterTask task, HostConfig host, ImageInspectResponse image)
+    {
+        IEnumerable<Mount> writable = (host.Mounts ?? []).Where(static mount => mount.Type != "tmpfs" && mount.ReadOnly != true);
+        IEnumerable<string> targets = TaskSettings.IsSuspendable(task)
+            ? writable.Select(static mount => mount.Target).Concat(image.Config?.Volumes?.Keys ?? [])
+            : writable.Where(static mount => !string.IsNullOrEmpty(mount.Source)).Select(static mount => mount.Target);
+        string[] kept = [.. targets.Select(static target => target.TrimEnd('/'))];
+        foreach (string path in kept)
+        {
+            string parent = path[..Math.Max(0, path.LastIndexOf('/'))];
+            string? outer = kept.Where(other => path.StartsWith(other + "/", StringComparison.Ordinal)).MaxBy(static other => other.Length);
+            if (path == "/etc" || (outer is not null && outer != parent))
+            {
+                string place = outer is null ? "there" : $"in a subdirectory of {outer}";
+                throw new TaskControllerException(
+                    $"untrusted code could use a writable volume at {path} to hang the engine. Don't mount it {place}, or call Trusted()"
+                );
+            }
+        }
     }
 
     // These replace the image's variables, but not the spec's. Programs disagree on which case they read.

@@ -174,6 +174,37 @@ public sealed class SuspensionTests
         });
 
     [Fact]
+    public Task OddFiles_NeitherPreventAResume_NorHideAPipe() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication app = await lab.StartApplicationAsync();
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace);
+
+            await ShellAsync(box, "touch '/bin/a\nbé' /bin/$(printf %0200d 1); touch -d @999999999999 /bin/q");
+            await box.SuspendAsync();
+            await ShellAsync(box, "rm /etc/passwd; mkfifo /etc/passwd");
+            await box.SuspendAsync();
+
+            await Assert.ThrowsAsync<SwarmException>(() => box.ExecAsync(["true"]));
+            await box.RemoveAsync();
+            await lab.WaitForNoLeftoversAsync(app.Client);
+        });
+
+    [Fact]
+    public Task Volume_ThatCodeCouldPutOnEtc_IsRejected() =>
+        RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            ContainerRunBuilder run = RunBuilder.Image(Image).Command("true").Container(static c => c.Volume("outer", "/a"));
+
+            Assert.Equal(RunOutcome.Exited, await MountAsync("/a/b"));
+            Assert.Equal(RunOutcome.FailedToStart, await MountAsync("/a/b/c"));
+            Assert.Equal(RunOutcome.FailedToStart, await MountAsync("/etc"));
+
+            async Task<RunOutcome> MountAsync(string path) => (await swarm.RunAsync(run.Container(c => c.Volume("inner", path)))).Outcome;
+        });
+
+    [Fact]
     public Task DiskLimit_CountsTheFilesOfEveryGeneration() =>
         RunAsync(static async lab =>
         {
