@@ -72,7 +72,10 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
             IEnumerable<FakeContainer> users = engine.Containers.Where(c => LocalVolumes.GetFollowedSources(c.Definition).Contains(name));
             try
             {
-                await Task.WhenAll(users.Select(static c => c.Removed.Task)).WaitAsync(MaxReleaseTime, engine.Time, cancellationToken);
+                foreach (FakeContainer user in users)
+                {
+                    await user.Removed.Task.WaitAsync(MaxReleaseTime, engine.Time, cancellationToken);
+                }
             }
             catch (TimeoutException)
             {
