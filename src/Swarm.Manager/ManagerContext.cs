@@ -44,8 +44,7 @@ internal record ManagerContext(
     public ILogger CreateLogger<T>() => Loggers.CreateLogger<T>();
 
     /// <summary>Registers a built-in reactor, which is recreated for each leadership term.</summary>
-    public void AddReactor(Mailbox mailbox, Func<IReactor> create) =>
-        Parts.Add(new ReactorRunner(mailbox.Name, create, Writer, mailbox, Faults));
+    public void AddReactor(Mailbox mailbox, Func<IReactor> create) => Parts.Add(new ReactorRunner(create, Writer, mailbox, Faults));
 }
 
 /// <summary>

@@ -456,12 +456,6 @@ public sealed class SwarmManager : IAsyncDisposable
         }
 
         manager.AddReactor(manager.CreateMailbox("restart-log"), () => new RestartLog(manager.CreateLogger<RestartLog>()));
-        foreach ((string name, Func<IReactor> create) in options.Reactors)
-        {
-            var calls = new ApplicationCalls(manager.Mailboxes);
-            manager.Parts.Add(new ReactorRunner(name, create, manager.Writer, manager.CreateMailbox("reactor"), manager.Faults, calls));
-        }
-
         if (bootstrap is not null)
         {
             var writer = new BootstrapWriter(bootstrap, manager.Writer, manager.CreateMailbox("bootstrap"), logger);

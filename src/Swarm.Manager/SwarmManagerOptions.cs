@@ -115,9 +115,6 @@ public sealed class SwarmManagerOptions
     /// <summary>Gets the wrapper set by <see cref="WrapStoreMailbox"/>.</summary>
     internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
 
-    /// <summary>Gets the application's reactors, by name.</summary>
-    internal SortedDictionary<string, Func<IReactor>> Reactors { get; } = new(StringComparer.Ordinal);
-
     /// <summary>Gets the functions that add the application's reconcilers to a manager, by resource kind.</summary>
     internal SortedDictionary<string, Action<BuiltInContext>> Reconcilers { get; } = new(StringComparer.Ordinal);
 
@@ -156,16 +153,6 @@ public sealed class SwarmManagerOptions
 
     /// <summary>Gets the default sandbox feature and any features added with <see cref="AddFeature"/>.</summary>
     public IReadOnlyList<ManagerFeature> GetFeatures() => [.. CreateFeatures().Where(static feature => feature is not BuiltInFeature)];
-
-    /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
-    /// <param name="name">Identifies the reactor in the log and the health check.</param>
-    /// <param name="create">Called at the start of each leadership term, and after each failure.</param>
-    public void AddReactor(string name, Func<IReactor> create)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentNullException.ThrowIfNull(create);
-        Reactors[name] = create;
-    }
 
     /// <summary>
     /// Wraps the store's mailbox, which lets tests run controllers on a different clock from Raft, leases and certificates.

@@ -6,25 +6,13 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Runs an <see cref="IReactor"/> while this manager is the leader. The runner's state is confined to its mailbox.</summary>
-/// <param name="name">Identifies the reactor in the log and the health check.</param>
 /// <param name="create">Creates the reactor for a leadership term.</param>
 /// <param name="writer">The store writer.</param>
-/// <param name="mailbox">Runs the change feed loop.</param>
+/// <param name="mailbox">Runs the reactor. Its name identifies the reactor in the log and the health check.</param>
 /// <param name="faults">Receives errors.</param>
-/// <param name="calls">Isolates an application's reactor. Null for built-in reactors, which run directly in the mailbox.</param>
-internal sealed class ReactorRunner(
-    string name,
-    Func<IReactor> create,
-    StoreWriter writer,
-    Mailbox mailbox,
-    ExtensionFaults faults,
-    ApplicationCalls? calls = null
-) : IStartable
+internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, Mailbox mailbox, ExtensionFaults faults) : IStartable
 {
-    private static readonly TimeSpan CallTimeout = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan DisposeTimeout = TimeSpan.FromSeconds(5);
-
-    private readonly string _extension = $"reactor '{name}'";
+    private readonly string _extension = $"reactor '{mailbox.Name}'";
     private Task _running = Task.CompletedTask;
     private CancellationTokenSource? _term;
     private bool _stopped;
@@ -88,19 +76,10 @@ internal sealed class ReactorRunner(
 
     private async Task RunOnceAsync(CancellationToken endOfTerm)
     {
-        IReactor? reactor = null;
+        IReactor reactor = create();
         try
         {
-            HashSet<ObjectKind> kinds = [];
-            await CallAsync(
-                _ =>
-                {
-                    reactor = create();
-                    kinds.UnionWith(reactor.Kinds);
-                    return Task.CompletedTask;
-                },
-                endOfTerm
-            );
+            HashSet<ObjectKind> kinds = [.. reactor.Kinds];
             Func<StoreChange, bool> isWanted = change => kinds.Contains(change.Subject.Kind);
             using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, kinds);
             while (await feed.WaitAsync(endOfTerm))
@@ -110,12 +89,12 @@ internal sealed class ReactorRunner(
                     IReadOnlyList<StoreChange> changes = item.Changes.All(isWanted) ? item.Changes : [.. item.Changes.Where(isWanted)];
                     if (item.IsReset)
                     {
-                        await CallAsync(token => reactor!.OnStateAsync(item.View, token), endOfTerm);
+                        await reactor.OnStateAsync(item.View, endOfTerm);
                         faults.Clear(_extension);
                     }
                     else if (changes.Count > 0)
                     {
-                        await CallAsync(token => reactor!.OnChangesAsync(changes, item.View, token), endOfTerm);
+                        await reactor.OnChangesAsync(changes, item.View, endOfTerm);
                     }
 
                     endOfTerm.ThrowIfCancellationRequested();
@@ -127,16 +106,9 @@ internal sealed class ReactorRunner(
         }
         finally
         {
-            // Disposal has its own key, so that a hung reactor is disposed too, which may unblock it.
-            await (
-                calls?.RunAsync("dispose", _ => DisposeReactorAsync(reactor), DisposeTimeout, CancellationToken.None)
-                ?? DisposeReactorAsync(reactor)
-            );
+            await DisposeReactorAsync(reactor);
         }
     }
-
-    private Task CallAsync(Func<CancellationToken, Task> code, CancellationToken endOfTerm) =>
-        calls?.RunAsync("call", code, CallTimeout, endOfTerm) ?? code(endOfTerm);
 
     private async Task DelayAsync(TimeSpan delay, CancellationToken endOfTerm)
     {
@@ -150,7 +122,7 @@ internal sealed class ReactorRunner(
         }
     }
 
-    private static async Task DisposeReactorAsync(IReactor? reactor)
+    private static async Task DisposeReactorAsync(IReactor reactor)
     {
         if (reactor is IAsyncDisposable asynchronous)
         {

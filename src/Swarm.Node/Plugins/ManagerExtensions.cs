@@ -8,7 +8,7 @@ using Swarm.Store;
 
 namespace Swarm.Hosting;
 
-/// <summary>Passes the application's controllers, reactors and placement plugins to the manager.</summary>
+/// <summary>Passes the application's controllers, reconcilers and placement plugins to the manager.</summary>
 internal static class ManagerExtensions
 {
     /// <summary>Adds everything that the application registered.</summary>
@@ -18,17 +18,11 @@ internal static class ManagerExtensions
     public static void AddTo(SwarmManagerOptions options, IServiceProvider services)
     {
         RequireNoService<IController>(services, "AddController");
-        RequireNoService<IReactor>(services, "AddReactor");
         RequireNoService<IPlacementPlugin>(services, "AddPlacementPlugin");
         RequireNoService<ISecretDriver>(services, "AddSecretDriver");
         foreach (ControllerRegistration registration in services.GetServices<ControllerRegistration>())
         {
             options.Controllers = [.. options.Controllers, () => registration.Create(services)];
-        }
-
-        foreach (ReactorRegistration registration in services.GetServices<ReactorRegistration>())
-        {
-            options.AddReactor(registration.Name, () => registration.Create(services));
         }
 
         foreach (ReconcilerRegistration registration in services.GetServices<ReconcilerRegistration>())
@@ -122,9 +116,6 @@ internal static class ManagerExtensions
 
 /// <summary>A controller that the application added.</summary>
 internal sealed record ControllerRegistration(Func<IServiceProvider, IController> Create);
-
-/// <summary>A reactor that the application added.</summary>
-internal sealed record ReactorRegistration(string Name, Func<IServiceProvider, IReactor> Create);
 
 /// <summary>A reconciler that the application added.</summary>
 internal sealed record ReconcilerRegistration(string Kind, Action<SwarmManagerOptions, IServiceProvider> AddTo);

@@ -69,24 +69,6 @@ public static class SwarmBuilderExtensions
         }
     }
 
-    /// <summary>
-    /// Adds a reactor, which observes committed cluster changes and may have external side effects. The leader creates an instance for each
-    /// leadership term and disposes it when the term ends. Add it on all nodes that can become managers.
-    /// </summary>
-    /// <typeparam name="T">The reactor type. Its constructor can take singleton services.</typeparam>
-    [Experimental("SWARM001")]
-    public static ISwarmBuilder AddReactor<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
-        this ISwarmBuilder builder
-    )
-        where T : class, IReactor
-    {
-        ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSingleton(
-            new ReactorRegistration(typeof(T).ToString(), static services => ActivatorUtilities.CreateInstance<T>(services))
-        );
-        return EnsureExecutor(builder);
-    }
-
     /// <summary>Adds the reconciler for a kind of custom resource. Add it on all nodes that can become managers.</summary>
     /// <typeparam name="TReconciler">Resolved from a new scope for each call. Registered as scoped unless it is already registered.</typeparam>
     /// <typeparam name="TSpec">The desired state, which clients write.</typeparam>

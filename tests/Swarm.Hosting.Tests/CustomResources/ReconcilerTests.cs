@@ -258,31 +258,14 @@ public sealed class ReconcilerTests : IDisposable
     }
 
     [Fact]
-    public void Reactor_ThatHangs_IsNamedInHealth_AndBlocksNeitherOthersNorShutdown()
+    public void Reconciler_ThatHangs_DoesNotBlockShutdown()
     {
-        _world.Application = static node => AddWidgets(node.AddReactor<HungReactor>());
         _world.OnCall = static call => call.HangAsync(10_000);
-        _world.Start().RunFor(65);
+        _world.Start();
 
-        Assert.Matches("^Degraded: reactor '.*HungReactor' is failing: TimeoutException", _world.Health);
         _world.Create("a");
         _world.Until(() => _world.Calls.Count == 1);
         _world.Await(_world.BeginStop(_world.Leader));
-    }
-
-    [Fact]
-    public void Reactor_ThatThrowsOnEveryChange_BacksOffFurtherEachTime()
-    {
-        _world.Application = static node => node.AddReactor<ThrowingReactor>();
-        _world.Start();
-        for (int i = 0; i < 24; i++)
-        {
-            _world.Create($"w{i}");
-            _world.RunFor(1);
-        }
-
-        Assert.Equal(1, _world.Logged("ThrowingReactor' failed and will be retried in 16s"));
-        Assert.Contains("ThrowingReactor' is failing: IOException: boom", _world.Health, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -353,26 +336,8 @@ public sealed class ReconcilerTests : IDisposable
         }
     }
 
-    private sealed class ThrowingReactor : IReactor
-    {
-        public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Resource];
-
-        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) =>
-            throw new IOException("boom");
-    }
-
     private sealed class LossySpec
     {
         public List<int> Items { get; } = [];
-    }
-
-    private sealed class HungReactor : IReactor
-    {
-        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => new TaskCompletionSource().Task;
-
-        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) =>
-            Task.CompletedTask;
     }
 }

@@ -16,7 +16,7 @@ using Swarm.Store;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests controllers, reactors and placement plugins that the application adds to its managers.</summary>
+/// <summary>Tests controllers and placement plugins that the application adds to its managers.</summary>
 public sealed class ExtensionPointTests : IDisposable
 {
     private readonly TemporaryDirectory _temporary = new();
@@ -24,22 +24,27 @@ public sealed class ExtensionPointTests : IDisposable
     public void Dispose() => _temporary.Dispose();
 
     [Fact]
-    public async Task ControllerAndReactor_GetServicesOfTheHost_AndFollowTheCluster()
+    public async Task Controller_GetsServicesOfTheHost_AndWritesToTheCluster()
     {
-        var seen = new Seen();
-        using IHost host = Build(node =>
+        CancellationToken token = TestContext.Current.CancellationToken;
+        using IHost host = Build(static node =>
         {
-            node.Services.AddSingleton(seen);
             node.Services.AddSingleton(new Greeting("good-day"));
-            node.AddController<Greeter>().AddReactor<Observer>();
+            node.AddController<Greeter>();
         });
 
-        await host.StartAsync(TestContext.Current.CancellationToken);
+        await host.StartAsync(token);
 
-        string name = await seen.Config.Task.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
-        Assert.Equal("good-day", name);
-        await host.StopAsync(TestContext.Current.CancellationToken);
-        Assert.True(seen.IsDisposed);
+        using FeedReader feed = host.Services.GetRequiredService<SwarmNode>().Manager!.Writer.Feed.Subscribe(16, [ObjectKind.Config]);
+        using var limit = new CancellationTokenSource(TestLimits.Hang);
+        Config? config = null;
+        while (config is null && await feed.WaitAsync(limit.Token))
+        {
+            config = feed.TryRead(out FeedItem? item) ? item.View.All<Config>().FirstOrDefault() : null;
+        }
+
+        Assert.Equal("good-day", config?.Spec.Annotations.Name);
+        await host.StopAsync(token);
     }
 
     [Fact]
@@ -184,14 +189,6 @@ public sealed class ExtensionPointTests : IDisposable
 
     private sealed record Greeting(string Word);
 
-    /// <summary>Everything that the reactor has seen.</summary>
-    private sealed class Seen
-    {
-        public TaskCompletionSource<string> Config { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public bool IsDisposed { get; set; }
-    }
-
     /// <summary>Ensures that the cluster has a config containing the greeting.</summary>
     private sealed class Greeter(Greeting greeting) : IController
     {
@@ -231,33 +228,5 @@ public sealed class ExtensionPointTests : IDisposable
         public string Name => "rejection";
 
         public string? Filter(PlacementContext context, NodeInfo node) => $"no {greeting.Word}";
-    }
-
-    /// <summary>Reports each config to code outside the cluster.</summary>
-    private sealed class Observer(Seen seen) : IReactor, IDisposable
-    {
-        public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Config];
-
-        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
-        {
-            Report(state.All<Config>());
-            return Task.CompletedTask;
-        }
-
-        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
-        {
-            Report(changes.Select(static c => (Config)c.Subject));
-            return Task.CompletedTask;
-        }
-
-        public void Dispose() => seen.IsDisposed = true;
-
-        private void Report(IEnumerable<Config> configs)
-        {
-            if (configs.FirstOrDefault() is { } config)
-            {
-                seen.Config.TrySetResult(config.Spec.Annotations.Name);
-            }
-        }
     }
 }

@@ -8,7 +8,7 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager.Tests.Reactors;
 
-/// <summary>Tests when application reactors are created, invoked and disposed.</summary>
+/// <summary>Tests when reactors are created, invoked and disposed.</summary>
 public sealed class ReactorRunnerTests
 {
     [Fact]
@@ -53,6 +53,35 @@ public sealed class ReactorRunnerTests
         Assert.True(world.Loop.Now - failed >= TimeSpan.FromSeconds(1));
     }
 
+    [Fact]
+    public void Reactor_ThatThrowsOnEveryChange_BacksOffFurtherEachTime()
+    {
+        var world = new ManagerWorld();
+        var faults = new ExtensionFaults(NullLogger.Instance);
+        var reactors = new List<FailsOnChange>();
+        new ReactorRunner(Create, world.Manager.Writer, world.Mailbox, faults).Start();
+        TimeSpan delay = TimeSpan.Zero;
+
+        for (int failures = 1; failures <= 5; failures++)
+        {
+            world.Until(() => reactors.Count == failures && !faults.Problems.Any());
+            world.CreateService($"web{failures}", 0);
+            world.Until(() => faults.Problems.Any());
+            Assert.Contains("is failing: IOException: boom", Assert.Single(faults.Problems), StringComparison.Ordinal);
+            DateTimeOffset failed = world.Loop.Now;
+            world.Until(() => reactors.Count > failures);
+            delay = world.Loop.Now - failed;
+        }
+
+        Assert.InRange(delay.TotalSeconds, 15, 17);
+
+        IReactor Create()
+        {
+            reactors.Add(new FailsOnChange());
+            return reactors[^1];
+        }
+    }
+
     private static Recorder Add(List<Recorder> reactors, bool fails = false)
     {
         reactors.Add(new Recorder(fails));
@@ -60,7 +89,17 @@ public sealed class ReactorRunnerTests
     }
 
     private static void Start(ManagerWorld world, Func<IReactor> create) =>
-        new ReactorRunner("test", create, world.Manager.Writer, world.Mailbox, new ExtensionFaults(NullLogger.Instance)).Start();
+        new ReactorRunner(create, world.Manager.Writer, world.Mailbox, new ExtensionFaults(NullLogger.Instance)).Start();
+
+    private sealed class FailsOnChange : IReactor
+    {
+        public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Service];
+
+        public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken) =>
+            throw new IOException("boom");
+    }
 
     private sealed class Recorder(bool fails = false) : IReactor, IDisposable
     {
