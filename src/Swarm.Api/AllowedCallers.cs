@@ -15,7 +15,7 @@ public enum AllowedCallers
     Worker = 2,
 
     /// <summary>
-    /// All nodes and callers without a certificate, but not clients. <c>MethodRoles</c> always combines this value with
+    /// All nodes and callers without a certificate, but not clients. Built-in methods always combine this value with
     /// <see cref="Manager"/> and <see cref="Worker"/>.
     /// </summary>
     Anyone = 4,

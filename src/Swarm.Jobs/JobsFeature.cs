@@ -7,7 +7,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
-using Swarm.Store;
 using State = Swarm.Api.Ext.Claim.Types.State;
 using Stop = Swarm.Api.Ext.Claim.Types.Stop;
 
@@ -19,6 +18,7 @@ namespace Swarm.Jobs;
 public sealed class JobsFeature : ManagerFeature
 {
     private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;
+    private const AllowedCallers Writers = Nodes | AllowedCallers.Client | AllowedCallers.RestrictedClient;
     private const AllowedCallers Readers = Nodes | AllowedCallers.Client | AllowedCallers.ReadOnlyClient;
 
     private Func<string, bool> _isSingleNodeLease = static _ => false;
@@ -27,65 +27,54 @@ public sealed class JobsFeature : ManagerFeature
     public override string Name => "jobs";
 
     /// <inheritdoc/>
-    public override bool CopiesObjects => false;
+    public override void Configure(FeatureBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.AddKind(ClaimRecords.ClaimKind);
+        builder.AddKind(ClaimRecords.ScheduleKind);
+        builder.AddKind(ClaimRecords.WorkKind, isPrivate: false);
+        builder.AddKind(ClaimRecords.CountersKind, isPrivate: false);
+        builder.AddKind(ClaimRecords.BatchKind, isPrivate: false);
+        builder.AddKind(ClaimRecords.RateUseKind, isPrivate: false);
+        builder.AddKind(ClaimRecords.QueuePauseKind, isPrivate: false);
+        builder.AddKind(ClaimRecords.LeaseKind, isBackedUp: false, isPrivate: false);
+        builder.AddKind(ClaimRecords.SessionKind, isBackedUp: false);
+        builder.AddKind(HistoryRecords.Kind, isBackedUp: false);
 
-    /// <inheritdoc/>
-    public override IReadOnlyList<string> ResourceKinds =>
-        [.. BackupKinds, ClaimRecords.LeaseKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
+        var read = new MethodPolicy(Readers) { IsRead = true };
+        builder.AddMethod("/swarm.ext.v1.Claims/Renew", new(Nodes) { IsCritical = true, IsIdempotent = true });
+        builder.AddMethod("/swarm.ext.v1.Claims/Follow", new(Nodes) { IsCritical = true });
+        builder.AddMethod("/swarm.ext.v1.Claims/Write", new(Writers) { IsCritical = true });
+        builder.AddMethod("/swarm.ext.v1.Claims/List", read);
+        builder.AddMethod("/swarm.ext.v1.Claims/ListWork", read);
+        builder.AddMethod("/swarm.ext.v1.Claims/ListSchedules", read);
+        builder.AddMethod("/swarm.ext.v1.JobHistory/GetReport", read);
+        builder.AddMethod("/swarm.ext.v1.JobHistory/ListCauses", read);
+        builder.AddMethod("/swarm.ext.v1.JobHistory/ListJobs", read);
+        builder.AddMethod("/swarm.ext.v1.JobHistory/GetJob", read);
+        builder.AddMethod("/swarm.ext.v1.JobHistory/ListMatches", read);
+        builder.AddMethod("/swarm.ext.v1.JobHistory/ListHosts", read);
 
-    /// <inheritdoc/>
-    public override IReadOnlyList<string> PrivateKinds =>
-        [ClaimRecords.ClaimKind, ClaimRecords.ScheduleKind, ClaimRecords.SessionKind, HistoryRecords.Kind];
+        // Loading or deleting millions of jobs takes thousands of turns.
+        builder.AddController(static context => new ClaimController(context.Managers), maxBusyTurns: int.MaxValue);
+        builder.CopiesObjects = false;
+        builder.OnStarting = AddServices;
+        builder.CheckJoin = CheckJoinAsync;
+        builder.CreateWarmup = static caller => new JobWarmup(caller).Create();
 
-    /// <inheritdoc/>
-    public override IReadOnlyList<string> BackupKinds =>
-        [
-            ClaimRecords.ClaimKind,
-            ClaimRecords.WorkKind,
-            ClaimRecords.CountersKind,
-            ClaimRecords.ScheduleKind,
-            ClaimRecords.BatchKind,
-            ClaimRecords.RateUseKind,
-            ClaimRecords.QueuePauseKind,
-        ];
+        builder.ToBackup = ToBackup;
+        builder.GetRestoreOrder = ClaimRestore.GetOrder;
+        builder.Merge = ClaimRestore.Merge;
+        builder.OnRestored = ClaimRestore.AdvanceCounters;
 
-    /// <inheritdoc/>
-    public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
-        new Dictionary<string, AllowedCallers>
-        {
-            ["/swarm.ext.v1.Claims/Renew"] = Nodes,
-            ["/swarm.ext.v1.Claims/Follow"] = Nodes,
-            ["/swarm.ext.v1.Claims/Write"] = Nodes | AllowedCallers.Client | AllowedCallers.RestrictedClient,
-            ["/swarm.ext.v1.Claims/List"] = Readers,
-            ["/swarm.ext.v1.Claims/ListWork"] = Readers,
-            ["/swarm.ext.v1.Claims/ListSchedules"] = Readers,
-            ["/swarm.ext.v1.JobHistory/GetReport"] = Readers,
-            ["/swarm.ext.v1.JobHistory/ListCauses"] = Readers,
-            ["/swarm.ext.v1.JobHistory/ListJobs"] = Readers,
-            ["/swarm.ext.v1.JobHistory/GetJob"] = Readers,
-            ["/swarm.ext.v1.JobHistory/ListMatches"] = Readers,
-            ["/swarm.ext.v1.JobHistory/ListHosts"] = Readers,
-        };
-
-    /// <inheritdoc/>
-    public override IReadOnlyList<string> CriticalMethods =>
-        ["/swarm.ext.v1.Claims/Renew", "/swarm.ext.v1.Claims/Follow", "/swarm.ext.v1.Claims/Write"];
-
-    /// <inheritdoc/>
-    public override IReadOnlyList<string> IdempotentMethods => ["/swarm.ext.v1.Claims/Renew"];
-
-    /// <inheritdoc/>
-    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers =>
-        [static context => new ClaimController(context.Managers)];
-
-    /// <summary>Unlimited, because loading or deleting millions of jobs takes thousands of turns.</summary>
-    public override int MaxBusyTurns => int.MaxValue;
+        builder.AddGauge(WorkMetrics.ClaimCounts);
+        builder.FindProblems = WorkMetrics.FindProblems;
+    }
 
     /// <inheritdoc cref="LeaseRenewals.IsSingleNodeLease"/>
     internal bool IsSingleNodeLease(string leaseId) => _isSingleNodeLease(leaseId);
 
-    /// <inheritdoc/>
-    public override async Task CheckJoinAsync(CallInvoker cluster, CallOptions options, long? memoryLimit)
+    private static async Task CheckJoinAsync(CallInvoker cluster, CallOptions options, long? memoryLimit)
     {
         var budget = new MemoryBudget(memoryLimit);
         if (budget is not { IsLimitedByMemory: true, Memory: { } memory })
@@ -117,7 +106,7 @@ public sealed class JobsFeature : ManagerFeature
     }
 
     /// <summary>Drops holders and locks, which belong to running hosts.</summary>
-    public override Resource? ToBackup(Resource resource)
+    private static Resource? ToBackup(Resource resource)
     {
         if (ClaimRecords.ReadClaim(resource) is not { } claim)
         {
@@ -150,31 +139,7 @@ public sealed class JobsFeature : ManagerFeature
         return resource.WithPayload(ClaimRecords.Pack(claim));
     }
 
-    /// <inheritdoc/>
-    public override IEnumerable<ClusterGauge> CreateGauges() => [WorkMetrics.ClaimCounts];
-
-    /// <inheritdoc/>
-    public override IEnumerable<(string Kind, string Subject)> FindProblems(IStoreReader state, IEnumerable<ManagerMember> managers) =>
-        WorkMetrics.FindProblems(state, managers);
-
-    /// <inheritdoc/>
-    public override long GetRestoreOrder(Resource resource) => ClaimRestore.GetOrder(resource);
-
-    /// <inheritdoc/>
-    public override RestoreMerge Merge(Resource stored, Resource restored) => ClaimRestore.Merge(stored, restored);
-
-    /// <inheritdoc/>
-    public override void OnRestored(IStoreTransaction tx, IStoreReader backup) => ClaimRestore.AdvanceCounters(tx, backup);
-
-    /// <inheritdoc/>
-    public override FeatureWarmup? CreateWarmup(FeatureCaller caller)
-    {
-        ArgumentNullException.ThrowIfNull(caller);
-        return new JobWarmup(caller).Create();
-    }
-
-    /// <inheritdoc/>
-    public override void Configure(FeatureContext context)
+    private void AddServices(FeatureContext context)
     {
         ILogger logger = context.Loggers.CreateLogger<ClaimService>();
         IMailboxFactory mailboxes = context.Mailboxes;

@@ -15,14 +15,23 @@ internal abstract class BuiltInFeature : ManagerFeature
 {
     public sealed override string Name => GetType().Name;
 
-    public sealed override bool CopiesObjects => false;
+    /// <summary>Gets the resource kinds that only this feature can write. Read-only clients can see their payloads.</summary>
+    public virtual IReadOnlyList<string> ResourceKinds => [];
 
-    public override IReadOnlyList<string> BackupKinds => [];
-
-    public override IReadOnlyList<string> PrivateKinds => [];
+    /// <summary>Gets the <see cref="ResourceKinds"/> that backups include.</summary>
+    public virtual IReadOnlyList<string> BackupKinds => [];
 
     /// <summary>Gets the names that advertise this feature to other nodes in <c>Peer.Capabilities</c>.</summary>
     public virtual IReadOnlyList<string> Capabilities => [];
+
+    public sealed override void Configure(FeatureBuilder builder)
+    {
+        builder.CopiesObjects = false;
+        foreach (string kind in ResourceKinds)
+        {
+            builder.AddKind(kind, isBackedUp: BackupKinds.Contains(kind), isPrivate: false);
+        }
+    }
 
     /// <summary>Gets a factory for each controller. These controllers run after <see cref="OrchestrationControllers"/>.</summary>
     /// <param name="admission">The admission pipeline, which controllers must use to change a service's spec.</param>
@@ -53,7 +62,7 @@ internal abstract class BuiltInFeature : ManagerFeature
     public virtual IEnumerable<ulong> FindBusySlots(IStoreReader state, Service service) => [];
 
     /// <summary>
-    /// Adds background components and gRPC services to a new manager. Every method must be listed in <see cref="MethodRoles"/>.
+    /// Adds background components and gRPC services to a new manager. Every method must be listed in <see cref="MethodPolicy.BuiltIn"/>.
     /// </summary>
     public virtual void AddTo(BuiltInContext manager) { }
 }

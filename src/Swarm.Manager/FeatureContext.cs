@@ -32,7 +32,7 @@ public sealed class FeatureContext
         _manager = manager;
         _feature = feature;
         _title = $"feature '{feature.Name}'";
-        _controllers = new IsolatedController?[feature.Controllers.Count];
+        _controllers = new IsolatedController?[feature.Declared.Controllers.Count];
     }
 
     /// <summary>Gets the latest committed state on this manager. Unlike <see cref="ReadAsync"/>, it can be stale.</summary>
@@ -67,11 +67,11 @@ public sealed class FeatureContext
             ? failure.Problem
             : null;
 
-    /// <summary>Serves a gRPC service to the callers in <see cref="ManagerFeature.Roles"/>. Handlers must not block.</summary>
-    /// <param name="service">The service. Methods named <c>Get…</c> or <c>List…</c> are retried, so they must be idempotent.</param>
+    /// <summary>Serves a gRPC service. Declare its methods with <see cref="FeatureBuilder.AddMethod"/>.</summary>
+    /// <param name="service">The service, whose handlers must not block. Methods named <c>Get…</c> or <c>List…</c> are retried, so they must be idempotent.</param>
     /// <param name="forwardToLeader">True to run calls on the leader; false to run them on the manager that receives them.</param>
     /// <exception cref="ArgumentException">The service belongs to Swarm or another feature.</exception>
-    /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
+    /// <exception cref="InvalidOperationException"><see cref="FeatureBuilder.OnStarting"/> has already returned.</exception>
     public void AddService(ServerServiceDefinition service, bool forwardToLeader = true)
     {
         ArgumentNullException.ThrowIfNull(service);
@@ -89,7 +89,7 @@ public sealed class FeatureContext
     /// <summary>Adds background work that starts and stops with the manager, whether or not it is the leader.</summary>
     /// <param name="start">Starts the work and returns immediately. If it throws, the manager fails to start.</param>
     /// <param name="stop">Stops the work. Called even if it never started. An exception is logged.</param>
-    /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
+    /// <exception cref="InvalidOperationException"><see cref="FeatureBuilder.OnStarting"/> has already returned.</exception>
     public void AddBackgroundWork(Action start, Func<ValueTask> stop)
     {
         ArgumentNullException.ThrowIfNull(start);
@@ -115,7 +115,7 @@ public sealed class FeatureContext
     /// Receives each new <see cref="LeadingTerm"/>, in order. All writes wait for it, so post any real work to a mailbox. An exception is
     /// logged and degrades health.
     /// </param>
-    /// <exception cref="InvalidOperationException"><see cref="ManagerFeature.Configure"/> has already returned.</exception>
+    /// <exception cref="InvalidOperationException"><see cref="FeatureBuilder.OnStarting"/> has already returned.</exception>
     public void OnLeadershipChanged(Action<ulong> changed)
     {
         ArgumentNullException.ThrowIfNull(changed);
@@ -251,17 +251,18 @@ public sealed class FeatureContext
 
     internal void Configure()
     {
-        _feature.Configure(this);
+        _feature.Declared.OnStarting?.Invoke(this);
         _isConfigured = true;
     }
 
     internal IController CreateController(int index) =>
         _controllers[index] = new IsolatedController(
-            () => _feature.Controllers[index](this),
+            () => _feature.Declared.Controllers[index].Create(this),
             index + 1,
             _manager.Admission,
             _manager.Faults,
-            _feature
+            _feature,
+            _feature.Declared.Controllers[index].MaxBusyTurns
         );
 
     /// <summary>Collects the nodes running work suspected of causing crashes, and lists any controllers that could not report.</summary>
@@ -300,7 +301,7 @@ public sealed class FeatureContext
     {
         if (_isConfigured)
         {
-            throw new InvalidOperationException("Add services and background work only from ManagerFeature.Configure.");
+            throw new InvalidOperationException("Add services and background work only from FeatureBuilder.OnStarting.");
         }
     }
 

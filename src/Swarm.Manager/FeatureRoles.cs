@@ -3,10 +3,10 @@ using Swarm.Api;
 
 namespace Swarm.Manager;
 
-/// <summary>Who may call each of a manager's methods: <see cref="MethodRoles"/>, plus what its features declare. Reads are thread-safe.</summary>
+/// <summary>The policies of a manager's methods: the built-in ones, plus what its features declare. Reads are thread-safe.</summary>
 internal sealed class FeatureRoles
 {
-    private readonly Dictionary<string, AllowedCallers> _roles = new(MethodRoles.All, StringComparer.Ordinal);
+    private readonly Dictionary<string, MethodPolicy> _policies = new(MethodPolicy.BuiltIn, StringComparer.Ordinal);
 
     private readonly HashSet<string> _bound = new(StringComparer.Ordinal);
 
@@ -18,8 +18,9 @@ internal sealed class FeatureRoles
     {
         foreach (ManagerFeature feature in features)
         {
-            foreach ((string method, AllowedCallers callers) in feature.Roles)
+            foreach ((string method, MethodPolicy policy) in feature.Declared.Methods)
             {
+                AllowedCallers callers = policy.Callers;
                 if (method.Split('/') is not ["", { Length: > 0 } service, { Length: > 0 }])
                 {
                     throw new ArgumentException($"Feature '{feature.Name}' declares roles for '{method}'. Use /package.Service/Method.");
@@ -33,19 +34,16 @@ internal sealed class FeatureRoles
                 Reserve(service, feature);
 
                 // A local call is always allowed on the leader, so it must also be allowed when a follower forwards it.
-                _roles.Add(method, callers | AllowedCallers.Manager);
-            }
-
-            if (feature.CriticalMethods.Concat(feature.IdempotentMethods).Except(feature.Roles.Keys).FirstOrDefault() is { } unknown)
-            {
-                throw new ArgumentException($"Feature '{feature.Name}' lists '{unknown}' as critical or idempotent. Add it to Roles too.");
+                _policies.Add(method, policy with { Callers = callers | AllowedCallers.Manager });
             }
         }
     }
 
-    public IReadOnlyDictionary<string, AllowedCallers> All => _roles;
+    public IReadOnlyDictionary<string, MethodPolicy> All => _policies;
 
-    public AllowedCallers Of(string method) => _roles.GetValueOrDefault(method);
+    public AllowedCallers Of(string method) => GetPolicy(method).Callers;
+
+    public MethodPolicy GetPolicy(string method) => _policies.GetValueOrDefault(method) ?? new MethodPolicy(AllowedCallers.None);
 
     /// <summary>Reserves a whole service, because transports, forwarding and retries treat some services specially.</summary>
     /// <exception cref="ArgumentException">The service is built in, or belongs to another feature.</exception>
@@ -73,5 +71,5 @@ internal sealed class FeatureRoles
 
     private static bool IsBuiltIn(string prefix) =>
         prefix.StartsWith("/docker.swarmkit.", StringComparison.OrdinalIgnoreCase)
-        || MethodRoles.All.Keys.Any(method => method.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
+        || MethodPolicy.BuiltIn.Keys.Any(method => method.StartsWith(prefix, StringComparison.OrdinalIgnoreCase));
 }

@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// A dry run that JIT-compiles a feature's code during startup. Its scratch store initially contains only the caller's node.
 /// </summary>
-/// <remarks>Not thread-safe. Do not modify it after returning it from <see cref="ManagerFeature.CreateWarmup"/>.</remarks>
+/// <remarks>Not thread-safe. Do not modify it after returning it from <see cref="FeatureBuilder.CreateWarmup"/>.</remarks>
 public sealed class FeatureWarmup
 {
     /// <summary>Gets the controller factories. The controllers get up to 16 turns after each command. Initially empty.</summary>

@@ -4,7 +4,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Implemented by a controller in <see cref="ManagerFeature.Controllers"/> whose work can crash the process. The orchestrator keeps
+/// Implemented by a <see cref="ManagerFeature"/>'s controller whose work can crash the process. The orchestrator keeps
 /// in-process replicas suspected of causing crashes apart from the feature's suspect work, so that the next crash identifies the culprit.
 /// </summary>
 public interface ISuspectSource : IController

@@ -17,7 +17,7 @@ internal static partial class ManagerLog
     [LoggerMessage(
         EventId = 721,
         Level = LogLevel.Warning,
-        Message = "Feature '{Feature}' declares no roles for {Method}, so all calls to it are denied. Add it to ManagerFeature.Roles"
+        Message = "Feature '{Feature}' declares no roles for {Method}, so all calls to it are denied. Call FeatureBuilder.AddMethod"
     )]
     public static partial void MethodHasNoRoles(ILogger logger, string feature, string method);
 

@@ -73,7 +73,7 @@ public static partial class ManagerWarmup
     }
 
     internal static StoreView WriteFeature(ManagerFeature feature) =>
-        feature.CreateWarmup(new FeatureCaller(new ScratchIdentity())) is { } warmup
+        feature.Declared.CreateWarmup?.Invoke(new FeatureCaller(new ScratchIdentity())) is { } warmup
             ? StoreDryRun.Run([.. warmup.Controllers], [static tx => tx.Create(new Node { Id = Name }), .. warmup.Commands])
             : StoreView.Empty;
 

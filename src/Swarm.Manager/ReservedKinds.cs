@@ -37,14 +37,9 @@ internal sealed class ReservedKinds
                 );
             }
 
-            if (feature.PrivateKinds.Concat(feature.BackupKinds).Except(feature.ResourceKinds).FirstOrDefault() is { } stray)
+            foreach ((string kind, bool isBackedUp, bool isPrivate) in feature.Declared.Kinds)
             {
-                throw new ArgumentException($"Feature '{feature.Name}' has a rule for the kind '{stray}'. Add it to ResourceKinds.");
-            }
-
-            foreach (string kind in feature.ResourceKinds)
-            {
-                Add(kind, feature);
+                Add(kind, feature, isBackedUp, isPrivate);
             }
         }
     }
@@ -150,15 +145,15 @@ internal sealed class ReservedKinds
         return Has(stored, OwnerLabel) ? stored : null;
     }
 
-    private void Add(string kind, ManagerFeature feature)
+    private void Add(string kind, ManagerFeature feature, bool isBackedUp, bool isPrivate)
     {
         var rules = new Annotations { Name = kind, Labels = { [OwnerLabel] = feature.Name } };
-        if (feature.PrivateKinds.Contains(kind))
+        if (isPrivate)
         {
             rules.Labels[PrivateLabel] = "true";
         }
 
-        if (feature.BackupKinds.Contains(kind))
+        if (isBackedUp)
         {
             rules.Labels[BackupLabel] = "true";
         }

@@ -99,7 +99,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _roles = new FeatureRoles(Kinds.Features);
         Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
         _dispatcher = CreateDispatcher(context);
-        _group = new ManagerGroup(consensus, context);
+        _group = new ManagerGroup(consensus, context, _roles.GetPolicy);
 
         BuiltInContext features = CreateFeatureContext(context);
         AddDispatcher(features);
@@ -107,8 +107,7 @@ public sealed class SwarmManager : IAsyncDisposable
         AddFeatures(features);
         _stateCheck = AddStateCheck(features);
         AddLeaderComponents(features, bootstrap);
-        IEnumerable<string> critical = Kinds.Features.SelectMany(static feature => feature.CriticalMethods);
-        _limiter = new CallLimiter(_roles.All, critical, () => _group.HasLeader, _mailbox.Time);
+        _limiter = new CallLimiter(_roles.All, () => _group.HasLeader, _mailbox.Time);
         ServiceCatalog services = _limiter.AddTo(CollectServices(features));
         LocalServices = services;
         RemoteServices = _group.ToRemoteServices(services);
@@ -382,6 +381,10 @@ public sealed class SwarmManager : IAsyncDisposable
     public T? FindFeature<T>()
         where T : ManagerFeature => Kinds.Features.OfType<T>().FirstOrDefault();
 
+    /// <summary>Runs each feature's <see cref="FeatureBuilder.FindProblems"/> on the committed state.</summary>
+    public IReadOnlyList<(string Kind, string Subject)> FindFeatureProblems() =>
+        [.. Kinds.Features.SelectMany(feature => feature.FindProblems(Writer.Committed, ManagerStatuses.Members))];
+
     /// <summary>Gets who may call a method, including the methods of features. Assign it to <see cref="CallerRules.Roles"/>.</summary>
     /// <param name="method">The full name: <c>/package.Service/Method</c>.</param>
     public AllowedCallers GetAllowedCallers(string method) => _roles.Of(method);
@@ -531,7 +534,9 @@ public sealed class SwarmManager : IAsyncDisposable
 
     // The contexts need the writer, so they are created later, but before the first term starts.
     private IEnumerable<Func<IController>> GetFeatureControllers(ManagerFeature feature) =>
-        Enumerable.Range(0, feature.Controllers.Count).Select(Func<IController> (i) => () => _features[feature.Name].CreateController(i));
+        Enumerable
+            .Range(0, feature.Declared.Controllers.Count)
+            .Select(Func<IController> (i) => () => _features[feature.Name].CreateController(i));
 
     private List<string> CollectSuspects(IControllerContext context, SuspectNodes nodes)
     {

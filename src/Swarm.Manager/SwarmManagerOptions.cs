@@ -141,7 +141,6 @@ public sealed class SwarmManagerOptions
     public void AddFeature(ManagerFeature feature)
     {
         ArgumentNullException.ThrowIfNull(feature);
-        ArgumentOutOfRangeException.ThrowIfLessThan(feature.MaxBusyTurns, 1);
         _features.RemoveAll(other => other.GetType() == feature.GetType() && other.Name == feature.Name);
 
         // A worker must report a conflict now, not when it is promoted.
@@ -151,8 +150,12 @@ public sealed class SwarmManagerOptions
         _features.Add(feature);
     }
 
-    /// <summary>Gets the default sandbox feature and any features added with <see cref="AddFeature"/>.</summary>
-    public IReadOnlyList<ManagerFeature> GetFeatures() => [.. CreateFeatures().Where(static feature => feature is not BuiltInFeature)];
+    /// <summary>Gets the full names of the features' critical methods, for <c>CallerRules.CriticalFeatureMethods</c>.</summary>
+    public IReadOnlyList<string> GetCriticalMethods() =>
+        [.. CreateFeatures().SelectMany(static f => f.Declared.Methods).Where(static m => m.Value.IsCritical).Select(static m => m.Key)];
+
+    /// <summary>Gets the metrics that the features declare.</summary>
+    public IReadOnlyList<ClusterGauge> GetGauges() => [.. CreateFeatures().SelectMany(static feature => feature.Declared.Gauges)];
 
     /// <summary>
     /// Wraps the store's mailbox, which lets tests run controllers on a different clock from Raft, leases and certificates.

@@ -16,7 +16,9 @@ public sealed partial class WireCompatTests
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 
     private static readonly Dictionary<string, AllowedCallers> Roles = new(
-        new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).All.Concat(Swarm.Dashboard.SwarmDashboardLinks.Roles)
+        new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()])
+            .All.Concat(MethodPolicy.DashboardLinks)
+            .Select(m => KeyValuePair.Create(m.Key, m.Value.Callers))
     );
 
     [Fact]

@@ -100,9 +100,15 @@ internal sealed class DashboardListener : WebListener, IAsyncDisposable
     {
         public override string Name => "dashboard-login";
 
-        public override IReadOnlyDictionary<string, AllowedCallers> Roles => SwarmDashboardLinks.Roles;
+        public override void Configure(FeatureBuilder builder)
+        {
+            foreach ((string method, MethodPolicy policy) in MethodPolicy.DashboardLinks)
+            {
+                builder.AddMethod(method, policy);
+            }
 
-        // A link works only on the manager that created it.
-        public override void Configure(FeatureContext context) => context.AddService(links.CreateService(), forwardToLeader: false);
+            // A link works only on the manager that created it.
+            builder.OnStarting = context => context.AddService(links.CreateService(), forwardToLeader: false);
+        }
     }
 }

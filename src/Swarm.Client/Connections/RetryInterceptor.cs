@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -28,22 +29,6 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     // Calls further apart than this are treated as separate operations.
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(5);
 
-    // Writes to these services are idempotent or deduplicated by idempotency key.
-    private static readonly string[] Services =
-    [
-        "docker.swarmkit.v1.Control",
-        "swarm.ext.v1.Clients",
-        "swarm.ext.v1.CustomResources",
-        "swarm.ext.v1.DashboardLinks",
-        "swarm.ext.v1.DataLocations",
-        "swarm.ext.v1.Drains",
-        "swarm.ext.v1.Gateways",
-        "swarm.ext.v1.Peer",
-        "swarm.ext.v1.Rebalancing",
-        "swarm.ext.v1.Revisions",
-        "swarm.ext.v1.Sandboxes",
-    ];
-
     // The cluster keeps one deduplication receipt per session. Reusing sessions keeps a busy client from evicting the receipts that retries
     // need.
     private readonly ConcurrentStack<Session> _idleSessions = new();
@@ -58,7 +43,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
     )
     {
         bool isRead = Failover.IsRead(context.Method);
-        if (!isRead && !Services.Contains(context.Method.ServiceName) && context.Options.Headers?.Get(RetryableHeader) is null)
+        if (!isRead && !MethodPolicy.Of(context.Method.FullName).AllowsRetries && context.Options.Headers?.Get(RetryableHeader) is null)
         {
             return continuation(request, context);
         }

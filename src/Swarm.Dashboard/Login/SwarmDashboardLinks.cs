@@ -2,7 +2,6 @@
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
-using Swarm.Api;
 using Swarm.Core.Internal;
 using Swarm.Dashboard.Login;
 
@@ -42,14 +41,6 @@ public sealed class SwarmDashboardLinks
         _clock = new MonotonicClock(_time);
     }
 
-    /// <summary>Gets the allowed callers for each method of the service returned by <see cref="CreateService"/>.</summary>
-    public static IReadOnlyDictionary<string, AllowedCallers> Roles =>
-        new Dictionary<string, AllowedCallers>
-        {
-            ["/swarm.ext.v1.DashboardLinks/Create"] =
-                AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.ExceptWorkers,
-        };
-
     /// <summary>Gets the dashboard URL, with a trailing slash.</summary>
     public Uri Address { get; }
 
@@ -58,7 +49,7 @@ public sealed class SwarmDashboardLinks
     public DashboardLink Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, ""));
 
     /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>.</summary>
-    /// <remarks>Host the service in a manager feature using <see cref="Roles"/>, and do not forward its calls to the leader.</remarks>
+    /// <remarks>Host it in a manager feature that declares <c>MethodPolicy.DashboardLinks</c>, without forwarding to the leader.</remarks>
     public ServerServiceDefinition CreateService() => Api.Ext.DashboardLinks.BindService(new DashboardLinkService(this));
 
     /// <summary>Creates a sign-in link.</summary>

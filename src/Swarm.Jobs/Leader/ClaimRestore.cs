@@ -32,7 +32,7 @@ internal static class ClaimRestore
         };
     }
 
-    /// <inheritdoc cref="ManagerFeature.Merge"/>
+    /// <summary>Decides how to restore a resource whose id already exists.</summary>
     public static RestoreMerge Merge(Resource stored, Resource restored)
     {
         if (ClaimRecords.ReadWork(stored) is { } work && ClaimRecords.ReadWork(restored) is { } restoredWork)

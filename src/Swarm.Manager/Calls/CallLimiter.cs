@@ -19,20 +19,14 @@ internal sealed class CallLimiter : Interceptor
         AllowedCallers.Client | AllowedCallers.ReadOnlyClient | AllowedCallers.RestrictedClient | AllowedCallers.SandboxClient;
 
     private readonly Dictionary<string, CallQueue> _queues = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _critical;
+    private readonly IReadOnlyDictionary<string, MethodPolicy> _policies;
     private readonly CallQueue _logFollowers;
     private readonly Func<bool> _hasLeader;
 
-    /// <param name="roles">The allowed callers of every method.</param>
-    /// <param name="critical">The feature methods that nodes depend on. Only their use by clients is limited.</param>
-    public CallLimiter(
-        IReadOnlyDictionary<string, AllowedCallers> roles,
-        IEnumerable<string> critical,
-        Func<bool> hasLeader,
-        TimeProvider time
-    )
+    /// <param name="policies">The policy of every method. A critical method is limited only for clients.</param>
+    public CallLimiter(IReadOnlyDictionary<string, MethodPolicy> policies, Func<bool> hasLeader, TimeProvider time)
     {
-        _critical = new HashSet<string>(critical, StringComparer.Ordinal);
+        _policies = policies;
         _hasLeader = hasLeader;
 
         // Reads compete for the CPU, so few run at a time. Writes mostly wait for the disk, and share log entries.
@@ -44,25 +38,25 @@ internal sealed class CallLimiter : Interceptor
         // These stay open, so waiting would not help. Their services accept 1,000, which leaves room for the reserves.
         var watches = new CallQueue("watch", maxRunning: 800, reserved: 8, maxWaiting: 0, time);
         _logFollowers = new CallQueue("follow", maxRunning: 800, reserved: 8, maxWaiting: 0, time);
-        foreach ((string method, AllowedCallers callers) in roles)
+        foreach ((string method, MethodPolicy policy) in policies)
         {
             // A method of an application's feature could be a long poll, which would hold its place for too long.
             bool isOurs =
                 method.StartsWith("/docker.swarmkit.v1.", StringComparison.Ordinal)
                 || method.StartsWith("/swarm.ext.v1.", StringComparison.Ordinal);
-            if (isOurs && (callers & Clients) != 0 && !callers.HasFlag(AllowedCallers.Anyone))
+            if (isOurs && (policy.Callers & Clients) != 0 && !policy.Callers.HasFlag(AllowedCallers.Anyone))
             {
-                _queues[method] = Select(method);
+                _queues[method] = Select(method, policy);
             }
         }
 
-        CallQueue Select(string method) =>
+        CallQueue Select(string method, MethodPolicy policy) =>
             method[(method.LastIndexOf('/') + 1)..] switch
             {
-                _ when _critical.Contains(method) => batches,
+                _ when policy.IsCritical => batches,
                 "Watch" => watches,
                 "SubscribeLogs" or "List" => downloads,
-                ['G', 'e', 't', ..] or ['L', 'i', 's', 't', ..] => reads,
+                _ when policy.IsRead => reads,
                 _ => writes,
             };
     }
@@ -137,7 +131,8 @@ internal sealed class CallLimiter : Interceptor
         }
 
         bool isLongPoll = request is GetSandboxRequest { AfterVersion: > 0 };
-        bool isCritical = _critical.Contains(context.Method) && context.GetCaller().Role is CallerRole.Manager or CallerRole.Worker;
+        MethodPolicy? policy = _policies.GetValueOrDefault(context.Method);
+        bool isCritical = policy?.IsCritical == true && context.GetCaller().Role is CallerRole.Manager or CallerRole.Worker;
 
         // During an election, calls wait for a leader in a separate bounded queue, and must report that instead of an overload.
         bool waitsForLeader = request is not WatchRequest && !isCritical && !_hasLeader();

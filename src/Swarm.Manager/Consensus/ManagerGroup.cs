@@ -27,7 +27,7 @@ internal sealed class ManagerGroup : IOtherManagers
     private readonly ILogger _logger;
     private ulong _otherLeader;
 
-    public ManagerGroup(ManagerConsensus consensus, ManagerContext context)
+    public ManagerGroup(ManagerConsensus consensus, ManagerContext context, Func<string, MethodPolicy> getPolicy)
     {
         _consensus = consensus;
         _address = context.Options.AdvertiseAddress;
@@ -47,7 +47,7 @@ internal sealed class ManagerGroup : IOtherManagers
             // Raft responses are small, so a leader that cannot receive large packets would otherwise remain leader. A padded probe stalls
             // its Raft connections too, making it lose quorum.
             OnSlowCall = () => consensus.Transport.Mailbox.Observe(consensus.Transport.ProbeAsync(consensus.Node.Leader)),
-            IdempotentMethods = [.. context.Admission.Kinds.Features.SelectMany(static feature => feature.IdempotentMethods)],
+            GetPolicy = getPolicy,
         };
         Mailbox roster = context.CreateDedicatedMailbox("roster");
         _detours = new DetourMonitor(consensus, _forwarding, roster, _logger);

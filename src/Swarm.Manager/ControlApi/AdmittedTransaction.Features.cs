@@ -32,7 +32,7 @@ internal sealed partial class AdmittedTransaction
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"feature '{owner.Name}' does not own the kind '{other.Kind}'. Add it to ManagerFeature.ResourceKinds"
+                $"feature '{owner.Name}' does not own the kind '{other.Kind}'. Call FeatureBuilder.AddKind"
             );
         }
 

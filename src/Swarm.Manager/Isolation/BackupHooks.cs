@@ -12,16 +12,17 @@ internal sealed class BackupHooks
     public Action<ManagerFeature, string, Exception>? OnFailed { get; set; }
 
     public Resource? ToBackup(ManagerFeature feature, Resource stored) =>
-        Run(feature, nameof(ToBackup), () => RequireSameIdentity(stored, feature.ToBackup(Copy(feature, stored))));
+        Run(feature, nameof(ToBackup), () => RequireSameIdentity(stored, feature.Declared.ToBackup(Copy(feature, stored))));
 
     public long GetRestoreOrder(ManagerFeature feature, Resource restored) =>
-        Run(feature, nameof(GetRestoreOrder), () => feature.GetRestoreOrder(Copy(feature, restored)));
+        Run(feature, nameof(GetRestoreOrder), () => feature.Declared.GetRestoreOrder(Copy(feature, restored)));
 
     public RestoreMerge Merge(ManagerFeature feature, IStoreReader state, Resource restored, ServiceAdmission admission)
     {
         Resource stored = CopyingReader.For(state, feature).Get<Resource>(restored.Id)!;
         RestoreMerge result = Run(feature, nameof(Merge), () =>
-            feature.Merge(stored, restored) ?? throw new InvalidOperationException("Merge returned null. Return RestoreMerge.None instead.")
+            feature.Declared.Merge(stored, restored)
+            ?? throw new InvalidOperationException("Merge returned null. Return RestoreMerge.None instead.")
         );
         if (result.Write is not { } write)
         {
@@ -36,10 +37,10 @@ internal sealed class BackupHooks
 
     public void OnRestored(ManagerFeature feature, IStoreTransaction tx, IStoreReader backup, ServiceAdmission admission) =>
         Run(feature, nameof(OnRestored), () =>
-            feature.OnRestored(CopyingTransaction.Isolate(tx, admission, feature), CopyingReader.For(backup, feature))
+            feature.Declared.OnRestored(CopyingTransaction.Isolate(tx, admission, feature), CopyingReader.For(backup, feature))
         );
 
-    private static Resource Copy(ManagerFeature feature, Resource resource) => feature.CopiesObjects ? resource.Clone() : resource;
+    private static Resource Copy(ManagerFeature feature, Resource resource) => feature.Declared.CopiesObjects ? resource.Clone() : resource;
 
     private static Resource? RequireSameIdentity(Resource stored, Resource? saved)
     {

@@ -17,12 +17,12 @@ internal class CopyingReader(IStoreReader state) : IStoreReader
 
     /// <summary>Wraps a reader, unless the feature that will use it has opted out.</summary>
     public static IStoreReader For(IStoreReader reader, ManagerFeature? owner) =>
-        owner is { CopiesObjects: false } ? reader : new CopyingReader(reader);
+        owner is { Declared.CopiesObjects: false } ? reader : new CopyingReader(reader);
 
     /// <summary>Passes a change to a controller, as copies unless its feature has opted out.</summary>
     public static void Notify(IController controller, in StoreChange change, IStoreReader head, ManagerFeature? owner)
     {
-        if (owner is { CopiesObjects: false })
+        if (owner is { Declared.CopiesObjects: false })
         {
             controller.OnChanged(change, head);
             return;

@@ -29,7 +29,7 @@ internal sealed class CopyingTransaction : CopyingReader, IStoreTransaction
 
     /// <summary>Wraps a transaction, unless the feature that will use it has opted out.</summary>
     public static IStoreTransaction For(IStoreTransaction tx, ManagerFeature? owner) =>
-        owner is { CopiesObjects: false } ? tx : new CopyingTransaction(tx);
+        owner is { Declared.CopiesObjects: false } ? tx : new CopyingTransaction(tx);
 
     /// <summary>Undoes <see cref="For"/>.</summary>
     public static IStoreTransaction Unwrap(IStoreTransaction tx) => (tx as CopyingTransaction)?._tx ?? tx;

@@ -89,7 +89,7 @@ internal sealed class FeatureBinder(ManagerFeature feature, FeatureRoles roles, 
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                $"Permission denied: feature '{feature.Name}' declares no roles for {method.FullName}. Add it to ManagerFeature.Roles"
+                $"Permission denied: feature '{feature.Name}' declares no roles for {method.FullName}. Call FeatureBuilder.AddMethod"
             );
         }
     }

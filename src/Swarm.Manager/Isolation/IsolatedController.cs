@@ -44,14 +44,15 @@ internal sealed class IsolatedController : IController, IDisposable
         int position,
         ServiceAdmission admission,
         ExtensionFaults faults,
-        ManagerFeature? owner = null
+        ManagerFeature? owner = null,
+        int maxBusyTurns = MaxBusyTurns
     )
     {
         _create = create;
         _admission = admission;
         _faults = faults;
         _owner = owner;
-        _maxBusyTurns = owner?.MaxBusyTurns ?? MaxBusyTurns;
+        _maxBusyTurns = maxBusyTurns;
         string? name = null;
         try
         {

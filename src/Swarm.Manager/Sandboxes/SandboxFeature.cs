@@ -9,55 +9,33 @@ namespace Swarm.Manager;
 /// <summary>Adds runs, sandboxes and warm pools, using only the public feature API. Idle while unused.</summary>
 internal sealed class SandboxFeature : ManagerFeature
 {
-    private const string Prefix = "/swarm.ext.v1.Sandboxes/";
-    private const AllowedCallers Readers = AllowedCallers.Client | AllowedCallers.ReadOnlyClient;
-
-    // SandboxClientFilter confines these callers to their own sandboxes, and rejects any request type that it doesn't know.
-    private const AllowedCallers Owners = AllowedCallers.SandboxClient;
-
     public override string Name => "sandboxes";
-
-    public override IReadOnlyList<string> ResourceKinds => [SandboxRecords.Kind, SandboxRecords.PoolKind];
-
-    public override IReadOnlyList<string> BackupKinds => [SandboxRecords.PoolKind];
-
-    public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
-        new Dictionary<string, AllowedCallers>
-        {
-            [Prefix + "CreateSandbox"] = AllowedCallers.Client | Owners,
-            [Prefix + "GetSandbox"] = Readers | Owners,
-            [Prefix + "ListSandboxes"] = Readers | Owners,
-            [Prefix + "RenewSandbox"] = AllowedCallers.Client | Owners,
-            [Prefix + "CancelRun"] = AllowedCallers.Client,
-            [Prefix + "RemoveSandbox"] = AllowedCallers.Client | Owners,
-            [Prefix + "SuspendSandbox"] = AllowedCallers.Client | Owners,
-            [Prefix + "SetAllowedDomains"] = AllowedCallers.Client,
-            [Prefix + "SetPool"] = AllowedCallers.Client,
-            [Prefix + "ListPools"] = Readers,
-            [Prefix + "RemovePool"] = AllowedCallers.Client,
-        };
-
-    public override IReadOnlyList<string> IdempotentMethods =>
-        [Prefix + "CreateSandbox", Prefix + "RenewSandbox", Prefix + "SuspendSandbox"];
-
-    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [_ => new SandboxController(MaxRecords)];
-
-    // Copying would slow down every change in the cluster, even without sandboxes.
-    public override bool CopiesObjects => false;
 
     /// <summary>
     /// Gets the maximum combined number of runs, sandboxes and pool instances. The same limit applies separately to tombstones.
     /// </summary>
     public int MaxRecords { get; init; } = 50_000;
 
-    public override void Configure(FeatureContext context) => context.AddService(Sandboxes.BindService(new SandboxService(context)));
+    public override void Configure(FeatureBuilder builder)
+    {
+        builder.AddKind(SandboxRecords.Kind, isBackedUp: false);
+        builder.AddKind(SandboxRecords.PoolKind);
+        builder.AddController(_ => new SandboxController(MaxRecords));
+        builder.OnStarting = static context => context.AddService(Sandboxes.BindService(new SandboxService(context)));
+        foreach ((string method, MethodPolicy policy) in MethodPolicy.Sandboxes)
+        {
+            builder.AddMethod(method, policy);
+        }
 
-    public override IEnumerable<ClusterGauge> CreateGauges() =>
-        [
-            new("swarm.cluster.sandboxes", "{sandbox}", "Runs and sandboxes by state", CountByState),
-            new("swarm.cluster.sandboxes.pool.ready", "{sandbox}", "Unclaimed instances that are ready, for each warm pool", CountReady),
-            new("swarm.cluster.sandboxes.pool.size", "{sandbox}", "Configured size of each warm pool", GetSizes),
-        ];
+        // Copying would slow down every change in the cluster, even without sandboxes.
+        builder.CopiesObjects = false;
+
+        builder.AddGauge(new("swarm.cluster.sandboxes", "{sandbox}", "Runs and sandboxes by state", CountByState));
+        builder.AddGauge(
+            new("swarm.cluster.sandboxes.pool.ready", "{sandbox}", "Unclaimed instances that are ready, for each warm pool", CountReady)
+        );
+        builder.AddGauge(new("swarm.cluster.sandboxes.pool.size", "{sandbox}", "Configured size of each warm pool", GetSizes));
+    }
 
     private static IEnumerable<Measurement<long>> CountByState(IStoreReader state) =>
         ReadAll(state)

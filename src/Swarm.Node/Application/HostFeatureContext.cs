@@ -98,8 +98,8 @@ public sealed class HostFeatureContext
         where T : ManagerFeature => _node.Manager?.FindFeature<T>();
 
     /// <summary>
-    /// Connects to a manager, preferably the one in this process. Calls are not retried, and calls to
-    /// <see cref="ManagerFeature.CriticalMethods"/> do not need the thread pool. Dispose the connection when done.
+    /// Connects to a manager, preferably the one in this process. Calls are not retried, and calls to critical methods
+    /// (<c>MethodPolicy.IsCritical</c>) do not need the thread pool. Dispose the connection when done.
     /// </summary>
     /// <param name="failures">The number of failed attempts so far, 0 or more. Each increment selects the next remote manager.</param>
     /// <exception cref="SwarmException">

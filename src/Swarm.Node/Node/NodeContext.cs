@@ -31,7 +31,7 @@ internal sealed class NodeContext
             KeepsIrreplaceableTasks = options.Tasks.KeepIrreplaceable,
         };
         Dependencies = dependencies;
-        CriticalFeatureMethods = [.. dependencies.Manager.GetFeatures().SelectMany(static feature => feature.CriticalMethods)];
+        CriticalFeatureMethods = dependencies.Manager.GetCriticalMethods();
         Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
         Mailbox = dependencies.Mailboxes.Create("node");
         Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);

@@ -375,7 +375,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
     private static string Describe(AllowedCallers allowed) =>
         (allowed & ~(AllowedCallers.ExceptWorkers | AllowedCallers.ReservedWorker | AllowedCallers.SandboxClient)) switch
         {
-            AllowedCallers.None => "nobody, because it has no declared roles (ManagerFeature.Roles)",
+            AllowedCallers.None => "nobody, because it has no declared roles (FeatureBuilder.AddMethod)",
             AllowedCallers.Manager => "managers",
             AllowedCallers.Worker => "workers",
             AllowedCallers.Manager | AllowedCallers.Client => "managers and clients with write access",

@@ -47,10 +47,10 @@ public abstract class CallerRules
     public Func<string, CallerRole> WorkerClientRole { get; set; } = static _ => CallerRole.None;
 
     /// <summary>
-    /// Gets or sets a function that returns which callers may call a method. The default, <see cref="MethodRoles.Of"/>, supports only the
+    /// Gets or sets a function that returns which callers may call a method. The default, <see cref="MethodPolicy.Of"/>, supports only the
     /// orchestrator's methods. To include jobs and other features, use <c>SwarmManager.GetAllowedCallers</c>.
     /// </summary>
-    public Func<string, AllowedCallers> Roles { get; set; } = MethodRoles.Of;
+    public Func<string, AllowedCallers> Roles { get; set; } = static method => MethodPolicy.Of(method).Callers;
 
     /// <summary>
     /// Gets or sets a callback that receives the subject of a rejected certificate. The subject is unverified and may be forged.

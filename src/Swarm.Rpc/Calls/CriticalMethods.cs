@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
 namespace Swarm.Rpc;
 
 /// <summary>
@@ -6,17 +8,8 @@ namespace Swarm.Rpc;
 /// </summary>
 internal static class CriticalMethods
 {
-    private static readonly string[] Prefixes =
-    [
-        "/swarm.ext.v1.RaftLink/",
-        "/swarm.ext.v1.Peer/",
-        "/docker.swarmkit.v1.Health/",
-        "/docker.swarmkit.v1.Dispatcher/",
-        "/swarm.ext.v1.ServedNodes/",
-    ];
-
     /// <param name="method">The full gRPC method name: "/package.Service/Method".</param>
     /// <param name="declared">The full names of the methods that features declare.</param>
     public static bool Contains(string method, IReadOnlyList<string> declared) =>
-        declared.Contains(method) || Array.Exists(Prefixes, prefix => method.StartsWith(prefix, StringComparison.Ordinal));
+        declared.Contains(method) || MethodPolicy.Of(method).IsCritical;
 }

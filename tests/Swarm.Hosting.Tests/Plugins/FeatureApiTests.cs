@@ -306,11 +306,7 @@ public sealed class FeatureApiTests
 
         Assert.Contains("declares no roles for /test.Notes/Undeclared", world.History, StringComparison.Ordinal);
         Fails(StatusCode.Internal, "feature 'notes'", () => world.Add("null-response"));
-        Assert.Contains(
-            "ResourceKinds",
-            Submit(static tx => tx.Create(NoteFeature.Create("x", "test.typo"))).Message,
-            StringComparison.Ordinal
-        );
+        Assert.Contains("AddKind", Submit(static tx => tx.Create(NoteFeature.Create("x", "test.typo"))).Message, StringComparison.Ordinal);
         Assert.Equal(SwarmErrorCode.NotFound, Submit(static _ => throw new RpcException(new Status(StatusCode.NotFound, "gone"))).Code);
         Assert.Equal(
             "FormatException: outer (IOException: disk full)",
@@ -338,9 +334,11 @@ public sealed class FeatureApiTests
     {
         public override string Name => name;
 
-        public override IReadOnlyList<string> ResourceKinds => [kind];
-
-        public override IReadOnlyDictionary<string, AllowedCallers> Roles => new Dictionary<string, AllowedCallers> { [method] = callers };
+        public override void Configure(FeatureBuilder builder)
+        {
+            builder.AddKind(kind);
+            builder.AddMethod(method, new MethodPolicy(callers));
+        }
     }
 
     // Every machine has the feature, except the one named Bare.

@@ -92,7 +92,8 @@ public sealed class HostFeatureApiTests
     {
         public override string Name => "foreign";
 
-        public override IReadOnlyList<string> CriticalMethods => ["/docker.swarmkit.v1.Control/ListTasks"];
+        public override void Configure(FeatureBuilder builder) =>
+            builder.AddMethod("/docker.swarmkit.v1.Control/ListTasks", new(Api.AllowedCallers.Worker) { IsCritical = true });
     }
 
     private sealed class InterruptsOnce : Interceptor

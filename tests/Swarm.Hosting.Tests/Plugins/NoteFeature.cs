@@ -29,17 +29,6 @@ internal sealed class NoteFeature : ManagerFeature
 
     public override string Name => "notes";
 
-    public override IReadOnlyList<string> ResourceKinds => [Kind, DraftKind];
-
-    public override IReadOnlyList<string> BackupKinds => [Kind];
-
-    public override IReadOnlyList<string> PrivateKinds => [Kind];
-
-    public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
-        new Dictionary<string, AllowedCallers> { [Add.FullName] = AllowedCallers.Worker | AllowedCallers.Client };
-
-    public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [static _ => new Filler()];
-
     public static Resource Create(string name, string kind = Kind) =>
         new()
         {
@@ -48,7 +37,21 @@ internal sealed class NoteFeature : ManagerFeature
             Annotations = new() { Name = name },
         };
 
-    public override Resource? ToBackup(Resource resource) =>
+    public override void Configure(FeatureBuilder builder)
+    {
+        builder.AddKind(Kind);
+        builder.AddKind(DraftKind, isBackedUp: false, isPrivate: false);
+        builder.AddMethod(Add.FullName, new MethodPolicy(AllowedCallers.Worker | AllowedCallers.Client));
+        builder.AddController(static _ => new Filler());
+        builder.OnStarting = OnStarting;
+        builder.ToBackup = ToBackup;
+        builder.GetRestoreOrder = GetRestoreOrder;
+        builder.OnRestored = OnRestored;
+        Func<Resource, Resource, RestoreMerge> defaultMerge = builder.Merge;
+        builder.Merge = (stored, restored) => Merge(stored, defaultMerge(stored, restored));
+    }
+
+    private static Resource? ToBackup(Resource resource) =>
         resource.Id switch
         {
             "temporary" => null,
@@ -57,22 +60,22 @@ internal sealed class NoteFeature : ManagerFeature
             _ => resource,
         };
 
-    public override long GetRestoreOrder(Resource resource)
+    private static long GetRestoreOrder(Resource resource)
     {
         resource.Annotations.Labels["scribble"] = "must not be restored";
         return resource.Id == "order-bug" ? throw new FormatException("bad note") : 0;
     }
 
-    public override RestoreMerge Merge(Resource stored, Resource restored) =>
+    private static RestoreMerge Merge(Resource stored, RestoreMerge byDefault) =>
         stored.Id switch
         {
             "merge-bug" => throw new FormatException("bad note"),
             "merge-null" => null!,
             "merge-write-bug" => new RestoreMerge(static _ => throw new FormatException("bad note")),
-            _ => base.Merge(stored, restored),
+            _ => byDefault,
         };
 
-    public override void OnRestored(IStoreTransaction tx, IStoreReader backup)
+    private static void OnRestored(IStoreTransaction tx, IStoreReader backup)
     {
         if (backup.Get<Resource>("restored-bug") is not null)
         {
@@ -80,7 +83,7 @@ internal sealed class NoteFeature : ManagerFeature
         }
     }
 
-    public override void Configure(FeatureContext context)
+    private void OnStarting(FeatureContext context)
     {
         Context = context;
         context.OnLeadershipChanged(term => OnTerm?.Invoke(term));

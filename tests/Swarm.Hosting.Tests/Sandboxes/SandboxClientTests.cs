@@ -402,10 +402,18 @@ public class SandboxClientTests : IAsyncLifetime
 
         public override string Name => "other";
 
-        public override IReadOnlyDictionary<string, AllowedCallers> Roles =>
-            new Dictionary<string, AllowedCallers>(SwarmDashboardLinks.Roles) { [Careless.FullName] = AllowedCallers.SandboxClient };
+        public override void Configure(FeatureBuilder builder)
+        {
+            foreach ((string method, MethodPolicy policy) in MethodPolicy.DashboardLinks)
+            {
+                builder.AddMethod(method, policy);
+            }
 
-        public override void Configure(FeatureContext context)
+            builder.AddMethod(Careless.FullName, new MethodPolicy(AllowedCallers.SandboxClient));
+            builder.OnStarting = AddServices;
+        }
+
+        private static void AddServices(FeatureContext context)
         {
             context.AddService(new SwarmDashboardLinks(new Uri("http://localhost")).CreateService(), forwardToLeader: false);
             context.AddService(

@@ -217,7 +217,7 @@ public sealed class SandboxSuspensionTests
 
         world.RunFor(70);
 
-        var count = Assert.Single(new SandboxFeature().CreateGauges().First().Observe(world.State));
+        var count = Assert.Single(new SandboxFeature().Declared.Gauges[0].Observe(world.State));
         Assert.Equal((1, "suspended"), (count.Value, count.Tags[1].Value));
         Assert.Equal(SandboxState.Suspended, world.Find()!.State);
         world.AssertCleansUp();

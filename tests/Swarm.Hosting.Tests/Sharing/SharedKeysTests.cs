@@ -192,7 +192,7 @@ public sealed class SharedKeysTests
         Assert.Empty(SharedObjects.GetConfig(cluster.State, "data-protection").Items);
         Assert.All(await cluster.Client.Secrets.ListAsync(), static secret => Assert.Empty(secret.Spec.Data));
         Assert.Throws<SwarmException>(() => ServiceReferences.RequireNoKeys([key]));
-        Assert.Equal(AllowedCallers.Worker | AllowedCallers.Manager, MethodRoles.Of("/swarm.ext.v1.SharedData/Read"));
+        Assert.Equal(AllowedCallers.Worker | AllowedCallers.Manager, MethodPolicy.Of("/swarm.ext.v1.SharedData/Read").Callers);
     }
 
     [Fact]

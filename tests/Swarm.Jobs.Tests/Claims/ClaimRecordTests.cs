@@ -25,7 +25,7 @@ public sealed class ClaimRecordTests
         };
         var stored = new Resource { Kind = ClaimRecords.ClaimKind, Payload = Any.Pack(job) };
 
-        Claim saved = ClaimRecords.ReadClaim(new JobsFeature().ToBackup(stored))!;
+        Claim saved = ClaimRecords.ReadClaim(new JobsFeature().Declared.ToBackup(stored))!;
 
         Assert.Empty(saved.Crashes.LostLeaseIds);
         Assert.Equal(job.Crashes.CrashCount, saved.Crashes.CrashCount);

@@ -36,7 +36,12 @@ public sealed class FullQueueTests : IDisposable
 
         Assert.Contains("the job kind 'mail' is almost full", _world.Machines[1].Health.Description, StringComparison.Ordinal);
         Assert.Contains(
-            ClusterProblems.Find(_world.State, _world.Leader.Node.Manager!.ManagerStatuses.Members, _world.Loop.Now, [new JobsFeature()]),
+            ClusterProblems.Find(
+                _world.State,
+                _world.Leader.Node.Manager!.ManagerStatuses.Members,
+                _world.Loop.Now,
+                _world.Leader.Node.Manager!.FindFeatureProblems()
+            ),
             static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
         );
         Assert.Equal(

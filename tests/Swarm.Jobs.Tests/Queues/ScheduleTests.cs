@@ -161,11 +161,16 @@ public sealed class ScheduleTests : IDisposable
             _world.Call(0, static c => c.Node.Client.Work.ResolveAsync("mail")).ScheduleProblem,
             StringComparison.Ordinal
         );
-        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()])).Key.Kind);
+        Assert.Equal(
+            "schedule",
+            Assert
+                .Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, _world.Leader.Node.Manager!.FindFeatureProblems()))
+                .Key.Kind
+        );
         _world.RunFor(20);
 
         Assert.Equal(["00:01:00", "00:01:00", "00:01:00", "00:01:00", "00:02:00"], Times);
-        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()]));
+        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now, _world.Leader.Node.Manager!.FindFeatureProblems()));
     }
 
     // Hangfire#233

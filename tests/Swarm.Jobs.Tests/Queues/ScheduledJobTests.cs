@@ -112,7 +112,12 @@ public sealed class ScheduledJobTests : IDisposable
         _world.OnMail = static _ => throw new IOException("no paper");
         Start("1 * * * *").RunFor(70);
         Assert.EndsWith("failed (run 1) because IOException: no paper", Schedule.Problem, StringComparison.Ordinal);
-        Assert.Equal("schedule", Assert.Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()])).Key.Kind);
+        Assert.Equal(
+            "schedule",
+            Assert
+                .Single(ClusterProblems.Find(_world.State, [], _world.Loop.Now, _world.Leader.Node.Manager!.FindFeatureProblems()))
+                .Key.Kind
+        );
 
         _world.OnMail = static _ => Task.CompletedTask;
         _world.Call(0, static c => c.Manager.RetryAsync("invoices:2026-01-01T00:01Z"));
@@ -213,7 +218,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(130);
 
         Assert.Empty(_world.Call(0, static c => c.Schedules.ListAsync()));
-        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now, [new JobsFeature()]));
+        Assert.Empty(ClusterProblems.Find(_world.State, [], _world.Loop.Now, _world.Leader.Node.Manager!.FindFeatureProblems()));
     }
 
     [Fact]

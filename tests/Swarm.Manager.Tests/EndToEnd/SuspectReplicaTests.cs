@@ -141,11 +141,11 @@ public sealed class SuspectReplicaTests
     {
         public override string Name => "reporting";
 
-        public override IReadOnlyList<Func<FeatureContext, IController>> Controllers => [_ => this];
-
         public required Func<IControllerContext, SuspectNodes, bool> Report { get; set; }
 
         public List<string> FiredTimers { get; } = [];
+
+        public override void Configure(FeatureBuilder builder) => builder.AddController(_ => this);
 
         public void Initialize(IControllerInitContext context) { }
 

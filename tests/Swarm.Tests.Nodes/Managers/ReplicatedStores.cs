@@ -238,7 +238,7 @@ internal sealed class ReplicatedStores
                 Host.Create("forwarding")
             )
             {
-                IdempotentMethods = new JobsFeature().IdempotentMethods,
+                GetPolicy = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).GetPolicy,
             };
             Health.SetCheck(HealthService.Raft, () => Proposer.Failure is null);
             Health.SetCheck(HealthService.ControlApi, () => Forwarding.HasLeader);

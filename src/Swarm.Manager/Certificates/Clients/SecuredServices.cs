@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// manager serves only wrapped catalogs, so no service can bypass these interceptors.
 /// </summary>
 /// <remarks>
-/// A service is exempt only if <see cref="MethodRoles"/> shows that each of its methods is for managers only, for all nodes including
+/// A service is exempt only if <see cref="MethodPolicy"/> shows that each of its methods is for managers only, for all nodes including
 /// reserved ones, or open to anonymous callers.
 /// </remarks>
 internal static class SecuredServices
@@ -18,7 +18,7 @@ internal static class SecuredServices
     public static ServiceCatalog Create(SwarmManager manager, ServiceCatalog services, Interceptor sandboxClients) =>
         services.Wrap(
             (methods, allNames) =>
-                allNames.Any(static name => NeedsRules(MethodRoles.Of(name)))
+                allNames.Any(static name => NeedsRules(MethodPolicy.Of(name).Callers))
                     ? methods.With(new ClientCheck(manager), new ReadOnlyFilter(manager), sandboxClients)
                     : methods
         );

@@ -3,6 +3,7 @@ using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -116,8 +117,8 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>Gets the action that runs in the mailbox when the leader is slow to answer a call.</summary>
     internal Action OnSlowCall { get; init; } = static () => { };
 
-    /// <summary>Gets the full names of the methods that features have declared idempotent.</summary>
-    internal IReadOnlyList<string> IdempotentMethods { get; init; } = [];
+    /// <summary>Gets the function that finds a method's policy by full name. The default knows no application features.</summary>
+    internal Func<string, MethodPolicy> GetPolicy { get; init; } = MethodPolicy.Of;
 
     /// <summary>Gets or sets the manager that relays calls while the leader cannot be reached directly. A leader change resets it.</summary>
     internal ManagerPeer? Detour

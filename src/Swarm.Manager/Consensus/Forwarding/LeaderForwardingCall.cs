@@ -194,7 +194,7 @@ internal sealed class LeaderForwardingCall
         if (
             error.StatusCode == StatusCode.Unimplemented
             && error.Trailers.Get(RpcErrors.CodeTrailer) is null
-            && MethodRoles.Of(_context.Method) == AllowedCallers.None
+            && !MethodPolicy.BuiltIn.ContainsKey(_context.Method)
         )
         {
             string message = $"the leader does not serve {_context.Method}. Add its feature to every manager";
@@ -298,14 +298,7 @@ internal sealed class LeaderForwardingCall
         method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
 
     /// <summary>Determines whether a method is safe to run twice, as reads and status reports are.</summary>
-    private bool IsIdempotent(IMethod method) =>
-        IsRead(method)
-        || _owner.IdempotentMethods.Contains(method.FullName)
-        || (method.ServiceName == "docker.swarmkit.v1.NodeCA" && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
-        || (
-            method.ServiceName == "docker.swarmkit.v1.Dispatcher"
-            && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus)
-        );
+    private bool IsIdempotent(IMethod method) => IsRead(method) || _owner.GetPolicy(method.FullName).IsIdempotent;
 
     private const string LeadershipLost = "the connection was closed because the cluster leader changed";
 

@@ -89,7 +89,10 @@ public sealed class JoiningManager : IAsyncDisposable
             await RequirePromotionAsync(connection, nodeId, CreateCallOptions(timeout, cancellationToken));
             foreach (ManagerFeature feature in Options.CreateFeatures())
             {
-                await feature.CheckJoinAsync(connection.Invoker, CreateCallOptions(timeout, cancellationToken), MemoryLimit);
+                if (feature.Declared.CheckJoin is { } checkJoin)
+                {
+                    await checkJoin(connection.Invoker, CreateCallOptions(timeout, cancellationToken), MemoryLimit);
+                }
             }
 
             isJoining = true;

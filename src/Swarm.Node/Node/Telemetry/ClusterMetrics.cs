@@ -21,7 +21,7 @@ namespace Swarm.Hosting;
 internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValuePair<string, object?>[]> node, TimeProvider time)
 {
     /// <summary>Adds the instruments to a node's meter.</summary>
-    public void AddTo(Meter meter, IReadOnlyList<ManagerFeature> features)
+    public void AddTo(Meter meter, IReadOnlyList<ClusterGauge> featureGauges)
     {
         meter.CreateObservableGauge(
             "swarm.manager.leading",
@@ -115,12 +115,12 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         );
         meter.CreateObservableGauge(
             "swarm.cluster.problems",
-            () => Problems(features),
+            Problems,
             "{problem}",
             "Problems that need operator attention, by node or service name"
         );
         meter.CreateObservableGauge("swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
-        foreach (ClusterGauge gauge in features.SelectMany(static feature => feature.CreateGauges()))
+        foreach (ClusterGauge gauge in featureGauges)
         {
             meter.CreateObservableGauge(gauge.Name, () => Observe(gauge), gauge.Unit, gauge.Description);
         }
@@ -155,10 +155,10 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             ? gauge.Observe(leader.Writer.Committed).Select(m => new Measurement<long>(m.Value, [.. node(), .. m.Tags]))
             : [];
 
-    private IEnumerable<Measurement<long>> Problems(IReadOnlyList<ManagerFeature> features) =>
+    private IEnumerable<Measurement<long>> Problems() =>
         manager() is { Writer.IsLeading: true } leader
             ? ClusterProblems
-                .Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow(), features)
+                .Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow(), leader.FindFeatureProblems())
                 .Select(p => new Measurement<long>(
                     p.Value,
                     [.. node(), new("problem", p.Key.Kind), new("node", p.Key.Node), new("service", p.Key.Service)]

@@ -24,7 +24,7 @@ internal static class ClusterProblems
         StoreView state,
         IEnumerable<ManagerMember> managers,
         DateTimeOffset now,
-        IReadOnlyList<ManagerFeature> features
+        IEnumerable<(string Kind, string Subject)> featureProblems
     ) =>
         state
             .All<Node>()
@@ -60,7 +60,7 @@ internal static class ClusterProblems
                     .Where(static h => h is { Problem.Length: > 0, Services.Count: > 0 })
                     .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )
-            .Concat(features.SelectMany(feature => OfFeature(feature, state, managers)))
+            .Concat(featureProblems.Select(static p => new ClusterProblem(p.Kind, "", p.Subject)))
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)
@@ -84,19 +84,6 @@ internal static class ClusterProblems
         service.UpdateStatus?.State is UpdateState.Paused or UpdateState.RollbackPaused
             ? [new ClusterProblem("update-paused", "", service.Spec?.Annotations?.Name ?? service.Id)]
             : [];
-
-    // A broken feature must not silence the alerts for the rest of the cluster.
-    private static ClusterProblem[] OfFeature(ManagerFeature feature, StoreView state, IEnumerable<ManagerMember> managers)
-    {
-        try
-        {
-            return [.. feature.FindProblems(state, managers).Select(static p => new ClusterProblem(p.Kind, "", p.Subject))];
-        }
-        catch (Exception)
-        {
-            return [new ClusterProblem("feature-failed", "", feature.Name)];
-        }
-    }
 
     private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
     {

@@ -73,7 +73,7 @@ internal sealed class NodeTelemetry : IDisposable
             () => _node.Context.State.Phase == SwarmNodePhase.Running ? _node.Manager : null,
             NodeTags,
             _node.Context.Time
-        ).AddTo(_meter, _node.Context.Dependencies.Manager.GetFeatures());
+        ).AddTo(_meter, _node.Context.Dependencies.Manager.GetGauges());
     }
 
     public void Dispose()

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Swarm.Api;
 using Swarm.Core;
 
 namespace Swarm.Hosting;
@@ -31,10 +32,7 @@ internal static class CallActivity
         return caller == default && !IsChange(path) ? next(context) : TraceAsync(context, next, path, caller);
     }
 
-    private static bool IsChange(string path) =>
-        path.StartsWith(ControlApi, StringComparison.Ordinal)
-        && !path.StartsWith(ControlApi + "List", StringComparison.Ordinal)
-        && !path.StartsWith(ControlApi + "Get", StringComparison.Ordinal);
+    private static bool IsChange(string path) => path.StartsWith(ControlApi, StringComparison.Ordinal) && !MethodPolicy.Of(path).IsRead;
 
     private static async Task TraceAsync(HttpContext context, RequestDelegate next, string path, ActivityContext caller)
     {

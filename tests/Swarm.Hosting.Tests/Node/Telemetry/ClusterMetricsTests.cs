@@ -109,8 +109,10 @@ public sealed class ClusterMetricsTests : IDisposable
         {
             SwarmNode node = await _world.StartAsync(_world.AddMachine("a"));
 
+            Store.StoreView state = node.Manager!.Writer.Committed;
+
             KeyValuePair<ClusterProblem, int> found = Assert.Single(
-                ClusterProblems.Find(node.Manager!.Writer.Committed, [], default, [new BrokenFeature()])
+                ClusterProblems.Find(state, [], default, new BrokenFeature().FindProblems(state, []))
             );
 
             Assert.Equal(new ClusterProblem("feature-failed", "", "broken"), found.Key);
@@ -147,7 +149,7 @@ public sealed class ClusterMetricsTests : IDisposable
     {
         public override string Name => "broken";
 
-        public override IEnumerable<(string, string)> FindProblems(Store.IStoreReader state, IEnumerable<ManagerMember> managers) =>
-            throw new InvalidOperationException();
+        public override void Configure(FeatureBuilder builder) =>
+            builder.FindProblems = static (_, _) => throw new InvalidOperationException();
     }
 }

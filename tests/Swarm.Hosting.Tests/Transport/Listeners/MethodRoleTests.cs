@@ -24,7 +24,7 @@ public class MethodRoleTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     [Fact]
-    public void Table_HoldsEveryKindOfRule() => Assert.Equal(12, TlsCluster.Roles.All.Values.Distinct().Count());
+    public void Table_HoldsEveryKindOfRule() => Assert.Equal(12, TlsCluster.Roles.All.Values.DistinctBy(static p => p.Callers).Count());
 
     [Fact]
     public Task NoCertificate_MayOnlyJoin() =>
@@ -125,8 +125,9 @@ public class MethodRoleTests : IAsyncLifetime
     {
         await using RpcServer server = await _cluster.ServeAsync(o => o.WorkerClientRole = _ => role);
         await using IRpcConnection connection = Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
-        foreach ((string method, AllowedCallers allowed) in TlsCluster.Roles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
+        foreach (string method in TlsCluster.Roles.All.Keys.Order(StringComparer.Ordinal))
         {
+            AllowedCallers allowed = TlsCluster.Roles.Of(method);
             if (allowed.HasFlag(AllowedCallers.Worker) || (allowed.HasFlag(client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)))
             {
                 CallerRole seen = allowed.HasFlag(AllowedCallers.Worker) ? CallerRole.Worker : role;
@@ -160,8 +161,9 @@ public class MethodRoleTests : IAsyncLifetime
     private async Task CheckAsync(RpcTrust trust, Func<AllowedCallers, bool> allows, string caller, string reason = "")
     {
         await using IRpcConnection connection = Connect(_server, trust);
-        foreach ((string method, AllowedCallers allowed) in TlsCluster.Roles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
+        foreach (string method in TlsCluster.Roles.All.Keys.Order(StringComparer.Ordinal))
         {
+            AllowedCallers allowed = TlsCluster.Roles.Of(method);
             if (allows(allowed))
             {
                 Assert.StartsWith(caller, await TlsCluster.CallAsync(connection, method), StringComparison.Ordinal);

@@ -105,7 +105,8 @@ internal sealed class TlsCluster
             : throw new InvalidOperationException("no answer");
     }
 
-    internal static IReadOnlyList<string> VitalFeatureMethods { get; } = new JobsFeature().CriticalMethods;
+    internal static IReadOnlyList<string> VitalFeatureMethods { get; } =
+    [.. new JobsFeature().Declared.Methods.Where(static m => m.Value.IsCritical).Select(static m => m.Key)];
 
     public async Task<RpcServer> ServeAsync(
         Action<RpcServerOptions>? set = null,

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Api.Tests;
 
-public sealed class MethodRolesTests
+public sealed class MethodPolicyTests
 {
     private const AllowedCallers Nodes = AllowedCallers.Worker | AllowedCallers.Manager;
     private const AllowedCallers AllNodes = Nodes | AllowedCallers.ReservedWorker;
@@ -15,24 +15,32 @@ public sealed class MethodRolesTests
     {
         // The roles for these services are declared by manager features.
         IEnumerable<string> methods = Contracts
-            .Services.Where(static s => s.Name is not ("Claims" or "JobHistory" or "DashboardLinks" or "Sandboxes"))
+            .Services.Where(static s => s.Name is not ("Claims" or "JobHistory"))
             .SelectMany(s => s.Methods, (s, m) => $"/{s.FullName}/{m.Name}");
+        string[] declared = [.. MethodPolicy.BuiltIn.Keys, .. MethodPolicy.Sandboxes.Keys, .. MethodPolicy.DashboardLinks.Keys];
 
-        Assert.Equal(methods.Order(StringComparer.Ordinal), MethodRoles.All.Keys.Order(StringComparer.Ordinal));
+        Assert.Equal(methods.Order(StringComparer.Ordinal), declared.Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public void Of_EveryMethod_IsWhatTheReferenceAllows()
     {
-        Assert.All(MethodRoles.All, entry => Assert.Equal(Expected(entry.Key), entry.Value));
-        Assert.All(MethodRoles.All, entry => Assert.Equal(entry.Value, MethodRoles.Of(entry.Key)));
+        Assert.All(MethodPolicy.BuiltIn, entry => Assert.Equal(Expected(entry.Key), entry.Value.Callers));
+        Assert.All(MethodPolicy.BuiltIn, entry => Assert.Equal(entry.Value, MethodPolicy.Of(entry.Key)));
     }
+
+    [Fact]
+    public void IsRead_InTheControlApi_IsWhatReadOnlyClientsMayCall() =>
+        Assert.All(
+            MethodPolicy.BuiltIn.Where(static entry => entry.Key.StartsWith("/docker.swarmkit.v1.Control/", StringComparison.Ordinal)),
+            static entry => Assert.Equal(entry.Value.Callers.HasFlag(AllowedCallers.ReadOnlyClient), entry.Value.IsRead)
+        );
 
     [Theory]
     [InlineData("/docker.swarmkit.v1.Control/Nothing")]
     [InlineData("Control/ListNodes")]
     [InlineData("")]
-    public void Of_AMethodThatDoesNotExist_IsNobody(string method) => Assert.Equal(AllowedCallers.None, MethodRoles.Of(method));
+    public void Of_AMethodThatDoesNotExist_IsNobody(string method) => Assert.Equal(AllowedCallers.None, MethodPolicy.Of(method).Callers);
 
     private static AllowedCallers Expected(string method)
     {
