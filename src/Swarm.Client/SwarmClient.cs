@@ -189,6 +189,13 @@ public partial class SwarmClient : IAsyncDisposable
     [Experimental("SWARM001")]
     public static CallOptions AllowRetries(CallOptions options) => RetryInterceptor.AllowRetries(options);
 
+    /// <summary>
+    /// Returns options that make <see cref="Invoker"/> treat a feature's unary call as a read, which it retries on any manager. The method
+    /// must change nothing.
+    /// </summary>
+    [Experimental("SWARM001")]
+    public static CallOptions MarkAsRead(CallOptions options) => RetryInterceptor.MarkAsRead(options);
+
     /// <summary>Closes the connection if this client created it.</summary>
     /// <returns>A task that completes when the connection is closed.</returns>
     public virtual ValueTask DisposeAsync()

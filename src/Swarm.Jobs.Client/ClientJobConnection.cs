@@ -57,7 +57,8 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
     public override Task<T> ReadAsync<T>(Func<CallInvoker, CallOptions, AsyncUnaryCall<T>> read, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(read);
-        return JobCalls.CallAsync(read(client.Invoker, new CallOptions(cancellationToken: cancellationToken)), cancellationToken);
+        CallOptions options = SwarmClient.MarkAsRead(new CallOptions(cancellationToken: cancellationToken));
+        return JobCalls.CallAsync(read(client.Invoker, options), cancellationToken);
     }
 
     public override Task<IReadOnlyList<Claim>> ListAsync(ListClaimsRequest request, CancellationToken cancellationToken)

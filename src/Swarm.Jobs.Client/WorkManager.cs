@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
@@ -10,8 +11,9 @@ internal sealed class WorkManager(SwarmClient client) : IWorkManager
 {
     public async Task<IReadOnlyList<WorkSummary>> ListAsync(CancellationToken cancellationToken = default)
     {
+        CallOptions options = SwarmClient.MarkAsRead(new CallOptions(cancellationToken: cancellationToken));
         ListWorkResponse response = await JobCalls.CallAsync(
-            new Claims.ClaimsClient(client.Invoker).ListWorkAsync(new ListWorkRequest(), cancellationToken: cancellationToken),
+            new Claims.ClaimsClient(client.Invoker).ListWorkAsync(new ListWorkRequest(), options),
             cancellationToken
         );
         var all = new List<WorkSummary>();

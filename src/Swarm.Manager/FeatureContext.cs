@@ -68,7 +68,7 @@ public sealed class FeatureContext
             : null;
 
     /// <summary>Serves a gRPC service. Declare its methods with <see cref="FeatureBuilder.AddMethod"/>.</summary>
-    /// <param name="service">The service, whose handlers must not block. Methods named <c>Get…</c> or <c>List…</c> are retried, so they must be idempotent.</param>
+    /// <param name="service">The service, whose handlers must not block.</param>
     /// <param name="forwardToLeader">True to run calls on the leader; false to run them on the manager that receives them.</param>
     /// <exception cref="ArgumentException">The service belongs to Swarm or another feature.</exception>
     /// <exception cref="InvalidOperationException"><see cref="FeatureBuilder.OnStarting"/> has already returned.</exception>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Api;
 using Swarm.Client.Internal;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -10,9 +11,12 @@ namespace Swarm.Client;
 /// <summary>Decides whether a failed call can be retried on another manager, and builds the error when all managers fail.</summary>
 internal static class Failover
 {
+    /// <summary>The request header that marks a call to a feature's method as a read. A client knows only the policies in Swarm.Api.</summary>
+    public const string ReadHeader = "swarm-read";
+
     /// <summary>Checks whether a call is read-only and therefore safe to retry.</summary>
-    public static bool IsRead(IMethod method) =>
-        method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
+    public static bool IsRead(IMethod method, CallOptions options) =>
+        MethodPolicy.Of(method.FullName).IsRead || options.Headers?.Get(ReadHeader) is not null;
 
     /// <summary>Checks whether a failed call can be retried on the next manager.</summary>
     /// <param name="error">The error from the current manager.</param>
@@ -83,7 +87,7 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
         TRequest request
     )
     {
-        var call = new FailoverCall<TResponse>(cluster, Failover.IsRead(method), invoker =>
+        var call = new FailoverCall<TResponse>(cluster, Failover.IsRead(method, options), invoker =>
             invoker.AsyncUnaryCall(method, host, options, request)
         );
         return new AsyncUnaryCall<TResponse>(call.RunAsync(), call.Headers, call.GetStatus, call.GetTrailers, call.Dispose);

@@ -36,13 +36,15 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
 
     public static CallOptions AllowRetries(CallOptions options) => WithHeader(options, RetryableHeader, "1");
 
+    public static CallOptions MarkAsRead(CallOptions options) => WithHeader(options, Failover.ReadHeader, "1");
+
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         TRequest request,
         ClientInterceptorContext<TRequest, TResponse> context,
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation
     )
     {
-        bool isRead = Failover.IsRead(context.Method);
+        bool isRead = Failover.IsRead(context.Method, context.Options);
         if (!isRead && !MethodPolicy.Of(context.Method.FullName).AllowsRetries && context.Options.Headers?.Get(RetryableHeader) is null)
         {
             return continuation(request, context);

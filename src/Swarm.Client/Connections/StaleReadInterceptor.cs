@@ -15,7 +15,7 @@ internal sealed class StaleReadInterceptor(Action<DateTimeOffset>? onStaleRead) 
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation
     )
     {
-        if (!Failover.IsRead(context.Method))
+        if (!Failover.IsRead(context.Method, context.Options))
         {
             return continuation(request, context);
         }

@@ -66,9 +66,11 @@ public sealed class HostFeatureApiTests
     }
 
     [Theory]
-    [InlineData(true, 2)]
-    [InlineData(false, 1)]
-    public void Write_IsInterrupted_IsRetriedOnlyIfAllowed(bool allowsRetries, int attempts)
+    [InlineData("Add", true, 2)]
+    [InlineData("Add", false, 1)]
+    [InlineData("GetNextNumber", false, 1)]
+    [InlineData("ListForSale", false, 1)]
+    public void Write_IsInterrupted_IsRetriedOnlyIfAllowed(string name, bool allowsRetries, int attempts)
     {
         using var world = new FeatureWorld();
         SimulatedMachine machine = world.StartNode();
@@ -76,12 +78,31 @@ public sealed class HostFeatureApiTests
         var server = new InterruptsOnce();
         CallInvoker invoker = new SwarmClient(machine.Node.Client.Invoker.Intercept(server), caller.Time).Invoker;
         CallOptions options = allowsRetries ? SwarmClient.AllowRetries(default) : default;
+        Marshaller<string> text = NoteFeature.Add.RequestMarshaller;
+        var method = new Method<string, string>(MethodType.Unary, "test.Notes", name, text, text);
+
+        Assert.ThrowsAny<RpcException>(() =>
+            world.Await(caller.RunAsync(() => invoker.AsyncUnaryCall(method, null, options, "a").ResponseAsync))
+        );
+
+        Assert.Equal(attempts, server.Attempts);
+    }
+
+    [Fact]
+    public void Read_IsInterrupted_IsRetried()
+    {
+        using var world = new FeatureWorld();
+        SimulatedMachine machine = world.StartNode();
+        Mailbox caller = machine.Host.Create("caller");
+        var server = new InterruptsOnce();
+        CallInvoker invoker = new SwarmClient(machine.Node.Client.Invoker.Intercept(server), caller.Time).Invoker;
+        CallOptions options = SwarmClient.MarkAsRead(default);
 
         Assert.ThrowsAny<RpcException>(() =>
             world.Await(caller.RunAsync(() => invoker.AsyncUnaryCall(NoteFeature.Add, null, options, "a").ResponseAsync))
         );
 
-        Assert.Equal(attempts, server.Attempts);
+        Assert.Equal(2, server.Attempts);
     }
 
     [Fact]

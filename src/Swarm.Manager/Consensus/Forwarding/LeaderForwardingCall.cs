@@ -294,8 +294,7 @@ internal sealed class LeaderForwardingCall
     private static bool IsOverload(Exception error) =>
         (error is RpcException answer ? RpcErrors.ToSwarmException(answer) : error) is SwarmException { Reason: LoadShedding.Reason };
 
-    private static bool IsRead(IMethod method) =>
-        method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
+    private bool IsRead(IMethod method) => _owner.GetPolicy(method.FullName).IsRead;
 
     /// <summary>Determines whether a method is safe to run twice, as reads and status reports are.</summary>
     private bool IsIdempotent(IMethod method) => IsRead(method) || _owner.GetPolicy(method.FullName).IsIdempotent;

@@ -258,6 +258,25 @@ public sealed class ForwardedUnaryTests
     }
 
     [Fact]
+    public void LeaderFailsDuringAWriteNamedGet_TheNextLeaderDoesNotRunIt()
+    {
+        var world = new ForwardingWorld();
+        world.Lead(1);
+        CallInvoker client = world.Client(0);
+        Task<RpcException> failure = world.Start(() =>
+            Assert.ThrowsAsync<RpcException>(async () => await client.AsyncUnaryCall(TalkService.GetNextNumber, null, default, "slow"))
+        );
+        world.Until(() => world.Managers[1].Service.Open == 1);
+
+        world.Crash(1);
+        world.Lead(2, 2);
+        world.Until(() => failure.IsCompleted);
+
+        Assert.Empty(world.Managers[2].Service.Done);
+        Assert.Equal(SwarmErrorCode.OutcomeUnknown, RpcErrors.ToSwarmException(ForwardingWorld.ResultOf(failure)).Code);
+    }
+
+    [Fact]
     public void FormerLeader_CanRespondUntilTheTimeout_ThenTheOutcomeIsUnknown()
     {
         var world = new ForwardingWorld();

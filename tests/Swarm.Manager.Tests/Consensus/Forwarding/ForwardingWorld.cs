@@ -122,7 +122,11 @@ internal sealed class ForwardingWorld
                 on.CreateConnector(RpcTrust.Mutual(credentials)),
                 Host.Create("forwarding"),
                 options
-            );
+            )
+            {
+                GetPolicy = static method =>
+                    method == TalkService.GetWord.FullName ? new(AllowedCallers.Manager) { IsRead = true } : MethodPolicy.Of(method),
+            };
             ServerServiceDefinition service = Forwarding.Wrap(bind?.Invoke(number) ?? Service.Bind());
             var remote = new InMemoryListenOptions { Roles = _ => Allowed, IsBlacklisted = RemovedNodes.Contains };
             on.Listen($"host{number}:4242", [service], credentials, rpc, remote);

@@ -14,6 +14,8 @@ internal sealed class TalkService(int number, TimeProvider time)
 
     public static Method<string, string> Say { get; } = new(MethodType.Unary, "test.Talk", "Say", Text, Text);
 
+    public static Method<string, string> GetNextNumber { get; } = new(MethodType.Unary, "test.Talk", "GetNextNumber", Text, Text);
+
     public static Method<string, string> GetWord { get; } = new(MethodType.Unary, "test.Talk", "GetWord", Text, Text);
 
     public static Method<string, string> Gather { get; } = new(MethodType.ClientStreaming, "test.Talk", "Gather", Text, Text);
@@ -42,6 +44,7 @@ internal sealed class TalkService(int number, TimeProvider time)
             .CreateBuilder()
             .AddMethod(Say, SayAsync)
             .AddMethod(GetWord, SayAsync)
+            .AddMethod(GetNextNumber, SayAsync)
             .AddMethod(Gather, async (requests, context) =>
             {
                 await BeginAsync(context);
