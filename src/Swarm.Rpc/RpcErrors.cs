@@ -137,21 +137,39 @@ public static class RpcErrors
         };
     }
 
-    /// <summary>Checks whether a call failed before it was sent because there was no connection. Such calls are safe to retry.</summary>
+    /// <summary>Determines whether a failed call was not sent, was rejected, or has an unknown outcome.</summary>
     /// <param name="error">The exception thrown by the call.</param>
-    /// <returns>True if the call was definitely not sent; false if it may have been.</returns>
-    public static bool WasNotSent(RpcException error)
+    public static CallFailure Classify(RpcException error)
     {
         ArgumentNullException.ThrowIfNull(error);
         for (Exception? cause = error.Status.DebugException; cause is not null; cause = cause.InnerException)
         {
             if (cause is NotConnectedException)
             {
-                return true;
+                return CallFailure.NotSent;
             }
         }
 
-        return false;
+        SwarmException failure = ToSwarmException(error);
+        bool isRejected = failure.Code switch
+        {
+            SwarmErrorCode.NotLeader => true,
+            SwarmErrorCode.OutcomeUnknown => false,
+
+            // A manager that stops mid-call returns Unavailable without a reason, even if the leader ran the call.
+            SwarmErrorCode.Unavailable => failure.Reason is not null,
+            _ when error.Trailers.Get(CodeTrailer) is not null => error.StatusCode != StatusCode.Cancelled,
+
+            // SwarmKit sends only a gRPC status, and the transport produces some of those too.
+            _ => error.StatusCode
+                is StatusCode.FailedPrecondition
+                    or StatusCode.InvalidArgument
+                    or StatusCode.PermissionDenied
+                    or StatusCode.Unauthenticated
+                    or StatusCode.NotFound
+                    or StatusCode.Unimplemented,
+        };
+        return isRejected ? CallFailure.Rejected : CallFailure.Unknown;
     }
 
     /// <summary>Checks whether a call failed with a connection error rather than an error response.</summary>

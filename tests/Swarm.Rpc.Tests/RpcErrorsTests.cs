@@ -45,6 +45,23 @@ public sealed class RpcErrorsTests
         Assert.Same(ours, RpcErrors.ToSwarmException(new RpcException(status)));
     }
 
+    [Theory]
+    [InlineData(SwarmErrorCode.NotLeader, null, CallFailure.Rejected)]
+    [InlineData(SwarmErrorCode.InvalidArgument, null, CallFailure.Rejected)]
+    [InlineData(SwarmErrorCode.Unavailable, "no-leader", CallFailure.Rejected)]
+    [InlineData(SwarmErrorCode.Unavailable, null, CallFailure.Unknown)]
+    [InlineData(SwarmErrorCode.OutcomeUnknown, "session-expired", CallFailure.Unknown)]
+    public void Classify_ErrorFromAManager_FollowsItsCodeAndReason(SwarmErrorCode code, string? reason, CallFailure expected) =>
+        Assert.Equal(expected, RpcErrors.Classify(RpcErrors.ToRpcException(new SwarmException(code, "failed") { Reason = reason })));
+
+    [Theory]
+    [InlineData(StatusCode.PermissionDenied, CallFailure.Rejected)]
+    [InlineData(StatusCode.DeadlineExceeded, CallFailure.Unknown)]
+    [InlineData(StatusCode.Cancelled, CallFailure.Unknown)]
+    [InlineData(StatusCode.Internal, CallFailure.Unknown)]
+    public void Classify_BareStatus_IsUnknownIfTheTransportCanCauseIt(StatusCode code, CallFailure expected) =>
+        Assert.Equal(expected, RpcErrors.Classify(new RpcException(new Status(code, "failed"))));
+
     [Fact]
     public void ToRpcException_LongArguments_AreNotSent()
     {

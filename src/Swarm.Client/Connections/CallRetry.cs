@@ -121,7 +121,7 @@ internal sealed class CallRetry(TimeProvider time, bool wasConnected = false)
 
     /// <summary>Checks whether a call failed before it reached a manager.</summary>
     public static bool WasNotSent(SwarmException error) =>
-        RpcErrors.WasNotSent(new RpcException(new Status(StatusCode.Unavailable, "", error)));
+        RpcErrors.Classify(new RpcException(new Status(StatusCode.Unavailable, "", error))) == CallFailure.NotSent;
 
     // Returns null if the stream must be reopened.
     private async ValueTask<bool?> TryMoveNextAsync<T>(IAsyncEnumerator<T> items)

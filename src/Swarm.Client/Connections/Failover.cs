@@ -22,7 +22,7 @@ internal static class Failover
     /// <param name="error">The error from the current manager.</param>
     /// <param name="isRead">True if the call is read-only.</param>
     public static bool CanRetry(RpcException error, bool isRead) =>
-        RpcErrors.WasNotSent(error)
+        RpcErrors.Classify(error) == CallFailure.NotSent
         || GetCode(error) switch
         {
             SwarmErrorCode.NotLeader => true,

@@ -122,7 +122,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
             catch (RpcException e)
             {
                 SwarmException error = RpcErrors.ToSwarmException(e);
-                mayBeApplied |= !isRead && CallRetry.IsInterruption(error) && error.Code != SwarmErrorCode.NotLeader;
+                mayBeApplied |= !isRead && CallRetry.IsUnavailable(error) && RpcErrors.Classify(e) == CallFailure.Unknown;
                 if (retry.ShouldRetry(error, options.Deadline) && await call.RetryAsync(retry, mayBeApplied, options.CancellationToken))
                 {
                     continue;

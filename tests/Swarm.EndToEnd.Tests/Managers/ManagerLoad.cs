@@ -319,7 +319,7 @@ internal sealed class ManagerLoad
 
         client.Manager = (client.Manager + 1) % _managers.Count;
         if (
-            RpcErrors.WasNotSent(e)
+            RpcErrors.Classify(e) == CallFailure.NotSent
             || code is SwarmErrorCode.NotLeader
             || (code == SwarmErrorCode.Unavailable && !RpcErrors.IsTransportError(e))
         )

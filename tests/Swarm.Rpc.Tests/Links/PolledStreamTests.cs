@@ -58,7 +58,7 @@ public sealed class PolledStreamTests
             await new Dispatcher.DispatcherClient(connection.Invoker).HeartbeatAsync(new HeartbeatRequest())
         );
 
-        Assert.True(RpcErrors.WasNotSent(error), error.ToString());
+        Assert.True(RpcErrors.Classify(error) == CallFailure.NotSent, error.ToString());
     }
 
     private static PolledStream Open(Socket socket)

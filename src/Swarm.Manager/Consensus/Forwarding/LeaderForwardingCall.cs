@@ -120,7 +120,7 @@ internal sealed class LeaderForwardingCall
         TimeSpan left = RemainingTime;
         if (left <= TimeSpan.Zero)
         {
-            throw failure is RpcException unsent && RpcErrors.WasNotSent(unsent)
+            throw failure is RpcException unsent && RpcErrors.Classify(unsent) == CallFailure.NotSent
                 ? new SwarmException(
                     SwarmErrorCode.Unavailable,
                     $"the leader cannot be reached: {RpcErrors.ToSwarmException(unsent).Message}",
@@ -169,18 +169,25 @@ internal sealed class LeaderForwardingCall
             return ErrorAction.Return;
         }
 
-        bool isRejected =
-            RpcErrors.WasNotSent(failure)
-            || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
-            || SwarmKitTexts.IsSecondRedirect(RpcErrors.ToErrorCode(failure.StatusCode), failure.Status.Detail);
-        bool isLost =
-            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsCanceled.IsCancellationRequested);
-        if (isRejected || (isLost && isIdempotent))
+        CallFailure outcome = RpcErrors.Classify(failure);
+        SwarmErrorCode code = RpcErrors.ToSwarmException(failure).Code;
+        if (
+            outcome == CallFailure.NotSent
+            || code == SwarmErrorCode.NotLeader
+            || SwarmKitTexts.IsSecondRedirect(code, failure.Status.Detail)
+        )
         {
             return ErrorAction.Retry;
         }
 
-        return isLost ? ErrorAction.Unknown : ErrorAction.Return;
+        bool isLost =
+            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsCanceled.IsCancellationRequested);
+        if (outcome == CallFailure.Rejected || !isLost)
+        {
+            return ErrorAction.Return;
+        }
+
+        return isIdempotent ? ErrorAction.Retry : ErrorAction.Unknown;
     }
 
     // When a probe replaces the connection, gRPC reports its open calls as canceled, without the trailer that a manager would send.

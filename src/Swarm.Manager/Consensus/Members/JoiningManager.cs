@@ -105,7 +105,7 @@ public sealed class JoiningManager : IAsyncDisposable
         }
         catch (RpcException e)
         {
-            _mayHaveJoined |= isJoining && !IsRejection(e);
+            _mayHaveJoined |= isJoining && RpcErrors.Classify(e) == CallFailure.Unknown;
             cancellationToken.ThrowIfCancellationRequested();
             throw RpcErrors.ToSwarmException(e);
         }
@@ -113,22 +113,6 @@ public sealed class JoiningManager : IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _transport.DisposeAsync();
-
-    // Native managers send an exact error code; SwarmKit sends only a gRPC status. Unavailable is not a rejection: a manager that stops
-    // mid-call returns it even if the leader added this member.
-    private static bool IsRejection(RpcException error) =>
-        RpcErrors.WasNotSent(error)
-        || (
-            error.Trailers.GetValue(RpcErrors.CodeTrailer) is not null
-                ? RpcErrors.ToSwarmException(error).Code is not (SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.Unavailable)
-                : error.StatusCode
-                    is StatusCode.FailedPrecondition
-                        or StatusCode.InvalidArgument
-                        or StatusCode.PermissionDenied
-                        or StatusCode.Unauthenticated
-                        or StatusCode.NotFound
-                        or StatusCode.Unimplemented
-        );
 
     // A SwarmKit leader admits any node with a manager certificate, which a demoted node keeps until its next renewal.
     private static async Task RequirePromotionAsync(IRpcConnection connection, string nodeId, CallOptions options)
