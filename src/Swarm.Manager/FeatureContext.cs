@@ -53,13 +53,10 @@ public sealed class FeatureContext
     /// <summary>Gets the clock that transactions and controllers see.</summary>
     public TimeProvider Time => Writer.Clock;
 
-    /// <summary>Gets the feed of committed changes.</summary>
-    public ChangeFeed Feed => Writer.Feed;
-
     /// <summary>Gets the current leadership term, or 0 if this manager is not the leader.</summary>
     public ulong LeadingTerm => Writer.LeadingTerm;
 
-    private StoreWriter Writer => _manager.Writer;
+    internal StoreWriter Writer => _manager.Writer;
 
     /// <summary>Gets the health line for a recent handler failure. It expires, because the method may never be called again.</summary>
     internal string? RecentFailure =>
@@ -108,29 +105,6 @@ public sealed class FeatureContext
                 ReportFailure("shutdown", e);
             }
         }
-    }
-
-    /// <summary>Subscribes to leadership changes for the lifetime of the manager.</summary>
-    /// <param name="changed">
-    /// Receives each new <see cref="LeadingTerm"/>, in order. All writes wait for it, so post any real work to a mailbox. An exception is
-    /// logged and degrades health.
-    /// </param>
-    /// <exception cref="InvalidOperationException"><see cref="FeatureBuilder.OnStarting"/> has already returned.</exception>
-    public void OnLeadershipChanged(Action<ulong> changed)
-    {
-        ArgumentNullException.ThrowIfNull(changed);
-        RequireConfiguring();
-        Writer.LeadershipChanged += (_, change) =>
-        {
-            try
-            {
-                changed(change.IsLeading ? change.LeadingTerm : 0);
-            }
-            catch (Exception e)
-            {
-                ReportFailure("leadership callback", e);
-            }
-        };
     }
 
     /// <summary>Checks whether this cluster has stopped in favor of a second cluster that formed among the same peers.</summary>

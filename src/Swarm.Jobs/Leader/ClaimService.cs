@@ -22,7 +22,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     private readonly Dictionary<string, int> _calls = new(StringComparer.Ordinal);
     private readonly Queue<System.Action> _delayed = new();
     private readonly CallOrder _order = new();
-    private readonly LeaderLoop _loop;
+    private readonly LeaderMachineRunner _runner;
     private readonly PendingWrites _pending;
     private readonly FeatureContext _feature;
     private readonly LeaseRenewals _leases;
@@ -43,12 +43,12 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         _logger = logger;
         _read = read;
         _pending = new PendingWrites(mailbox.Time);
-        _loop = new LeaderLoop(feature, mailbox, _streams, ExecuteOutputs);
+        _runner = new LeaderMachineRunner(feature, mailbox, _streams) { AfterStep = HandleNotices };
     }
 
-    public void Start() => _loop.Start();
+    public void Start() => _runner.Start();
 
-    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     public override async Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context)
     {
@@ -61,7 +61,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     public override Task Follow(FollowClaimsRequest request, IServerStreamWriter<ClaimChanges> responseStream, ServerCallContext context)
     {
         string nodeId = FeatureCaller.From(context).NodeId;
-        return _loop.Mailbox.RunAsync(() => ServeAsync(request.LeaseId, nodeId, responseStream, context.CancellationToken));
+        return _runner.ServeAsync(responseStream, (stream, _) => _streams.Open(stream, request.LeaseId, nodeId), context.CancellationToken);
     }
 
     public override async Task<ClaimResults> Write(ClaimCommands request, ServerCallContext context)
@@ -75,14 +75,14 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         FeatureCaller caller = FeatureCaller.From(context);
         if (request.Commands.Count == 0)
         {
-            _loop.Mailbox.Post(SubmitDelayed);
+            _runner.Mailbox.Post(SubmitDelayed);
             return new ClaimResults();
         }
 
         ulong term = _feature.LeadingTerm;
         ClaimResults results = new();
         bool hasWrites = false;
-        await _loop.Mailbox.RunAsync(async () =>
+        await _runner.Mailbox.RunAsync(async () =>
         {
             await (
                 _streams.CanDelay(request.Commands)
@@ -149,7 +149,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     {
         using CallSlot slot = Enter($"list {FeatureCaller.From(context).NodeId}");
         StoreView state = await _read(context.CancellationToken);
-        await _loop.Mailbox.RunAsync(() => SendListAsync(state, request, responseStream, context.CancellationToken));
+        await _runner.Mailbox.RunAsync(() => SendListAsync(state, request, responseStream, context.CancellationToken));
     }
 
     public override async Task<ListWorkResponse> ListWork(ListWorkRequest request, ServerCallContext context)
@@ -201,7 +201,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     }
 
     /// <summary>Adds this service's in-memory details to copies of claims.</summary>
-    public Task ExplainAsync(IEnumerable<Claim> claims) => _loop.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
+    public Task ExplainAsync(IEnumerable<Claim> claims) => _runner.Mailbox.InvokeAsync(() => claims.Select(_streams.Explain).ToList());
 
     private static void LogFailure(ILogger logger, Claim claim)
     {
@@ -237,7 +237,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             _streams.Explain(read);
             if (command.ActionCase == Action.Watch && read.State is Claim.Types.State.Waiting or Claim.Types.State.Running)
             {
-                _loop.TryStep(_ => _streams.Watch(caller.NodeId, read));
+                _runner.Step(_ => _streams.Watch(caller.NodeId, read));
             }
         }
     }
@@ -250,7 +250,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     )
     {
         WorkStatus? work = ClaimRecords.FindWork(state, request.Work);
-        DateTimeOffset now = _loop.Mailbox.Time.GetUtcNow();
+        DateTimeOffset now = _runner.Mailbox.Time.GetUtcNow();
         int left = request.Limit == 0 ? int.MaxValue : int.CreateSaturating(request.Limit);
         string after = ClaimIds.Of(request.Work, request.After);
         IEnumerable<Resource> all = state
@@ -272,7 +272,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             }
 
             // Scanning a long queue takes seconds, so yield the mailbox to writes.
-            await _loop.Mailbox.InvokeAsync(static () => true);
+            await _runner.Mailbox.InvokeAsync(static () => true);
             cancellationToken.ThrowIfCancellationRequested();
         }
     }
@@ -300,12 +300,27 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
         var submitted = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
         _delayed.Enqueue(() => submitted.SetResult(SubmitNowAsync(execute, cancellationToken)));
         Task write;
-        using (_loop.Mailbox.Time.CreateTimer(_ => _loop.Mailbox.Post(SubmitDelayed), null, MaxReportDelay, Timeout.InfiniteTimeSpan))
+        using (_runner.Mailbox.Time.CreateTimer(_ => _runner.Mailbox.Post(SubmitDelayed), null, MaxReportDelay, Timeout.InfiniteTimeSpan))
         {
             write = await submitted.Task;
         }
 
         await write;
+    }
+
+    private void HandleNotices()
+    {
+        while (_streams.Notices.TryDequeue(out ClaimStreamsMachine.Notice? notice))
+        {
+            if (notice is ClaimStreamsMachine.JobFailed failed)
+            {
+                LogFailure(_logger, failed.Claim);
+            }
+            else if (notice is ClaimStreamsMachine.WaitBegan)
+            {
+                SubmitDelayed();
+            }
+        }
     }
 
     private void SubmitDelayed()

@@ -14,7 +14,7 @@ namespace Swarm.Jobs;
 /// Streams committed claims and key owners to each host. A deterministic state machine with no clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>Each stream tracks only changed ids and has one message in flight, so a slow host gets fewer, larger messages.</remarks>
-internal sealed class ClaimStreamsMachine : IClaimMachine
+internal sealed class ClaimStreamsMachine : ILeaderMachine
 {
     // Loading a long queue in one step would block a thread for seconds, and could cost a new leader its leadership.
     private const int MaxLoadsPerStep = 2_000;
@@ -35,7 +35,12 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
 
     public DateTimeOffset? NextTimer => _unloaded is null ? null : DateTimeOffset.MinValue;
 
-    public Queue<Output> Outputs { get; } = new();
+    public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
+
+    public MachineOutputs Outputs { get; } = new();
+
+    /// <summary>Gets the events that the service handles after each step.</summary>
+    public Queue<Notice> Notices { get; } = new();
 
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
@@ -158,7 +163,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
             if (ClaimRecords.FindClaim(_view!, claimId) is { } current && IsOpen(current) && current.Failures <= read.Failures)
             {
                 stream.Watched.Add(claimId);
-                Outputs.Enqueue(new WaitBegan());
+                Notices.Enqueue(new WaitBegan());
             }
             else
             {
@@ -190,7 +195,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
 
                 if (claim is { IsFailedByLeader: true } && ClaimRecords.ReadClaim(change.Old as Resource) is { IsFailedByLeader: false })
                 {
-                    Outputs.Enqueue(new JobFailed(claim));
+                    Notices.Enqueue(new JobFailed(claim));
                 }
             }
             else if (ClaimRecords.ReadWork(change.Subject as Resource) is { } work)
@@ -228,7 +233,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         SendAll();
     }
 
-    public void OnDrained(long stream)
+    public void OnDrained(long stream, DateTimeOffset now)
     {
         if (_byNumber.TryGetValue(stream, out HostStream? host))
         {
@@ -237,7 +242,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         }
     }
 
-    public void OnStreamClosed(long stream)
+    public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         if (_byNumber.Remove(stream, out HostStream? host))
         {
@@ -262,7 +267,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         }
         else if (_workWithWaiters.Add(work.Work))
         {
-            Outputs.Enqueue(new WaitBegan());
+            Notices.Enqueue(new WaitBegan());
         }
     }
 
@@ -291,7 +296,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         if (_byLease.Remove(leaseId, out HostStream? stream))
         {
             _byNumber.Remove(stream.Number);
-            Outputs.Enqueue(new StreamWrite(stream.Number, Message: null));
+            Outputs.Close(stream.Number, new SwarmException(SwarmErrorCode.Aborted, "node must disconnect"));
         }
     }
 
@@ -421,7 +426,7 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         message.IsComplete = !stream.IsComplete && stream.Changes == 0;
         stream.IsComplete |= message.IsComplete;
         stream.IsSending = true;
-        Outputs.Enqueue(new StreamWrite(stream.Number, message));
+        Outputs.Send(stream.Number, message);
     }
 
     private void AddClaims(HostStream stream, ClaimChanges message)
@@ -460,16 +465,13 @@ internal sealed class ClaimStreamsMachine : IClaimMachine
         }
     }
 
-    public abstract record Output;
-
-    /// <summary>Send a message and then call <see cref="OnDrained"/>, or disconnect the host if the message is null.</summary>
-    public sealed record StreamWrite(long Stream, ClaimChanges? Message) : Output;
+    public abstract record Notice;
 
     /// <summary>Log that the leader failed a job or quarantined a claim.</summary>
-    public sealed record JobFailed(Claim Claim) : Output;
+    public sealed record JobFailed(Claim Claim) : Notice;
 
     /// <summary>Flush delayed reports, because something is now waiting on them.</summary>
-    public sealed record WaitBegan : Output;
+    public sealed record WaitBegan : Notice;
 
     private sealed class HostStream(long number, HostLease lease)
     {

@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>A deterministic state machine that processes committed changes and is active while this manager is the leader.</summary>
-internal interface ILeaderMachine
+public interface ILeaderMachine
 {
     /// <summary>
     /// The object kinds whose changes trigger a step. Changes to other kinds may not be delivered. List each kind before any that reference

@@ -19,7 +19,7 @@ namespace Swarm.Manager;
 /// Leader services share this structure: the state machine makes the decisions, the runner owns the streams and pending calls, and the
 /// service translates calls into inputs and executes service-specific outputs.
 /// </remarks>
-internal sealed class LeaderMachineRunner : IAsyncDisposable
+public sealed class LeaderMachineRunner : IAsyncDisposable
 {
     // One change can fan out to thousands of nodes. Send in batches so that heartbeats are not stuck behind them in the mailbox.
     private const int MaxStreamsPerBatch = 32;
@@ -39,10 +39,16 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     private StoreView? _known;
     private Task? _loop;
 
-    private ulong _term;
     private long _lastNumber;
     private bool _stepping;
     private bool _stopped;
+
+    /// <summary>Creates a runner for a feature's state machine. Start and dispose it with <see cref="FeatureContext.AddBackgroundWork"/>.</summary>
+    /// <param name="context">The feature's context.</param>
+    /// <param name="mailbox">The mailbox that runs all steps.</param>
+    /// <param name="machine">The state machine. An exception from it stops the node.</param>
+    public LeaderMachineRunner(FeatureContext context, Mailbox mailbox, ILeaderMachine machine)
+        : this((context ?? throw new ArgumentNullException(nameof(context))).Writer, mailbox, machine, logger: null) { }
 
     /// <summary>Creates a runner. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The store writer.</param>
@@ -50,7 +56,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// <param name="machine">The state machine.</param>
     /// <param name="logger">The logger for errors, or null to disable logging.</param>
     /// <param name="execute">Executes service-specific outputs.</param>
-    public LeaderMachineRunner(
+    internal LeaderMachineRunner(
         StoreWriter writer,
         Mailbox mailbox,
         ILeaderMachine machine,
@@ -70,8 +76,11 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// <summary>The mailbox that runs all steps.</summary>
     public Mailbox Mailbox { get; }
 
-    /// <summary>Called after each step's outputs have been executed.</summary>
+    /// <summary>Called after each step's outputs have been executed. Use it to carry out the machine's other decisions.</summary>
     public Action? AfterStep { get; init; }
+
+    /// <summary>Gets the term in which the machine is leading, or 0. Read it only in the mailbox.</summary>
+    public ulong Term { get; private set; }
 
     /// <summary>Canceled when the runner stops.</summary>
     public CancellationToken Stopping => _stopping.Token;
@@ -80,10 +89,10 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// Canceled when the current leadership term ends or the runner stops. Use it to cancel work outside the store, since the next leader
     /// may decide differently. Capture it in the mailbox when the work starts.
     /// </summary>
-    public CancellationToken Leading => _leading.Token;
+    internal CancellationToken Leading => _leading.Token;
 
     /// <summary>Whether the runner has stopped. Read it only in the mailbox.</summary>
-    public bool IsStopped => _stopped;
+    internal bool IsStopped => _stopped;
 
     private bool IsRunning => _feed is not null && !_stopped;
 
@@ -101,7 +110,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
 
     /// <summary>Runs one state machine step. Must be called in the mailbox.</summary>
     /// <exception cref="SwarmException">The runner is not running.</exception>
-    public T Step<T>(Func<DateTimeOffset, T> input)
+    internal T Step<T>(Func<DateTimeOffset, T> input)
     {
         if (!IsRunning)
         {
@@ -129,6 +138,8 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// <summary>Runs one state machine step, or does nothing if the runner is not running. Must be called in the mailbox.</summary>
     public void Step(Action<DateTimeOffset> input)
     {
+        ArgumentNullException.ThrowIfNull(input);
+
         // An output can complete synchronously and reenter here. The enclosing step will execute any outputs that result.
         if (_stepping)
         {
@@ -150,7 +161,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         });
 
     /// <summary>Allocates an ID for a stream or call. Must be called in the mailbox.</summary>
-    public long NextNumber() => ++_lastNumber;
+    internal long NextNumber() => ++_lastNumber;
 
     /// <summary>Serves a stream until the state machine closes it or the call is canceled. Can be called from any thread.</summary>
     public Task ServeAsync<T>(IServerStreamWriter<T> writer, Action<long, DateTimeOffset> open, CancellationToken cancellationToken) =>
@@ -182,7 +193,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     /// <summary>
     /// Feeds incoming requests to the state machine, and closes the stream after the last one. Must be called in the mailbox.
     /// </summary>
-    public void StartReading<T>(
+    internal void StartReading<T>(
         long stream,
         IAsyncStreamReader<T> requests,
         Action<T, DateTimeOffset> input,
@@ -232,13 +243,13 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     }
 
     /// <summary>Closes a stream if it is still open. Must be called in the mailbox.</summary>
-    public void Close(long stream, SwarmException? reason) => _streams.GetValueOrDefault(stream)?.TryComplete(reason);
+    internal void Close(long stream, SwarmException? reason) => _streams.GetValueOrDefault(stream)?.TryComplete(reason);
 
     /// <summary>Waits for the state machine to respond to a call. Must be called in the mailbox.</summary>
     /// <param name="number">The call ID.</param>
     /// <param name="input">A callback that passes the call to the state machine, or null if it has already been passed.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    public async Task<T> WaitForResponseAsync<T>(long number, Action<long, DateTimeOffset>? input, CancellationToken cancellationToken)
+    internal async Task<T> WaitForResponseAsync<T>(long number, Action<long, DateTimeOffset>? input, CancellationToken cancellationToken)
         where T : class, new()
     {
         var response = new TaskCompletionSource<object?>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -262,7 +273,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
     }
 
     /// <summary>Fails all calls that are awaiting a response. Can be called from any thread.</summary>
-    public Task FailCallsAsync(SwarmErrorCode code, string message) =>
+    internal Task FailCallsAsync(SwarmErrorCode code, string message) =>
         Mailbox.InvokeAsync(() =>
         {
             foreach (TaskCompletionSource<object?> call in _calls.Values)
@@ -274,11 +285,11 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         });
 
     /// <summary>Submits a write, then reports the result in the mailbox.</summary>
-    public void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended) =>
+    internal void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended) =>
         Run(name, () => _writer.SubmitAsync(name, write, Stopping), ended);
 
     /// <summary>Runs a write that may be forwarded to another manager, then reports the result in the mailbox.</summary>
-    public void Run(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended) =>
+    internal void Run(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended) =>
         Mailbox.Observe(RunAsync(name, write, ended));
 
     private async Task RunAsync(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended)
@@ -310,6 +321,7 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         Step(now => ended(error, now));
     }
 
+    /// <summary>Stops the state machine and the runner.</summary>
     public async ValueTask DisposeAsync()
     {
         if (_feed is null)
@@ -396,7 +408,8 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
 
     private async Task FollowAsync()
     {
-        while (await _feed!.WaitAsync())
+        // A stopped runner no longer drains the feed, so the wait would keep succeeding.
+        while (await _feed!.WaitAsync() && !_stopped)
         {
             Step(static _ => { });
         }
@@ -410,13 +423,13 @@ internal sealed class LeaderMachineRunner : IAsyncDisposable
         {
             if (!leading)
             {
-                _term = 0;
+                Term = 0;
                 _leading.Cancel();
                 _machine.StopLeading();
             }
-            else if (_term != term)
+            else if (Term != term)
             {
-                _term = term;
+                Term = term;
                 _leading.Cancel();
                 _leading = new CancellationTokenSource();
                 _machine.StartLeading(_known!, now);

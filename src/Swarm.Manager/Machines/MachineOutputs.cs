@@ -4,11 +4,11 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>Collects the outputs of a state machine, in order. Not thread-safe.</summary>
-internal class MachineOutputs
+public class MachineOutputs
 {
     private List<MachineOutput> _outputs = [];
 
-    public void Add(MachineOutput output) => _outputs.Add(output);
+    internal void Add(MachineOutput output) => _outputs.Add(output);
 
     /// <summary>Writes a message to a stream. Each stream has at most one message in flight.</summary>
     public void Send<T>(long stream, T message) => Add(new MachineOutput.Send<T>(stream, message));
@@ -23,14 +23,14 @@ internal class MachineOutputs
         );
 
     /// <summary>Responds to a pending call. A null error means success.</summary>
-    public void Respond(long request, SwarmException? error, object? response = null) =>
+    internal void Respond(long request, SwarmException? error, object? response = null) =>
         Add(new MachineOutput.Respond(request, error, response));
 
     /// <summary>Discards any pending outputs.</summary>
-    public void Clear() => _outputs.Clear();
+    internal void Clear() => _outputs.Clear();
 
     /// <summary>Returns the outputs since the last call, and clears the list.</summary>
-    public IReadOnlyList<MachineOutput> Take()
+    internal IReadOnlyList<MachineOutput> Take()
     {
         if (_outputs.Count == 0)
         {

@@ -92,24 +92,6 @@ public sealed class FeatureApiTests
     }
 
     [Fact]
-    public void OnLeadershipChanged_CallbackThrows_StillReportsEveryTerm()
-    {
-        using NoteWorld world = new NoteWorld().With("first").With("second");
-        List<ulong> terms = [];
-        world.Leader.Node.Manager!.FindFeature<NoteFeature>()!.OnTerm = term =>
-        {
-            terms.Add(term);
-            throw new FormatException("bad term");
-        };
-
-        world.HandOver(world.Machines[1]);
-        world.HandOver(world.Machines[0]);
-
-        Assert.Equal([0UL, world.Context.LeadingTerm], terms);
-        AssertDegraded(world.Leader, "feature 'notes': leadership callback failed");
-    }
-
-    [Fact]
     public void Writes_OutsideTheFeaturesKinds_FollowTheApiRules()
     {
         using NoteWorld world = new NoteWorld().With("leader");

@@ -25,8 +25,6 @@ internal sealed class NoteFeature : ManagerFeature
 
     public FeatureCaller? LastCaller { get; private set; }
 
-    public Action<ulong>? OnTerm { get; set; }
-
     public override string Name => "notes";
 
     public static Resource Create(string name, string kind = Kind) =>
@@ -86,7 +84,6 @@ internal sealed class NoteFeature : ManagerFeature
     private void OnStarting(FeatureContext context)
     {
         Context = context;
-        context.OnLeadershipChanged(term => OnTerm?.Invoke(term));
         context.AddService(ServerServiceDefinition.CreateBuilder().AddMethod(Add, AddAsync).AddMethod(Undeclared, AddAsync).Build());
     }
 

@@ -63,9 +63,9 @@ public sealed class JobQueueTests : IDisposable
         streams.StartLeading(_world.State, _world.Loop.Now);
         streams.Open(1, key.LeaseId, key.NodeId);
         streams.OnTimer(_world.Loop.Now);
-        Assert.Empty(streams.Outputs);
+        Assert.Empty(streams.Outputs.Take());
         streams.OnTimer(_world.Loop.Now);
-        Assert.Single(streams.Outputs);
+        Assert.Single(streams.Outputs.Take());
 
         _world.Leader.Node.Lifecycle.Consensus!.StepDown();
         _world.RunFor(10);

@@ -2,13 +2,14 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Manager;
 using Swarm.Store;
 
 namespace Swarm.Jobs;
 
 /// <summary>Decides when host leases expire. A deterministic state machine on the leader, with no clock or I/O. Not thread-safe.</summary>
 /// <remarks>Expiration times are kept only in memory, so renewals need no write. The feature's README explains why this is safe.</remarks>
-internal sealed class LeaseExpiryMachine : IClaimMachine
+internal sealed class LeaseExpiryMachine : ILeaderMachine
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -23,6 +24,10 @@ internal sealed class LeaseExpiryMachine : IClaimMachine
     private bool _isAlone;
     private bool _isLeading;
     private DateTimeOffset _lastActive;
+
+    public IReadOnlyCollection<ObjectKind> Kinds { get; } = [ObjectKind.Node, ObjectKind.Resource];
+
+    public MachineOutputs Outputs { get; } = new();
 
     public DateTimeOffset? NextTimer
     {

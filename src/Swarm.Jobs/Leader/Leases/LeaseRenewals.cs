@@ -18,7 +18,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
     private static readonly TimeSpan MaxConfirmDelay = TimeSpan.FromMilliseconds(100); // One Raft tick, by default.
 
     private readonly LeaseExpiryMachine _machine = new();
-    private readonly LeaderLoop _loop;
+    private readonly LeaderMachineRunner _runner;
     private readonly FeatureContext _context;
     private readonly ILogger _logger;
     private readonly Func<ulong, TimeSpan, Task> _confirm;
@@ -40,23 +40,17 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         _context = context;
         _confirm = confirm;
         _logger = logger;
-        _loop = new LeaderLoop(context, mailbox, _machine, () =>
-        {
-            while (_machine.Expired.TryDequeue(out LeaseExpiryMachine.Expiry? expired))
-            {
-                End(expired);
-            }
-        });
+        _runner = new LeaderMachineRunner(context, mailbox, _machine) { AfterStep = EndExpired };
     }
 
-    public void Start() => _loop.Start();
+    public void Start() => _runner.Start();
 
-    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+    public ValueTask DisposeAsync() => _runner.DisposeAsync();
 
     public Task<RenewLeaseResponse> RenewAsync(RenewLeaseRequest request, FeatureCaller caller, CancellationToken cancellationToken)
     {
         LeaseWrites.Validate(request);
-        return _loop.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
+        return _runner.Mailbox.RunAsync(() => RenewInMailboxAsync(request, caller, cancellationToken));
     }
 
     /// <summary>
@@ -106,7 +100,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         CancellationToken cancellationToken
     )
     {
-        ulong term = _loop.Term;
+        ulong term = _runner.Term;
         RequireTerm(term);
         if (!request.Release && _context.GetClusterStoppedError() is { } stopped)
         {
@@ -119,7 +113,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         }
 
         HostLease? lease = null;
-        _loop.Step(now => lease = _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
+        _runner.StepOrThrow(now => lease = _machine.Renew(request.LeaseId, caller.NodeId, caller.IsLocal, now));
         _ownLeaseId = _machine.OwnLeaseId;
         if (lease is not null && request.Release)
         {
@@ -151,7 +145,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
     private WorkProblem[] GetProblems()
     {
         StoreView state = _context.Committed;
-        TimeProvider time = _loop.Mailbox.Time;
+        TimeProvider time = _runner.Mailbox.Time;
         if (state.Index != _problems.Index && (_problems.Index == 0 || time.GetElapsedTime(_problems.Time) >= MaxProblemAge))
         {
             _problems = (
@@ -179,7 +173,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         if (!isWaiting && !wanted.Equals(lease))
         {
             _changing[lease.Id] = wanted;
-            _loop.Mailbox.Observe(
+            _runner.Mailbox.Observe(
                 WriteAsync(tx => LeaseWrites.Change(tx, lease.Id, stored => Update(stored, request)), () => _changing.Remove(lease.Id))
             );
         }
@@ -189,7 +183,7 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
     {
         try
         {
-            await _context.SubmitAsync(WriteName, write, _loop.Stopping);
+            await _context.SubmitAsync(WriteName, write, _runner.Stopping);
         }
         catch (Exception e)
         {
@@ -202,10 +196,18 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         completed?.Invoke();
     }
 
+    private void EndExpired()
+    {
+        while (_machine.Expired.TryDequeue(out LeaseExpiryMachine.Expiry? expired))
+        {
+            End(expired);
+        }
+    }
+
     private void End(LeaseExpiryMachine.Expiry expired)
     {
-        ulong term = _loop.Term;
-        _loop.Mailbox.Observe(WriteAsync(Write));
+        ulong term = _runner.Term;
+        _runner.Mailbox.Observe(WriteAsync(Write));
 
         void Write(IStoreTransaction tx)
         {
