@@ -62,7 +62,7 @@ public sealed class WorkQueue<T>
     }
 
     /// <summary>Moves the first item to the end, so that a busy item cannot starve the others.</summary>
-    internal void Rotate()
+    public void Rotate()
     {
         if (_order.Count > 1)
         {
