@@ -17,7 +17,7 @@ public partial class SwarmClient
     /// </summary>
     /// <param name="path">The path to the client file.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The per-call timeout. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The per-call timeout. Default: 1 minute.</param>
     /// <exception cref="SwarmException">
     /// The file is unreadable (NotFound), invalid (InvalidArgument) or expired (Unauthenticated). Revocation is not detected here; calls
     /// then fail with PermissionDenied.
@@ -32,7 +32,7 @@ public partial class SwarmClient
     /// <summary>Creates a client from a parsed client file. The client connects on first use and fails over between managers.</summary>
     /// <param name="file">The client file, for example from <see cref="ClientFile.Parse"/>.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The per-call timeout. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The per-call timeout. Default: 1 minute.</param>
     public static SwarmClient Connect(ClientFile file, TimeProvider? time = null, TimeSpan? callTimeout = null)
     {
         ArgumentNullException.ThrowIfNull(file);
@@ -43,7 +43,7 @@ public partial class SwarmClient
     /// <param name="manager">The manager address, as https://HOST:PORT.</param>
     /// <param name="file">The client file that supplies the certificates and key. Its addresses are ignored.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The per-call timeout. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The per-call timeout. Default: 1 minute.</param>
     /// <exception cref="SwarmException">The address is not in the expected format (InvalidArgument).</exception>
     public static SwarmClient Connect(Uri manager, ClientFile file, TimeProvider? time = null, TimeSpan? callTimeout = null)
     {
@@ -60,7 +60,7 @@ public partial class SwarmClient
     /// <param name="managers">One or more manager addresses, as HOST:PORT.</param>
     /// <param name="file">The client file that supplies the certificates and key. Its addresses are ignored.</param>
     /// <param name="time">The clock. Default: the system clock.</param>
-    /// <param name="callTimeout">The per-call timeout. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The per-call timeout. Default: 1 minute.</param>
     /// <exception cref="SwarmException">The address list is empty or contains an invalid address (InvalidArgument).</exception>
     public static SwarmClient Connect(
         IEnumerable<string> managers,

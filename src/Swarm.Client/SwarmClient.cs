@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
@@ -18,10 +17,7 @@ namespace Swarm.Client;
 /// </remarks>
 public partial class SwarmClient : IAsyncDisposable
 {
-    /// <summary>The default per-call timeout, 1 minute.</summary>
-    /// <remarks>For use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly IRpcConnection? _connection;
     private readonly TimeProvider? _time;
@@ -35,11 +31,11 @@ public partial class SwarmClient : IAsyncDisposable
     /// <param name="invoker">The gRPC call invoker.</param>
     /// <param name="time">The clock for delays and timeouts. Default: the system clock.</param>
     /// <param name="callTimeout">
-    /// How long to wait for a response before failing with <c>DeadlineExceeded</c>. Must be positive. Does not apply to streams such as
-    /// logs and backups. Default: no limit.
+    /// How long to wait for a response before failing with <c>DeadlineExceeded</c>. Must be positive, or
+    /// <see cref="Timeout.InfiniteTimeSpan"/> for no limit. Does not apply to streams such as logs and backups. Default: 1 minute.
     /// </param>
     public SwarmClient(CallInvoker invoker, TimeProvider? time = null, TimeSpan? callTimeout = null)
-        : this(invoker, connection: null, time, callTimeout) { }
+        : this(invoker, connection: null, time, callTimeout ?? DefaultCallTimeout) { }
 
     private SwarmClient(CallInvoker invoker, IRpcConnection? connection, TimeProvider? time, TimeSpan? callTimeout)
         : this(acceptsIdPrefixes: false, AddRetries(invoker, time, callTimeout, waitsForRestart: connection is not null), time) =>
@@ -77,7 +73,7 @@ public partial class SwarmClient : IAsyncDisposable
     /// <summary>Creates a client for the local manager. The client connects on first use.</summary>
     /// <param name="controlSocketPath">The path of the manager's control socket.</param>
     /// <param name="time">The clock for delays and timeouts. Default: the system clock.</param>
-    /// <param name="callTimeout">The per-call timeout. Default: <see cref="DefaultCallTimeout"/>.</param>
+    /// <param name="callTimeout">The per-call timeout. Default: 1 minute.</param>
     public SwarmClient(string controlSocketPath, TimeProvider? time = null, TimeSpan? callTimeout = null)
         : this(ConnectSocket(controlSocketPath), time, callTimeout ?? DefaultCallTimeout) { }
 
@@ -210,7 +206,7 @@ public partial class SwarmClient : IAsyncDisposable
         invoker = invoker.Intercept(new RetryInterceptor(time ?? TimeProvider.System, waitsForRestart));
         var overload = new OverloadInterceptor(time ?? TimeProvider.System);
         invoker = invoker.Intercept(overload);
-        if (callTimeout is { } limit)
+        if (callTimeout is { } limit && limit != Timeout.InfiniteTimeSpan)
         {
             ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(limit, TimeSpan.Zero, nameof(callTimeout));
             invoker = invoker.Intercept(new CallTimeoutInterceptor(limit, time ?? TimeProvider.System));

@@ -34,7 +34,8 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
     public SwarmNode Node => node;
 
     /// <summary>Gets the underlying client. Routes should use <see cref="GetClient"/>, which checks that this node is a manager.</summary>
-    public SwarmClient Client { get; } = new(new CallOrigin("Docker API").AddTo(node.Client.Invoker).Intercept(new DirectRequests()), time);
+    public SwarmClient Client { get; } =
+        new(new CallOrigin("Docker API").AddTo(node.Client.Invoker).Intercept(new DirectRequests()), time, Timeout.InfiniteTimeSpan);
 
     /// <summary>Gets whether this node can read and change the cluster.</summary>
     public bool IsManager => NodeStates.FindProblem(node.Status) is null;

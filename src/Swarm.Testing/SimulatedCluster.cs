@@ -236,7 +236,7 @@ public sealed class SimulatedCluster
             .AddHost(Manager.Name, _operator)
             .CreateConnector(RpcTrust.Mutual(Manager.Node.Credentials))
             .Connect(Manager.Address, SwarmRoleNames.Manager);
-        Client = new SwarmClient(control.Invoker, _operator.Time);
+        Client = new SwarmClient(control.Invoker, _operator.Time, Timeout.InfiniteTimeSpan);
         Require(Loop.RunUntil(() => _manager.Writer.IsLeading, CallTimeout), "the manager leads");
     }
 

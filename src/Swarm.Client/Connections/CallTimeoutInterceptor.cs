@@ -13,7 +13,13 @@ internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) 
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation
     )
     {
-        CallOptions options = context.Options.WithDeadline((time.GetUtcNow() + limit).UtcDateTime);
+        DateTime deadline = (time.GetUtcNow() + limit).UtcDateTime;
+        if (context.Options.Deadline <= deadline)
+        {
+            return continuation(request, context);
+        }
+
+        CallOptions options = context.Options.WithDeadline(deadline);
         AsyncUnaryCall<TResponse> call = continuation(
             request,
             new ClientInterceptorContext<TRequest, TResponse>(context.Method, context.Host, options)

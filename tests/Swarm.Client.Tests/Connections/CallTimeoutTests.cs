@@ -23,6 +23,22 @@ public sealed class CallTimeoutTests
         Assert.Equal(DateTime.UnixEpoch.AddSeconds(7), invoker.Deadline);
     }
 
+    [Theory]
+    [InlineData(null, 60)]
+    [InlineData(5, 5)]
+    [InlineData(100, 60)]
+    public async Task CallTimeout_Default_IsOneMinuteUnlessTheCallersDeadlineIsEarlier(int? callerSeconds, int expectedSeconds)
+    {
+        var invoker = new HangingInvoker();
+        await using var client = new SwarmClient(invoker, Clock);
+        var options = new CallOptions(deadline: callerSeconds is { } seconds ? DateTime.UnixEpoch.AddSeconds(seconds) : null);
+
+        using var call = new Api.Control.ControlClient(client.Invoker).ListNodesAsync(new(), options);
+
+        Assert.Equal(DateTime.UnixEpoch.AddSeconds(expectedSeconds), invoker.Deadline);
+        await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync);
+    }
+
     [Fact]
     public void CallTimeout_Zero_IsRejected() =>
         Assert.Throws<ArgumentOutOfRangeException>(() => new SwarmClient(new HangingInvoker(), Clock, TimeSpan.Zero));

@@ -57,7 +57,7 @@ public sealed class WaitTests
         }
 
         var calls = new CallCounter();
-        var client = new SwarmClient(manager.Invoker.Intercept(calls), new FakeTimeProvider());
+        var client = new SwarmClient(manager.Invoker.Intercept(calls), new FakeTimeProvider(), Timeout.InfiniteTimeSpan);
         Task wait = client.Services.WaitAsync(service.Id, cancellationToken: Cancellation);
         await Eventually.TrueAsync(() => calls.Count == 6 && calls.LastResponse.IsCompleted);
 
@@ -75,7 +75,7 @@ public sealed class WaitTests
         await using TestManager manager = await TestManager.StartAsync();
         await manager.WriteAsync(static tx => RebalanceRequests.Start(tx, [new TaskMove()], maxParallel: 1));
         var calls = new CallCounter();
-        var client = new SwarmClient(manager.Invoker.Intercept(calls), new FakeTimeProvider());
+        var client = new SwarmClient(manager.Invoker.Intercept(calls), new FakeTimeProvider(), Timeout.InfiniteTimeSpan);
         Task<RebalanceStatus> wait = client.Rebalancing.WaitAsync(cancellationToken: Cancellation);
         await Eventually.TrueAsync(() => calls.Count == 3 && calls.LastResponse.IsCompleted);
 

@@ -74,7 +74,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
             () => Manager?.Consensus.OldestWriteAge ?? TimeSpan.Zero,
             context.Logger
         );
-        Client = new SwarmClient(Router.ControlApi, context.Time, SwarmClient.DefaultCallTimeout);
+        Client = new SwarmClient(Router.ControlApi, context.Time);
     }
 
     /// <summary>Gets the local manager, or null if it is not running. Thread-safe.</summary>
