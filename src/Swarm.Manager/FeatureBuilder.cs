@@ -6,7 +6,7 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Declares what a <see cref="ManagerFeature"/> adds to a manager. Use it only inside <see cref="ManagerFeature.Configure"/>.</summary>
+/// <summary>Declares what a <see cref="ManagerFeature"/> adds to a manager. Use it only inside <c>Configure</c>.</summary>
 /// <remarks>Callbacks run on any thread. The backup rules must be pure functions.</remarks>
 public sealed class FeatureBuilder
 {
@@ -26,7 +26,7 @@ public sealed class FeatureBuilder
 
     /// <summary>Gets or sets a check that throws <c>SwarmException</c> if this node must not become a manager of a cluster.</summary>
     /// <remarks>
-    /// It receives an invoker for one of the cluster's managers, the options for its calls, and the bytes available to this process if known.
+    /// It receives an invoker for one of the cluster's managers, the call options, and the bytes available to this process, if known.
     /// </remarks>
     public Func<CallInvoker, CallOptions, long?, Task>? CheckJoin { get; set; }
 
@@ -60,7 +60,7 @@ public sealed class FeatureBuilder
     public Action<IStoreTransaction, IStoreReader> OnRestored { get; set; } = static (_, _) => { };
 
     /// <summary>Gets or sets the leader's check for problems that need an operator, for the <c>swarm.cluster.problems</c> metric.</summary>
-    /// <remarks>It returns the metric's <c>problem</c> and <c>service</c> tags. An exception is reported as <c>feature-failed</c>.</remarks>
+    /// <remarks>It returns the <c>problem</c> and <c>service</c> tags. An exception is reported as <c>feature-failed</c>.</remarks>
     public Func<IStoreReader, IEnumerable<ManagerMember>, IEnumerable<(string Kind, string Subject)>>? FindProblems { get; set; }
 
     internal List<(string Name, bool IsBackedUp, bool IsPrivate)> Kinds { get; } = [];

@@ -11,7 +11,7 @@ namespace Swarm.Client;
 /// <summary>Decides whether a failed call can be retried on another manager, and builds the error when all managers fail.</summary>
 internal static class Failover
 {
-    /// <summary>The request header that marks a call to a feature's method as a read. A client knows only the policies in Swarm.Api.</summary>
+    /// <summary>The header that marks a call to a feature's method as a read. A client knows only the policies in Swarm.Api.</summary>
     public const string ReadHeader = "swarm-read";
 
     /// <summary>Checks whether a call is read-only and therefore safe to retry.</summary>

@@ -43,7 +43,7 @@ public sealed class LeaderMachineRunner : IAsyncDisposable
     private bool _stepping;
     private bool _stopped;
 
-    /// <summary>Creates a runner for a feature's state machine. Start and dispose it with <see cref="FeatureContext.AddBackgroundWork"/>.</summary>
+    /// <summary>Creates a runner for a feature. Start and dispose it with <see cref="FeatureContext.AddBackgroundWork"/>.</summary>
     /// <param name="context">The feature's context.</param>
     /// <param name="mailbox">The mailbox that runs all steps.</param>
     /// <param name="machine">The state machine. An exception from it stops the node.</param>
