@@ -115,9 +115,6 @@ public sealed class SwarmManagerOptions
     /// <summary>Gets the wrapper set by <see cref="WrapStoreMailbox"/>.</summary>
     internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
 
-    /// <summary>Gets the application's reactors, by name.</summary>
-    internal SortedDictionary<string, Func<IReactor>> Reactors { get; } = new(StringComparer.Ordinal);
-
     /// <summary>Gets the functions that add the application's reconcilers to a manager, by resource kind.</summary>
     internal SortedDictionary<string, Action<BuiltInContext>> Reconcilers { get; } = new(StringComparer.Ordinal);
 
@@ -144,7 +141,6 @@ public sealed class SwarmManagerOptions
     public void AddFeature(ManagerFeature feature)
     {
         ArgumentNullException.ThrowIfNull(feature);
-        ArgumentOutOfRangeException.ThrowIfLessThan(feature.MaxBusyTurns, 1);
         _features.RemoveAll(other => other.GetType() == feature.GetType() && other.Name == feature.Name);
 
         // A worker must report a conflict now, not when it is promoted.
@@ -154,18 +150,12 @@ public sealed class SwarmManagerOptions
         _features.Add(feature);
     }
 
-    /// <summary>Gets the default sandbox feature and any features added with <see cref="AddFeature"/>.</summary>
-    public IReadOnlyList<ManagerFeature> GetFeatures() => [.. CreateFeatures().Where(static feature => feature is not BuiltInFeature)];
+    /// <summary>Gets the full names of the features' critical methods, for <c>CallerRules.CriticalFeatureMethods</c>.</summary>
+    public IReadOnlyList<string> GetCriticalMethods() =>
+        [.. CreateFeatures().SelectMany(static f => f.Declared.Methods).Where(static m => m.Value.IsCritical).Select(static m => m.Key)];
 
-    /// <summary>Adds a reactor, replacing any earlier one with the same name.</summary>
-    /// <param name="name">Identifies the reactor in the log and the health check.</param>
-    /// <param name="create">Called at the start of each leadership term, and after each failure.</param>
-    public void AddReactor(string name, Func<IReactor> create)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentNullException.ThrowIfNull(create);
-        Reactors[name] = create;
-    }
+    /// <summary>Gets the metrics that the features declare.</summary>
+    public IReadOnlyList<ClusterGauge> GetGauges() => [.. CreateFeatures().SelectMany(static feature => feature.Declared.Gauges)];
 
     /// <summary>
     /// Wraps the store's mailbox, which lets tests run controllers on a different clock from Raft, leases and certificates.

@@ -120,7 +120,7 @@ internal sealed class LeaderForwardingCall
         TimeSpan left = RemainingTime;
         if (left <= TimeSpan.Zero)
         {
-            throw failure is RpcException unsent && RpcErrors.WasNotSent(unsent)
+            throw failure is RpcException unsent && RpcErrors.Classify(unsent) == CallFailure.NotSent
                 ? new SwarmException(
                     SwarmErrorCode.Unavailable,
                     $"the leader cannot be reached: {RpcErrors.ToSwarmException(unsent).Message}",
@@ -169,18 +169,25 @@ internal sealed class LeaderForwardingCall
             return ErrorAction.Return;
         }
 
-        bool isRejected =
-            RpcErrors.WasNotSent(failure)
-            || (!RpcErrors.IsTransportError(failure) && RpcErrors.ToSwarmException(failure).Code == SwarmErrorCode.NotLeader)
-            || SwarmKitTexts.IsSecondRedirect(RpcErrors.ToErrorCode(failure.StatusCode), failure.Status.Detail);
-        bool isLost =
-            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsCanceled.IsCancellationRequested);
-        if (isRejected || (isLost && isIdempotent))
+        CallFailure outcome = RpcErrors.Classify(failure);
+        SwarmErrorCode code = RpcErrors.ToSwarmException(failure).Code;
+        if (
+            outcome == CallFailure.NotSent
+            || code == SwarmErrorCode.NotLeader
+            || SwarmKitTexts.IsSecondRedirect(code, failure.Status.Detail)
+        )
         {
             return ErrorAction.Retry;
         }
 
-        return isLost ? ErrorAction.Unknown : ErrorAction.Return;
+        bool isLost =
+            WasConnectionLost(failure) || (failure.StatusCode == StatusCode.Cancelled && route.StreamsCanceled.IsCancellationRequested);
+        if (outcome == CallFailure.Rejected || !isLost)
+        {
+            return ErrorAction.Return;
+        }
+
+        return isIdempotent ? ErrorAction.Retry : ErrorAction.Unknown;
     }
 
     // When a probe replaces the connection, gRPC reports its open calls as canceled, without the trailer that a manager would send.
@@ -194,7 +201,7 @@ internal sealed class LeaderForwardingCall
         if (
             error.StatusCode == StatusCode.Unimplemented
             && error.Trailers.Get(RpcErrors.CodeTrailer) is null
-            && MethodRoles.Of(_context.Method) == AllowedCallers.None
+            && !MethodPolicy.BuiltIn.ContainsKey(_context.Method)
         )
         {
             string message = $"the leader does not serve {_context.Method}. Add its feature to every manager";
@@ -294,18 +301,10 @@ internal sealed class LeaderForwardingCall
     private static bool IsOverload(Exception error) =>
         (error is RpcException answer ? RpcErrors.ToSwarmException(answer) : error) is SwarmException { Reason: LoadShedding.Reason };
 
-    private static bool IsRead(IMethod method) =>
-        method.Name.StartsWith("Get", StringComparison.Ordinal) || method.Name.StartsWith("List", StringComparison.Ordinal);
+    private bool IsRead(IMethod method) => _owner.GetPolicy(method.FullName).IsRead;
 
     /// <summary>Determines whether a method is safe to run twice, as reads and status reports are.</summary>
-    private bool IsIdempotent(IMethod method) =>
-        IsRead(method)
-        || _owner.IdempotentMethods.Contains(method.FullName)
-        || (method.ServiceName == "docker.swarmkit.v1.NodeCA" && method.Name == nameof(NodeCA.NodeCABase.NodeCertificateStatus))
-        || (
-            method.ServiceName == "docker.swarmkit.v1.Dispatcher"
-            && method.Name is nameof(Dispatcher.DispatcherBase.Heartbeat) or nameof(Dispatcher.DispatcherBase.UpdateTaskStatus)
-        );
+    private bool IsIdempotent(IMethod method) => IsRead(method) || _owner.GetPolicy(method.FullName).IsIdempotent;
 
     private const string LeadershipLost = "the connection was closed because the cluster leader changed";
 
