@@ -21,7 +21,7 @@ public sealed class RaftOptions
     /// leader with slower ticks is not deposed. Observed intervals are capped at <see cref="ElectionTicks"/>, and the timeout never drops
     /// below <see cref="ElectionTicks"/>. The range is 0 (disabled) to 100. The default is 5.
     /// </summary>
-    public int MinHeartbeatIntervals { get; set; } = 5;
+    internal int MinHeartbeatIntervals { get; set; } = 5;
 
     /// <summary>
     /// Gets or sets whether a leader steps down after <see cref="ElectionTicks"/> without hearing from a quorum. When enabled, voters in
@@ -38,7 +38,7 @@ public sealed class RaftOptions
     /// Gets or sets how many consecutive pre-vote rounds a healthy member (<see cref="RawNode.ReportHealthy"/>) can leave unanswered before
     /// a regular election is held. This accommodates very old versions that drop pre-votes. The default is 3; 0 disables the fallback.
     /// </summary>
-    public int MaxPreVoteRounds { get; set; } = 3;
+    internal int MaxPreVoteRounds { get; set; } = 3;
 
     /// <summary>
     /// Gets or sets whether the group replaces a lost leader within about two election timeouts, even after a split vote. False by default,
@@ -63,10 +63,10 @@ public sealed class RaftOptions
     /// <summary>
     /// Gets or sets the maximum size of a batch of committed entries to apply, in bytes. One entry is always allowed. The default is 4 MiB.
     /// </summary>
-    public long MaxApplyBytes { get; set; } = 4 * 1024 * 1024;
+    internal long MaxApplyBytes { get; set; } = 4 * 1024 * 1024;
 
     /// <summary>Gets or sets the maximum number of in-flight MsgApp messages per member. Must be at least 1. The default is 256.</summary>
-    public int MaxInflightMessages { get; set; } = 256;
+    internal int MaxInflightMessages { get; set; } = 256;
 
     /// <summary>
     /// Gets or sets the maximum size of in-flight entries per member, in bytes. One message is always allowed. The default is 64 MiB.
@@ -79,7 +79,7 @@ public sealed class RaftOptions
     public long MaxUncommittedBytes { get; set; } = 256 * 1024 * 1024;
 
     /// <summary>Gets or sets the maximum number of pending reads, beyond which reads are rejected. The default is 100,000.</summary>
-    public int MaxPendingReads { get; set; } = 100_000;
+    internal int MaxPendingReads { get; set; } = 100_000;
 
     /// <summary>
     /// Gets or sets whether followers forward proposals to the leader. Disable this if the leader must prepare each entry. The default is

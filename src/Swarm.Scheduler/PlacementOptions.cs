@@ -11,21 +11,21 @@ public sealed class PlacementOptions
     /// Gets or sets how many recent failures of a service version cause a node to be avoided. Must be at least 1. The default is 5.
     /// A node that cannot find the service's image or command is avoided after one failure.
     /// </summary>
-    public int FailureThreshold { get; set; } = 5;
+    internal int FailureThreshold { get; set; } = 5;
 
     /// <summary>Gets or sets how long a failure counts against a node. Must be positive. The default is 5 minutes.</summary>
-    public TimeSpan FailureWindow { get; set; } = TimeSpan.FromMinutes(5);
+    internal TimeSpan FailureWindow { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// Gets or sets how many failures are retained before the oldest are evicted. Must be at least 1. The default is 10,000.
     /// </summary>
-    public int MaxRememberedFailures { get; set; } = 10_000;
+    internal int MaxRememberedFailures { get; set; } = 10_000;
 
     /// <summary>
     /// Gets or sets how many task groups have their pending reason refreshed per run, after node changes that did not unblock them. Must be
     /// at least 1. The default is 16.
     /// </summary>
-    public int RefreshesPerRun { get; set; } = 16;
+    internal int RefreshesPerRun { get; set; } = 16;
 
     /// <summary>
     /// Gets or sets the maximum number of suitable nodes to score for each task, taken in strategy order. Must be at least 1. The default

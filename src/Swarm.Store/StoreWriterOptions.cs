@@ -8,14 +8,14 @@ public sealed class StoreWriterOptions
 {
     /// <summary>Gets or sets the maximum number of commands per turn (one pass of the writer loop).</summary>
     /// <value>From 1 to 1,000,000. The default is 256.</value>
-    public int MaxCommandsPerTurn { get; set; } = 256;
+    internal int MaxCommandsPerTurn { get; set; } = 256;
 
     /// <summary>
     /// Gets or sets the number of writes a controller can make per turn. Its last transaction may exceed the limit. A controller also
     /// yields once it has added 512 KiB to the log.
     /// </summary>
     /// <value>From 1 to 1,000,000. The default is 1,000.</value>
-    public int MaxWritesPerController { get; set; } = 1_000;
+    internal int MaxWritesPerController { get; set; } = 1_000;
 
     /// <summary>Gets or sets the maximum size of a serialized log entry, in bytes.</summary>
     /// <value>From 1 KiB to 1.5 MiB (SwarmKit's limit). The default is 1 MiB.</value>
@@ -25,11 +25,11 @@ public sealed class StoreWriterOptions
     /// Gets or sets the maximum number of proposed but uncommitted entries. When the limit is reached, new commands stay queued.
     /// </summary>
     /// <value>From 1 to 10,000. The default is 64.</value>
-    public int MaxEntriesInFlight { get; set; } = 64;
+    internal int MaxEntriesInFlight { get; set; } = 64;
 
     /// <summary>Gets or sets the maximum number of queued commands. New commands are rejected while the queue is full.</summary>
     /// <value>From 1 to 10,000,000. The default is 10,000.</value>
-    public int MaxQueuedCommands { get; set; } = 10_000;
+    internal int MaxQueuedCommands { get; set; } = 10_000;
 
     /// <summary>
     /// Gets or sets whether the writer terminates the process when it detects that a stored object was mutated. This is slow and intended

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -270,7 +271,10 @@ public sealed class PlacementQueueTests
     public void Options_OutOfRange_AreRejectedByName(string name)
     {
         var options = new PlacementOptions();
-        System.Reflection.PropertyInfo property = typeof(PlacementOptions).GetProperty(name)!;
+        PropertyInfo property = typeof(PlacementOptions).GetProperty(
+            name,
+            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic
+        )!;
         property.SetValue(options, property.PropertyType == typeof(int) ? 0 : TimeSpan.Zero);
 
         Assert.Contains(name, Assert.Throws<ArgumentException>(() => new PlacementQueue(options)).Message, StringComparison.Ordinal);

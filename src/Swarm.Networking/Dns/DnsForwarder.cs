@@ -8,6 +8,8 @@ namespace Swarm.Networking.Dns;
 /// <summary>Forwards a query to each upstream server in turn until one answers.</summary>
 internal sealed class DnsForwarder
 {
+    private const int UpstreamAttempts = 2;
+
     // The largest payload that fits in the minimum IPv6 MTU (1,280 bytes). Larger messages may be fragmented, and one lost fragment makes
     // the query time out.
     private const int UdpBytes = 1232;
@@ -89,7 +91,7 @@ internal sealed class DnsForwarder
     {
         DnsUpstream[] inOrder = [.. upstreams.OrderBy(static u => u.HasFailedRecently)];
         bool hasResponse = false;
-        for (int round = 0; round < _options.UpstreamAttempts && !hasResponse; round++)
+        for (int round = 0; round < UpstreamAttempts && !hasResponse; round++)
         {
             foreach (DnsUpstream upstream in inOrder)
             {

@@ -28,21 +28,16 @@ public sealed class DnsServerOptions
     public TimeSpan UpstreamTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Gets or sets how many passes to make over the upstream servers when none responds, from 1 to 10. The default is 2.
-    /// </summary>
-    public int UpstreamAttempts { get; set; } = 2;
-
-    /// <summary>
     /// Gets or sets the maximum number of concurrent forwarded queries, from 1 to 10,000. The default is 256. Each uses up to 72 KiB.
     /// Excess queries are answered with REFUSED.
     /// </summary>
-    public int MaxForwardedQueries { get; set; } = 256;
+    internal int MaxForwardedQueries { get; set; } = 256;
 
     /// <summary>
     /// Gets or sets the response code for names outside the zone when there are no <see cref="Upstreams"/>. The default is SERVFAIL, which
     /// some resolvers, such as musl's, retry for several seconds. Use <see cref="DnsResponseCode.NameError"/> to avoid that delay.
     /// </summary>
-    public DnsResponseCode NoUpstreamResponseCode { get; set; } = DnsResponseCode.ServerFailure;
+    internal DnsResponseCode NoUpstreamResponseCode { get; set; } = DnsResponseCode.ServerFailure;
 
     /// <summary>
     /// Gets or sets the maximum UDP response size, from 512 to 16,384 bytes. The client's limit also applies. The default of 4,096 suits
@@ -55,13 +50,13 @@ public sealed class DnsServerOptions
     /// Gets or sets the maximum number of TCP connections, from 1 to 10,000. The default is 32. Each uses up to 72 KiB. Excess connections
     /// are queued.
     /// </summary>
-    public int MaxConnections { get; set; } = 32;
+    internal int MaxConnections { get; set; } = 32;
 
     /// <summary>
     /// Gets or sets how long a TCP client has to send a complete query or read the response, from 10 ms to 10 min. The default is 10 s (RFC
     /// 7766 §6.2.3).
     /// </summary>
-    public TimeSpan IdleTimeout { get; set; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan IdleTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets the time provider. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
@@ -77,7 +72,6 @@ public sealed class DnsServerOptions
         Check(Time is not null, nameof(Time), "must be set");
         Check(Upstreams is not null && Upstreams.All(static u => u is { Port: > 0 }), nameof(Upstreams), "must be addresses with ports");
         Check(UpstreamTimeout.TotalMilliseconds is >= 10 and <= 60_000, nameof(UpstreamTimeout), "must be from 10 ms to 60 s");
-        Check(UpstreamAttempts is >= 1 and <= 10, nameof(UpstreamAttempts), "must be from 1 to 10");
         Check(MaxForwardedQueries is >= 1 and <= 10_000, nameof(MaxForwardedQueries), "must be from 1 to 10000");
         Check(
             NoUpstreamResponseCode is DnsResponseCode.ServerFailure or DnsResponseCode.NameError or DnsResponseCode.Refused,

@@ -6,6 +6,7 @@ namespace Swarm.Raft;
 /// </summary>
 internal sealed class RaftInbox(RaftNode node)
 {
+    private const int MaxQueuedMessages = 16_384;
     private readonly Lock _gate = new();
     private RaftInputs _received = new();
     private volatile State _state;
@@ -86,7 +87,7 @@ internal sealed class RaftInbox(RaftNode node)
     {
         lock (_gate)
         {
-            if (IsClosed || _received.Messages.Count >= node.Options.MaxQueuedMessages)
+            if (IsClosed || _received.Messages.Count >= MaxQueuedMessages)
             {
                 return;
             }

@@ -254,10 +254,7 @@ public sealed class RaftNode : IAsyncDisposable
         return check.Task;
     }
 
-    /// <summary>
-    /// Delivers a message from another member. It is dropped if it is malformed or <see cref="RaftNodeOptions.MaxQueuedMessages"/> messages are
-    /// already queued.
-    /// </summary>
+    /// <summary>Delivers a message from another member. It is dropped if it is malformed or too many messages are queued.</summary>
     /// <param name="message">A message of any type except MsgSnap. For MsgSnap, use <see cref="BeginSnapshot"/>.</param>
     public void Receive(in RaftMessage message) => Inbox.Add(message);
 

@@ -24,12 +24,6 @@ public sealed class RaftNodeOptions
     /// </summary>
     public int MaxPendingRequests { get; set; } = 100_000;
 
-    /// <summary>
-    /// Gets or sets the maximum number of queued incoming messages, beyond which they are dropped. Must be at least 1. The default is
-    /// 16,384.
-    /// </summary>
-    public int MaxQueuedMessages { get; set; } = 16_384;
-
     /// <summary>Gets or sets the number of entries that triggers a snapshot. Must be at least 1. The default is 10,000.</summary>
     public long SnapshotEntries { get; set; } = 10_000;
 
@@ -69,7 +63,6 @@ public sealed class RaftNodeOptions
             "must be between 1 ms and 1 min"
         );
         Check(MaxPendingRequests >= 1, nameof(MaxPendingRequests), "must be at least 1");
-        Check(MaxQueuedMessages >= 1, nameof(MaxQueuedMessages), "must be at least 1");
         Check(SnapshotEntries >= 1, nameof(SnapshotEntries), "must be at least 1");
         Check(SnapshotBytes >= 1, nameof(SnapshotBytes), "must be at least 1");
         Check(MaxLogBytes >= 1, nameof(MaxLogBytes), "must be at least 1");

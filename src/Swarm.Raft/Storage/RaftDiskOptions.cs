@@ -39,7 +39,7 @@ public sealed class RaftDiskOptions
     /// Gets or sets the maximum size, in bytes, that segments grow to under heavy write load. To reduce the number of files, each new
     /// segment is half the combined size of the earlier ones. The default is 0, which keeps all segments at <see cref="SegmentBytes"/>.
     /// </summary>
-    public int SegmentBytesWhenBusy { get; set; }
+    internal int SegmentBytesWhenBusy { get; set; }
 
     /// <summary>Gets or sets the number of applied entries that triggers a snapshot. Must be at least 1. The default is 10,000.</summary>
     public int SnapshotEntries { get; set; } = 10_000;

@@ -4,6 +4,9 @@ namespace Swarm.Raft;
 /// <summary>Streams snapshots between members. A transfer consists of the message, data chunks and an empty terminating chunk.</summary>
 public sealed partial class TcpRaftTransport
 {
+    // How long the recipient may take to persist a snapshot after its last chunk.
+    private static readonly TimeSpan SnapshotEndTimeout = TimeSpan.FromSeconds(60);
+
     private const int ChunkBytes = 256 * 1024;
 
     private readonly Dictionary<ulong, CancellationTokenSource> _sending = [];
@@ -66,7 +69,7 @@ public sealed partial class TcpRaftTransport
             await connection.FlushAsync(limit.Token);
         } while (read > 0);
 
-        limit.CancelAfter(Options.SnapshotEndTimeout);
+        limit.CancelAfter(SnapshotEndTimeout);
         _ = await connection.ReadAsync(0, limit.Token);
     }
 

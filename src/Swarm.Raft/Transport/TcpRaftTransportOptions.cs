@@ -69,9 +69,6 @@ public sealed record TcpRaftTransportOptions
     /// </summary>
     public Action<string>? OnProblem { get; init; }
 
-    /// <summary>Gets how long to wait, after the last chunk, for the recipient to persist a snapshot. The default is 60 seconds.</summary>
-    public TimeSpan SnapshotEndTimeout { get; init; } = TimeSpan.FromSeconds(60);
-
     /// <summary>Gets the id of the history that the log belongs to, or 0 if the group has none.</summary>
     internal ulong History { get; init; }
 
@@ -108,11 +105,6 @@ public sealed record TcpRaftTransportOptions
             Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10),
             nameof(Timeout),
             "must be between 100 ms and 10 min"
-        );
-        Check(
-            SnapshotEndTimeout > TimeSpan.Zero && SnapshotEndTimeout <= TimeSpan.FromDays(1),
-            nameof(SnapshotEndTimeout),
-            "must be positive and at most 1 day"
         );
     }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -442,7 +443,9 @@ public sealed class EntryTests
     {
         var options = new StoreWriterOptions();
         options.Validate();
-        typeof(StoreWriterOptions).GetProperty(name)!.SetValue(options, 0);
+        typeof(StoreWriterOptions)
+            .GetProperty(name, BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic)!
+            .SetValue(options, 0);
 
         Assert.Contains(name, Assert.Throws<ArgumentException>(options.Validate).Message, StringComparison.Ordinal);
     }
