@@ -4,7 +4,6 @@ using System.Net;
 using System.Runtime.Versioning;
 using BenchmarkDotNet.Attributes;
 using Swarm.Networking.Dns;
-using Swarm.Networking.Internal;
 
 namespace Micro;
 

@@ -5,7 +5,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using Swarm.Networking.Dns;
-using Swarm.Networking.Internal;
 
 namespace Load.NetworkingLoad;
 

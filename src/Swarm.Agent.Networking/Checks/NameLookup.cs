@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
@@ -12,7 +11,6 @@ namespace Swarm.Agent.Networking;
 internal sealed class NameLookup
 {
     private const int DnsPort = 53;
-    private const int ResponseBytes = 1232;
     private const int MaxAttempts = 2;
     private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(2);
     private readonly NetworkNamespace _task;
@@ -40,14 +38,14 @@ internal sealed class NameLookup
     /// <exception cref="ArgumentException">The name is not valid.</exception>
     public async Task<IReadOnlyList<IPAddress>> FindAsync(string name, CancellationToken stop)
     {
-        IReadOnlyList<IPAddress> found = await QueryAsync(name, DnsRecordType.A, stop);
-        return found.Count > 0 ? found : await QueryAsync(name, DnsRecordType.Aaaa, stop);
+        IReadOnlyList<IPAddress> found = await QueryAsync(name, AddressFamily.InterNetwork, stop);
+        return found.Count > 0 ? found : await QueryAsync(name, AddressFamily.InterNetworkV6, stop);
     }
 
-    private async Task<IReadOnlyList<IPAddress>> QueryAsync(string name, DnsRecordType type, CancellationToken stop)
+    private async Task<IReadOnlyList<IPAddress>> QueryAsync(string name, AddressFamily family, CancellationToken stop)
     {
-        byte[] query = CreateQuery(name, type);
-        byte[] response = new byte[ResponseBytes];
+        byte[] query = DnsQuery.Create(name, family, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1));
+        byte[] response = new byte[DnsQuery.MaxResponseBytes];
         for (int i = 0; i < MaxAttempts; i++)
         {
             foreach (IPEndPoint server in _servers)
@@ -60,7 +58,7 @@ internal sealed class NameLookup
                     await socket.ConnectAsync(server, limit.Token);
                     await socket.SendAsync(query, limit.Token);
                     int length = await socket.ReceiveAsync(response, limit.Token);
-                    if (TryReadAddresses(query, response.AsSpan(0, length), out List<IPAddress> addresses))
+                    if (DnsQuery.TryReadAddresses(query, response.AsSpan(0, length), out List<IPAddress> addresses))
                     {
                         return addresses;
                     }
@@ -73,33 +71,5 @@ internal sealed class NameLookup
         }
 
         throw new SocketException((int)SocketError.TimedOut, "the task's DNS server is not responding");
-    }
-
-    private static byte[] CreateQuery(string name, DnsRecordType type)
-    {
-        byte[] query = new byte[DnsMessage.MinUdpBytes];
-        var writer = new DnsWriter(query, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1), DnsFlags.RecursionDesired);
-        writer.TryAddQuestion(DnsName.Create(name), type);
-        writer.TryAddEdns(ResponseBytes);
-        return query[..writer.Length];
-    }
-
-    private static bool TryReadAddresses(ReadOnlySpan<byte> query, ReadOnlySpan<byte> response, out List<IPAddress> addresses)
-    {
-        addresses = [];
-        if (!DnsMessage.TryRead(response, out DnsMessage message) || message.Id != BinaryPrimitives.ReadUInt16BigEndian(query))
-        {
-            return false;
-        }
-
-        foreach (DnsRecord record in message.Answers)
-        {
-            if (record.TryGetAddress(out IPAddress? address))
-            {
-                addresses.Add(address);
-            }
-        }
-
-        return true;
     }
 }

@@ -95,7 +95,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         ];
 
     /// <summary>Determines whether a string is a valid DNS name for a service or task, even with the <c>tasks.</c> prefix.</summary>
-    private static bool IsDnsName(string text) => text.Length is > 0 and <= MaxNameLength && text != "." && DnsName.IsValid(text);
+    private static bool IsDnsName(string text) => text.Length is > 0 and <= MaxNameLength && text != "." && DnsQuery.IsValidName(text);
 
     /// <summary>Parses network attachment addresses, skipping invalid ones.</summary>
     private static IReadOnlyList<IPAddress> Parse(IEnumerable<string> addresses) =>

@@ -2,7 +2,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
-using Swarm.Networking.Dns;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>The flags in the header of a DNS message (RFC 1035 §4.1.1, RFC 4035 §3).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [Flags]
-public enum DnsFlags : ushort
+internal enum DnsFlags : ushort
 {
     /// <summary>No flags: a query that does not request recursion.</summary>
     None = 0,

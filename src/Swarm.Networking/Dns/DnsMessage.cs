@@ -1,16 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
-using Swarm.Networking.Dns;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>
 /// A zero-copy, allocation-free reader for a DNS message (RFC 1035 §4) with at most one question (RFC 9619). Use <see cref="DnsWriter"/> to
 /// write messages.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct DnsMessage
+internal readonly ref struct DnsMessage
 {
     /// <summary>The UDP message size, in bytes, that every receiver must accept (RFC 1035 §2.3.4).</summary>
     public const int MinUdpBytes = 512;

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Text;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>
 /// A possibly compressed name within a DNS message, read and compared in place. Comparisons ignore ASCII case (RFC 4343).
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct DnsName
+internal readonly ref struct DnsName
 {
     /// <summary>
     /// The maximum encoded length of a name in bytes, including label length prefixes and the terminating zero (RFC 1035 §2.3.4).

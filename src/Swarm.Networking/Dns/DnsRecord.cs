@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>A zero-copy view of a resource record in a DNS message.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly ref struct DnsRecord
+internal readonly ref struct DnsRecord
 {
     private const int FixedBytes = 10;
     private readonly ReadOnlySpan<byte> _message;

@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>A DNS record type. Any other value from the IANA "DNS parameters" registry is also valid.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum DnsRecordType : ushort
+internal enum DnsRecordType : ushort
 {
     /// <summary>No type. Records never have this value.</summary>
     None = 0,

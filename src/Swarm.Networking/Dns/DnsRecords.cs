@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>Enumerates the records in one section of a DNS message.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct DnsRecords
+internal ref struct DnsRecords
 {
     private readonly ReadOnlySpan<byte> _message;
     private int _next;

@@ -2,7 +2,7 @@
 namespace Swarm.Networking.Dns;
 
 /// <summary>A DNS response code (RCODE in RFC 1035 §4.1.1, extended by RFC 6891 §6.1.3).</summary>
-public enum DnsResponseCode : ushort
+internal enum DnsResponseCode : ushort
 {
     /// <summary>No error. An empty response means that the name exists but has no records of the requested type.</summary>
     None = 0,

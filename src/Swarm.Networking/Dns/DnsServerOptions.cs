@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Dns;
 

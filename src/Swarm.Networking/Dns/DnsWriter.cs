@@ -1,17 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
-using Swarm.Networking.Dns;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Dns;
 
 /// <summary>
 /// Writes a DNS message to a buffer without allocating. Add the question first, then the answers, then the EDNS record. Repeated names are
 /// compressed (RFC 1035 §4.1.4). When an item does not fit, the message is left unchanged and the method returns false.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct DnsWriter
+internal ref struct DnsWriter
 {
     /// <summary>The length in bytes of the record that <see cref="TryAddEdns"/> writes.</summary>
     internal const int EdnsBytes = 11;

@@ -2,7 +2,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Dns;
-using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 
@@ -165,7 +164,7 @@ public sealed class DnsForwardingTests : IDisposable
     [Theory]
     [InlineData(DnsResponseCode.ServerFailure)]
     [InlineData(DnsResponseCode.NameError)]
-    public async Task WithoutOtherServers_TheAnswerComesAtOnce(DnsResponseCode code)
+    internal async Task WithoutOtherServers_TheAnswerComesAtOnce(DnsResponseCode code)
     {
         await using var host = new DnsHost(Zone, o => o.NoUpstreamResponseCode = code);
         Assert.Equal(code.ToString(), DnsText.Read(await host.AskAsync(DnsText.Query("example.com"))));

@@ -2,7 +2,6 @@
 using System.Globalization;
 using System.Net;
 using Swarm.Networking.Dns;
-using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 

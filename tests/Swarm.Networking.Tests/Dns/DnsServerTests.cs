@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Dns;
-using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Tests.Dns;
 

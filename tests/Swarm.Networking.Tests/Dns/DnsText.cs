@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using Swarm.Networking.Internal;
+using Swarm.Networking.Dns;
 
 namespace Swarm.Networking.Tests.Dns;
 
