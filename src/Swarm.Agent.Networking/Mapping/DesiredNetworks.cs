@@ -82,7 +82,7 @@ internal sealed class DesiredNetworks
 
             OverlayNetwork network = input.Create();
             OverlayNetwork published = network with { Ports = ports.GetPorts(input, network) };
-            if (!published.IsLinkedToHost || uplinks.Add(HostPlan.GetSlot(network, settings.Uplinks)))
+            if (!published.IsLinkedToHost || uplinks.Add(network.GetUplinkSlot(settings.Uplinks)))
             {
                 networks.Add(published);
                 continue;

@@ -325,7 +325,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         HashSet<string> published = [.. Services.Where(static s => s.Service.Ports.Count > 0).Select(static s => s.Service.Id)];
         var tasks = _named.Where(n => published.Contains(n.Task.ServiceId)).ToList();
         IEnumerable<string> ranges = tasks.SelectMany(static t => t.Task.OtherRanges).Distinct().Order(StringComparer.Ordinal);
-        return new ClientAddressPreservation([.. balancers.Select(static b => OverlayPlan.LinkAddressOf(b.Addresses))])
+        return new ClientAddressPreservation([.. balancers.Select(static b => b.LinkAddress)])
         {
             ExceptTasks = [.. tasks.Where(static t => !t.Task.AcceptsClientAddresses).SelectMany(static t => t.Addresses)],
             ExceptClients = [.. ranges.Where(static r => IPNetwork.TryParse(r, out _)).Select(static r => IPNetwork.Parse(r))],

@@ -182,7 +182,7 @@ public sealed class IpvsClient : IDisposable
     /// <summary>Gets the IPVS version and connection table size.</summary>
     /// <returns>The version and size.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IpvsInfo GetInfo()
+    internal IpvsInfo GetInfo()
     {
         uint[] values = Get(IpvsWire.Command.GetInfo, "read the IPVS version", (ushort)IpvsWire.Info.ConnectionTableSize);
         uint version = values[(int)IpvsWire.Info.Version];

@@ -4,4 +4,4 @@ namespace Swarm.Networking.Ipvs;
 /// <summary>Information about the kernel's IPVS implementation.</summary>
 /// <param name="Version">The version, for example 1.2.1.</param>
 /// <param name="ConnectionTableSize">The number of buckets in the connection table.</param>
-public sealed record IpvsInfo(Version Version, int ConnectionTableSize);
+internal sealed record IpvsInfo(Version Version, int ConnectionTableSize);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.State;
 
@@ -85,7 +84,7 @@ internal static class HostNetworksValidator
         }
 
         OverlayNetwork[] linked = [.. desired.Networks.Where(static n => n.IsLinkedToHost)];
-        foreach (string slot in FindDuplicates(linked, n => $"{HostPlan.GetSlot(n, desired.Uplinks)}"))
+        foreach (string slot in FindDuplicates(linked, n => $"{n.GetUplinkSlot(desired.Uplinks)}"))
         {
             yield return $"Two networks have the same position {slot} in Uplinks {desired.Uplinks}: use a larger range, or other network numbers.";
         }

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
 using Swarm.Networking.Links;
-using Swarm.Networking.Overlays;
 using Swarm.Networking.State;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Overlays;
 
 /// <summary>
 /// Computes the desired state of the host namespace: a veth pair and published port rules for each connected network. Performs no I/O.
@@ -19,8 +17,7 @@ namespace Swarm.Networking.Internal;
 /// Whether forwarding is restricted to the owner's networks, per address family. See <see cref="IpForwardSetting"/>.
 /// </param>
 /// <param name="idleTimeout">The TCP idle timeout, or zero to keep the kernel's setting.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRestricted, TimeSpan idleTimeout)
+internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRestricted, TimeSpan idleTimeout)
 {
     private const int UplinkMtu = 1500;
 
@@ -151,14 +148,11 @@ public sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRest
         byte[] first = isIPv6
             ? [0xfd, .. SHA256.HashData(Encoding.UTF8.GetBytes(desired.Owner)).AsSpan(0, 5), 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]
             : desired.Uplinks.BaseAddress.GetAddressBytes();
-        uint slot = GetSlot(network, desired.Uplinks) * 4;
+        uint slot = network.GetUplinkSlot(desired.Uplinks) * 4;
         first[^1] |= (byte)slot;
         first[^2] |= (byte)(slot >> 8);
         first[^3] |= (byte)(slot >> 16);
         IPAddress At(int offset) => new([.. first[..^1], (byte)(first[^1] + offset)]);
         return (new IPNetwork(At(0), isIPv6 ? 126 : 30), At(1), At(2));
     }
-
-    /// <summary>Gets the index of a network's four-address subnet within the uplink range. Consecutive VNIs get distinct indexes.</summary>
-    public static uint GetSlot(OverlayNetwork network, IPNetwork uplinks) => network.Id % (1u << (30 - uplinks.PrefixLength));
 }

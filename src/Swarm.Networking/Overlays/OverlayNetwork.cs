@@ -96,6 +96,11 @@ public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwor
     /// </summary>
     internal bool HasTunnel { get; init; } = true;
 
+    /// <summary>Gets the index of the network's four-address subnet in the uplink range. Consecutive VNIs get distinct indexes.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public uint GetUplinkSlot(IPNetwork uplinks) => Id % (1u << (30 - uplinks.PrefixLength));
+
     /// <summary>Gets the link MTU after subtracting encryption and IPv6 overhead.</summary>
     internal int LinkMtuFor(IPAddress host) =>
         Mtu - (IsEncrypted ? VxlanEncryption.Overhead : 0) - (host.AddressFamily == AddressFamily.InterNetworkV6 ? 20 : 0);

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.NetworkInformation;
@@ -8,13 +7,13 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
-using Swarm.Networking.Overlays;
 using Swarm.Networking.State;
 
-namespace Swarm.Networking.Internal;
+namespace Swarm.Networking.Overlays;
 
 /// <summary>
 /// Computes the desired kernel state for a host's overlay networks without performing I/O. Entries for unchanged services are cached.
@@ -25,8 +24,7 @@ namespace Swarm.Networking.Internal;
 /// </remarks>
 /// <param name="hasIpvs">Whether to use IPVS for load balancing.</param>
 /// <param name="idleTimeout">The TCP idle timeout, or zero to keep the kernel's setting.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
+internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
 {
     internal const string Bridge = "br0";
 
@@ -133,7 +131,7 @@ public sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     }
 
     /// <summary>Derives a MAC address from a task's IP addresses. Every host gets the same result, regardless of address order.</summary>
-    public static PhysicalAddress LinkAddressOf(IReadOnlyList<IPAddress> addresses)
+    internal static PhysicalAddress LinkAddressOf(IReadOnlyList<IPAddress> addresses)
     {
         // The first byte marks a locally administered address. The last four bytes are unique within a network.
         byte[] bytes = (

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Networking.Internal;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.State;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Overlays;

@@ -2,7 +2,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Dns;
-using Swarm.Networking.Internal;
 
 namespace Swarm.Networking.Overlays;
 
