@@ -12,7 +12,7 @@ internal static class NetworkingMeter
         HistogramBucketBoundaries = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
     };
 
-    private static readonly Meter Meter = new(NetworkingTelemetry.MeterName);
+    private static readonly Meter Meter = new("Swarm.Networking");
 
     private static readonly Histogram<double> ReconcileDuration = Meter.CreateHistogram(
         "swarm.networking.reconcile.duration",

@@ -15,7 +15,7 @@ internal static class RaftMeter
         HistogramBucketBoundaries = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10],
     };
 
-    private static readonly Meter Meter = new(RaftTelemetry.MeterName);
+    private static readonly Meter Meter = new("Swarm.Raft");
 
     // Use weak references, because a member that crashes in a simulation is never removed.
     private static readonly ConditionalWeakTable<RaftNode, object> Running = [];
