@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Text;
 using Swarm.Raft.Internal;
@@ -205,10 +206,9 @@ internal sealed record DirectoryRecord(ulong Directory)
     {
         byte[] encoded = Encode();
         byte[] content = new byte[4 + encoded.Length + 4];
-        var to = new SpanWriter(content);
-        to.WriteUInt32((uint)encoded.Length);
-        to.WriteBytes(encoded);
-        to.WriteUInt32(Crc32C.Append(Crc32C.Start, encoded));
+        BinaryPrimitives.WriteInt32LittleEndian(content, encoded.Length);
+        encoded.CopyTo(content, 4);
+        BinaryPrimitives.WriteUInt32LittleEndian(content.AsSpan(4 + encoded.Length), Crc32C.Append(Crc32C.Start, encoded));
         string path = Path.Combine(directory, FileName);
         using (IBlockFile file = files.Create(path + ".tmp"))
         {

@@ -105,7 +105,7 @@ internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
             newest.Members.Where(static m => m.IsVoter).Select(static m => m.Id),
             votersOutgoing: newest.Members.Where(static m => m.IsOutgoingVoter).Select(static m => m.Id)
         );
-        return Majority.Vote(voters, id => !lost.Contains(id)) == VoteResult.Lost ? lost : [];
+        return MembershipRules.IsQuorumLost(voters, lost) ? lost : [];
     }
 
     /// <summary>Finds the member that would lose the fewest entries by continuing alone.</summary>

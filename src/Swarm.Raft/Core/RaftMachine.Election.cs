@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Internal;
-
 namespace Swarm.Raft;
 
 /// <summary>Elections (paper §5.2, §5.4.1), pre-votes (thesis §9.6), and the rules that protect a healthy leader (thesis §4.2.3).</summary>

@@ -15,6 +15,10 @@ namespace Swarm.Raft.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class MembershipRules
 {
+    /// <summary>Determines whether the voters can no longer form a quorum without the lost members.</summary>
+    public static bool IsQuorumLost(ConfState voters, IReadOnlyCollection<ulong> lost) =>
+        Majority.Vote(voters, id => !lost.Contains(id)) == VoteResult.Lost;
+
     /// <summary>The default number of committed entries by which a new voter may lag.</summary>
     internal const ulong MaxMissingEntries = 100;
 

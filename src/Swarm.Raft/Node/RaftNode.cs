@@ -2,7 +2,6 @@
 using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Raft;
 

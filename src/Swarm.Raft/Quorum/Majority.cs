@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Raft.Internal;
+namespace Swarm.Raft;
 
 /// <summary>Computes quorum decisions. A joint configuration needs a majority in each half (paper §5.2, §5.3, §6).</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class Majority
+internal static class Majority
 {
     private const int MaxStackAllocCount = 16;
 

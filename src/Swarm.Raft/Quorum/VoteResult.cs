@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Raft.Internal;
+namespace Swarm.Raft;
 
 /// <summary>The result of a vote.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum VoteResult : byte
+internal enum VoteResult : byte
 {
     /// <summary>Neither side has a majority yet.</summary>
     Pending,

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Text;
 using Swarm.Raft.Internal;
+using Swarm.Raft.Storage;
 
 namespace Swarm.Raft;
 

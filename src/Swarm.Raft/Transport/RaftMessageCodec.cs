@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
 using Swarm.Raft.Internal;
+using Swarm.Raft.Storage;
 
 namespace Swarm.Raft;
 

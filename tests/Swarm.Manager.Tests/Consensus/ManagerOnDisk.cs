@@ -22,7 +22,7 @@ internal sealed class ManagerOnDisk
     public ManagerOnDisk(SimulatedDisk disk)
     {
         Disk = disk;
-        Directory = new ManagerStateDirectory(Home, disk, new SeededBytes(1));
+        Directory = new ManagerStateDirectory(Home, disk, new SeededBytes(1).Fill);
     }
 
     public SimulatedDisk Disk { get; }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Tests.Properties;
 

@@ -23,14 +23,14 @@ public sealed partial class ManagerStateDirectory
     private const string JoiningName = "raft-joining";
     private const int MaxJoiningBytes = 1024 * 1024;
     private readonly IBlockFileSystem _files;
-    private readonly IRandomBytes? _random;
+    private readonly Action<Span<byte>>? _random;
     private readonly MembersFile _members;
 
     /// <summary>Initializes an instance for a directory without reading or creating any files.</summary>
     /// <param name="path">The node's state directory.</param>
     /// <param name="files">The file system, or null for the local file system.</param>
     /// <param name="random">The source of randomness for keys, or null for the operating system's generator.</param>
-    public ManagerStateDirectory(string path, IBlockFileSystem? files = null, IRandomBytes? random = null)
+    public ManagerStateDirectory(string path, IBlockFileSystem? files = null, Action<Span<byte>>? random = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         _files = files ?? SystemBlockFileSystem.Instance;

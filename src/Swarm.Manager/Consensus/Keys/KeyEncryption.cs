@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Manager;
 
@@ -14,11 +13,16 @@ internal static class KeyEncryption
     private const int NonceBytes = 12;
     private const int TagBytes = 16;
 
-    internal static byte[] Encrypt(ReadOnlySpan<byte> key, ReadOnlySpan<byte> text, ReadOnlySpan<byte> associated, IRandomBytes random)
+    internal static byte[] Encrypt(
+        ReadOnlySpan<byte> key,
+        ReadOnlySpan<byte> text,
+        ReadOnlySpan<byte> associated,
+        Action<Span<byte>> random
+    )
     {
         byte[] encryptedText = new byte[text.Length + Overhead];
         Span<byte> nonce = encryptedText.AsSpan(0, NonceBytes);
-        random.Fill(nonce);
+        random(nonce);
         using var aes = new AesGcm(key, TagBytes);
         aes.Encrypt(nonce, text, encryptedText.AsSpan(NonceBytes, text.Length), encryptedText.AsSpan(NonceBytes + text.Length), associated);
         return encryptedText;

@@ -2,7 +2,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Swarm.Core;
-using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
 
@@ -26,7 +25,7 @@ internal static class KeyFile
     private const int HeaderBytes = 32;
     private const int HashBytes = 32;
 
-    internal static byte[] Write(KeyRing ring, IRandomBytes random)
+    internal static byte[] Write(KeyRing ring, Action<Span<byte>> random)
     {
         byte[] plain = new byte[sizeof(uint) + (ring.Keys.Count * AesGcmLogCipher.KeyBytes)];
         BinaryPrimitives.WriteInt32LittleEndian(plain, ring.Keys.Count);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
 
@@ -83,12 +82,12 @@ internal sealed class DataKey
     internal ReadOnlySpan<byte> Material => _material;
 
     /// <summary>Generates a random key with a nonzero ID that none of the other keys has.</summary>
-    internal static DataKey Create(IRandomBytes random, IReadOnlyList<DataKey> others)
+    internal static DataKey Create(Action<Span<byte>> random, IReadOnlyList<DataKey> others)
     {
         Span<byte> material = stackalloc byte[AesGcmLogCipher.KeyBytes];
         while (true)
         {
-            random.Fill(material);
+            random(material);
             var key = new DataKey(material);
             if (key.Id != 0 && others.All(o => o.Id != key.Id))
             {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Security.Cryptography;
 using Swarm.Core;
-using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 using Swarm.Rpc;
 
@@ -21,15 +21,19 @@ public sealed class ManagerKeys : IDisposable
     internal const string FileName = "manager-keys";
 
     private const string TemporarySuffix = ".tmp";
+#pragma warning disable RS0030 // Keys and nonces must be unpredictable. Tests pass a seeded generator.
+    private static readonly Action<Span<byte>> SystemRandom = RandomNumberGenerator.Fill;
+#pragma warning restore RS0030
+
     private readonly Lock _lock = new();
     private readonly IBlockFileSystem _files;
-    private readonly IRandomBytes _random;
+    private readonly Action<Span<byte>> _random;
     private readonly AesGcmLogCipher _cipher;
     private readonly NodeKeyProtector _protector;
     private readonly bool _readOnly;
     private volatile KeyRing _ring;
 
-    private ManagerKeys(string path, KeyRing ring, IBlockFileSystem files, IRandomBytes random, bool readOnly)
+    private ManagerKeys(string path, KeyRing ring, IBlockFileSystem files, Action<Span<byte>> random, bool readOnly)
     {
         Path = path;
         _ring = ring;
@@ -90,12 +94,12 @@ public sealed class ManagerKeys : IDisposable
         string directory,
         UnlockKey? unlockKey = null,
         IBlockFileSystem? files = null,
-        IRandomBytes? random = null
+        Action<Span<byte>>? random = null
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
         files ??= SystemBlockFileSystem.Instance;
-        random ??= SystemRandomBytes.Instance;
+        random ??= SystemRandom;
         files.CreateDirectory(directory);
         string path = System.IO.Path.Combine(directory, FileName);
 
@@ -126,9 +130,7 @@ public sealed class ManagerKeys : IDisposable
         ArgumentException.ThrowIfNullOrEmpty(directory);
         files ??= SystemBlockFileSystem.Instance;
         string path = System.IO.Path.Combine(directory, FileName);
-        return Read(path, unlockKey, files) is { } found
-            ? new ManagerKeys(path, found, files, SystemRandomBytes.Instance, readOnly: true)
-            : null;
+        return Read(path, unlockKey, files) is { } found ? new ManagerKeys(path, found, files, SystemRandom, readOnly: true) : null;
     }
 
     /// <summary>

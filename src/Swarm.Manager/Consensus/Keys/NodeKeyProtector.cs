@@ -2,7 +2,6 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
 using Swarm.Core;
-using Swarm.Raft.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -12,7 +11,7 @@ namespace Swarm.Manager;
 /// Encrypts the node's private keys with keys derived from the data keys, so that the unlock key protects a single file and can be changed
 /// atomically. Format: version 1 (1 byte), data key ID (4 bytes), nonce, ciphertext, tag.
 /// </summary>
-internal sealed class NodeKeyProtector(Func<KeyRing> ring, IRandomBytes random) : IKeyProtector
+internal sealed class NodeKeyProtector(Func<KeyRing> ring, Action<Span<byte>> random) : IKeyProtector
 {
     private const byte FormatVersion = 1;
     private const int HeaderBytes = 5;

@@ -2,7 +2,6 @@
 using System.Buffers.Binary;
 using System.ComponentModel;
 using System.Security.Cryptography;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
@@ -28,7 +27,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     private const int NumberBytes = 8;
     private const int NonceBytes = 12;
     private readonly Lock _lock = new();
-    private readonly IRandomBytes _random;
+    private readonly Action<Span<byte>> _random;
     private readonly ulong _maxEncryptions;
 
     // These fields are replaced, never modified, so readers need no lock.
@@ -45,7 +44,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     /// <param name="random">The salt generator, or null to use the system's random number generator.</param>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public AesGcmLogCipher(IRandomBytes? random)
+    public AesGcmLogCipher(Action<Span<byte>>? random)
         : this(random, LogDataKey.MaxEncryptions) { }
 
     /// <summary>Creates a cipher that encrypts with the given key.</summary>
@@ -59,9 +58,11 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
         Use(keyId);
     }
 
-    internal AesGcmLogCipher(IRandomBytes? random, ulong maxEncryptions)
+    internal AesGcmLogCipher(Action<Span<byte>>? random, ulong maxEncryptions)
     {
-        _random = random ?? SystemRandomBytes.Instance;
+#pragma warning disable RS0030 // Salts must be unpredictable. Tests pass a seeded generator.
+        _random = random ?? RandomNumberGenerator.Fill;
+#pragma warning restore RS0030
         _maxEncryptions = maxEncryptions;
     }
 

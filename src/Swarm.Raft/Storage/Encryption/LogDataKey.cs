@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Storage;
 
@@ -14,12 +13,12 @@ internal sealed class LogDataKey : IDisposable
     private const int MaxOpened = 64;
     private readonly Lock _lock = new();
     private readonly byte[] _material;
-    private readonly IRandomBytes _random;
+    private readonly Action<Span<byte>> _random;
     private readonly ulong _maxEncryptions;
     private volatile LogKeySession? _encrypting;
     private volatile LogKeySession[] _opened = [];
 
-    internal LogDataKey(uint id, ReadOnlySpan<byte> material, IRandomBytes random, ulong maxEncryptions)
+    internal LogDataKey(uint id, ReadOnlySpan<byte> material, Action<Span<byte>> random, ulong maxEncryptions)
     {
         Id = id;
         _material = material.ToArray();
@@ -97,7 +96,7 @@ internal sealed class LogDataKey : IDisposable
             }
 
             Span<byte> salt = stackalloc byte[AesGcmLogCipher.SaltBytes];
-            _random.Fill(salt);
+            _random(salt);
             _encrypting?.Dispose();
             var newSession = new LogKeySession(_material, salt);
             _encrypting = newSession;

@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
-using System.ComponentModel;
 
-namespace Swarm.Raft.Internal;
+namespace Swarm.Raft.Storage;
 
 /// <summary>Writes consecutive little-endian numbers.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public ref struct SpanWriter(Span<byte> to)
+internal ref struct SpanWriter(Span<byte> to)
 {
     private Span<byte> _rest = to;
 

@@ -102,7 +102,7 @@ public sealed class KeyChangeCrashTests
     private static SimulatedDisk Begin(UnlockKey? key)
     {
         var disk = new SimulatedDisk(1);
-        using ManagerKeys keys = ManagerKeys.Open(Home, key, disk, new SeededBytes(1));
+        using ManagerKeys keys = ManagerKeys.Open(Home, key, disk, new SeededBytes(1).Fill);
         using RaftDisk log = OpenLog(disk, keys, out _);
         var entries = new LogEntry[Entries];
         for (int i = 0; i < Entries; i++)
@@ -119,7 +119,7 @@ public sealed class KeyChangeCrashTests
     private static Outcome Run(SimulatedDisk disk, Change change, UnlockKey? before, UnlockKey? after, long stop, End end)
     {
         var reached = Progress.Nothing;
-        using ManagerKeys keys = ManagerKeys.Open(Home, before, disk, new SeededBytes(2));
+        using ManagerKeys keys = ManagerKeys.Open(Home, before, disk, new SeededBytes(2).Fill);
         using RaftDisk log = OpenLog(disk, keys, out _);
         long first = disk.Calls;
         bool stopped = false;
@@ -225,7 +225,7 @@ public sealed class KeyChangeCrashTests
     {
         try
         {
-            return ManagerKeys.Open(Home, key, disk, new SeededBytes(3));
+            return ManagerKeys.Open(Home, key, disk, new SeededBytes(3).Fill);
         }
         catch (ManagerLockedException)
         {

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core.Internal;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Manager.Tests.Keys;
 
 /// <summary>Produces the same random bytes on every run.</summary>
-internal sealed class SeededBytes(ulong seed) : IRandomBytes
+internal sealed class SeededBytes(ulong seed)
 {
     private readonly SeededRandom _random = new(seed);
 
