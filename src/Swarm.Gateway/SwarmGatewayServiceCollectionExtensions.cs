@@ -9,7 +9,6 @@ using Swarm.Core.Internal;
 using Swarm.Gateway;
 using Swarm.Gateway.Serving;
 using Swarm.ServiceDiscovery;
-using Swarm.Unix.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -16,13 +16,13 @@ public static partial class LibC
     internal const int SOCK_CLOEXEC = 0x80000;
     public const int MSG_TRUNC = 0x20;
     public const int MNT_DETACH = 2;
-    internal const int SHUT_RDWR = 2;
+    public const int SHUT_RDWR = 2;
     private const int SOL_SOCKET = 1;
     private const int SCM_RIGHTS = 1;
 
     // fcntl.h
-    internal const int F_SETFD = 2;
-    internal const int FD_CLOEXEC = 1;
+    public const int F_SETFD = 2;
+    public const int FD_CLOEXEC = 1;
     public const int F_SETPIPE_SZ = 1031;
     public const int F_GETPIPE_SZ = 1032;
     public const uint SPLICE_F_NONBLOCK = 2;
@@ -31,9 +31,12 @@ public static partial class LibC
     public static SafeFileHandle TryCreateSocket(int family, int type, int protocol) =>
         new(socket(family, type | SOCK_CLOEXEC, protocol), ownsHandle: true);
 
+    /// <summary>Binds a netlink socket to a port that the kernel chooses. Returns -1 on failure.</summary>
+    public static int BindNetlink(SafeHandle socket) => bind(socket, new NetlinkAddress(0, 0), 12);
+
     /// <summary>Sends a message and a file descriptor over a connected Unix socket.</summary>
     /// <exception cref="IOException">The message could not be sent.</exception>
-    internal static unsafe void SendDescriptor(SafeHandle socket, ReadOnlySpan<byte> text, int descriptor)
+    public static unsafe void SendDescriptor(SafeHandle socket, ReadOnlySpan<byte> text, int descriptor)
     {
         fixed (byte* start = text)
         {
@@ -52,7 +55,7 @@ public static partial class LibC
     private static unsafe partial nint sendmsg(SafeHandle socket, nint* message, int flags);
 
     [LibraryImport("libc", SetLastError = true)]
-    internal static partial int shutdown(SafeHandle socket, int how);
+    public static partial int shutdown(SafeHandle socket, int how);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int fcntl(SafeHandle file, int command, int argument);
@@ -61,7 +64,7 @@ public static partial class LibC
     private static partial int socket(int family, int type, int protocol);
 
     [LibraryImport("libc", SetLastError = true)]
-    public static partial int bind(SafeHandle socket, in NetlinkAddress address, int length);
+    private static partial int bind(SafeHandle socket, in NetlinkAddress address, int length);
 
     [LibraryImport("libc", SetLastError = true)]
     public static partial int setsockopt(SafeHandle socket, int level, int option, in int value, int length);
@@ -77,7 +80,7 @@ public static partial class LibC
 
     /// <summary><c>struct sockaddr_nl</c>.</summary>
     [StructLayout(LayoutKind.Sequential)]
-    public readonly struct NetlinkAddress(uint port, uint groups)
+    private readonly struct NetlinkAddress(uint port, uint groups)
     {
         private readonly ushort _family = AF_NETLINK;
         private readonly ushort _padding;

@@ -69,7 +69,7 @@ public static class Linux
 
     // magic.h
     public const long TMPFS_MAGIC = 0x01021994;
-    internal const long CGROUP2_SUPER_MAGIC = 0x63677270;
+    public const long CGROUP2_SUPER_MAGIC = 0x63677270;
 
     // sched.h, wait.h, poll.h, prctl.h, close_range.h
     public const int CLONE_NEWNS = 0x20000;

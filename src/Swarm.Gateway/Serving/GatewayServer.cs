@@ -20,7 +20,6 @@ using Swarm.Gateway.Proxying;
 using Swarm.Gateway.Publishing;
 using Swarm.Rpc.Internal;
 using Swarm.ServiceDiscovery;
-using Swarm.Unix.Internal;
 using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Transforms;
 

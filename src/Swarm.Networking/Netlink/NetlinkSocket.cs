@@ -37,7 +37,7 @@ internal sealed class NetlinkSocket : IDisposable
     public NetlinkSocket(NetlinkProtocol protocol)
     {
         _socket = LibC.TryCreateSocket(LibC.AF_NETLINK, LibC.SOCK_RAW, (int)protocol);
-        if (_socket.IsInvalid || LibC.bind(_socket, new LibC.NetlinkAddress(0, 0), 12) < 0)
+        if (_socket.IsInvalid || LibC.BindNetlink(_socket) < 0)
         {
             int error = Marshal.GetLastPInvokeError();
             _socket.Dispose();

@@ -12,7 +12,6 @@ using Swarm.Core.Internal;
 using Swarm.Gateway.Serving;
 using Swarm.Gateway.Tests.Support;
 using Swarm.ServiceDiscovery;
-using Swarm.Unix.Internal;
 
 namespace Swarm.Gateway.Tests.Serving;
 

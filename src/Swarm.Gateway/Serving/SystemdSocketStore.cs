@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.Versioning;
 using System.Text;
+using Swarm.Unix.Internal;
 
-namespace Swarm.Unix.Internal;
+namespace Swarm.Gateway.Serving;
 
 /// <summary>
 /// A socket store backed by the systemd file descriptor store; see sd_notify(3) and sd_listen_fds(3). The unit must set
 /// <c>FileDescriptorStoreMax</c>. Sockets stay open across restarts and crashes, and are closed when the service is stopped.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
-public sealed class SystemdSocketStore : ISocketStore
+internal sealed class SystemdSocketStore : ISocketStore
 {
     private const int FirstDescriptor = 3;
     private const string Prefix = "listener-";
@@ -36,9 +35,7 @@ public sealed class SystemdSocketStore : ISocketStore
             return null;
         }
 
-#pragma warning disable RS0030 // This is an I/O adapter: systemd passes the real PID.
         bool areOurs = Environment.GetEnvironmentVariable("LISTEN_PID") == Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
-#pragma warning restore RS0030
         string[] names = areOurs ? (Environment.GetEnvironmentVariable("LISTEN_FDNAMES") ?? "").Split(':') : [];
         foreach ((int index, string name) in names.Index().Where(static n => n.Item.StartsWith(Prefix, StringComparison.Ordinal)))
         {

@@ -1,18 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.Versioning;
+using Swarm.Unix.Internal;
 
-namespace Swarm.Unix.Internal;
+namespace Swarm.Runtime.Process;
 
 /// <summary>
 /// Represents a control group (cgroup v2) and its descendants. A process can create nested cgroups and move into them, so listing, killing
 /// and removal are recursive. This class is thread-safe.
 /// </summary>
 /// <param name="path">The cgroup directory, which does not need to exist yet.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [SupportedOSPlatform("linux")]
-public sealed class Cgroup(string path)
+internal sealed class Cgroup(string path)
 {
     private const string ProcessesFile = "cgroup.procs";
     private const string KillFile = "cgroup.kill";
