@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Core.Internal;
 
-namespace Swarm.Scheduler.Internal;
+namespace Swarm.Scheduler;
 
 /// <summary>
 /// Accepts nodes that meet all constraints and are not reserved for other workloads. An invalid constraint matches no nodes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ConstraintFilter : IFilterPlugin
+internal sealed class ConstraintFilter : IFilterPlugin
 {
     /// <inheritdoc/>
     public string Name => "constraints";

@@ -6,7 +6,6 @@ using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
-using Swarm.Scheduler.Internal;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
@@ -25,7 +24,7 @@ internal sealed class ContainerPlacer
     public ContainerPlacer(PlacementOptions options, PlacementStrategy strategy, ulong seed)
     {
         PlacementOptions own = options.WithPlugins([]);
-        own.Plugins = [.. options.Plugins.Select(plugin => plugin is ConstraintFilter ? _conditions : plugin)];
+        own.Plugins = [.. options.Plugins.Select(plugin => plugin.Name == "constraints" ? _conditions : plugin)];
         _placer = new TaskPlacer(new NodeSet(own));
         _strategy = strategy;
         _random = new SeededRandom(seed);
