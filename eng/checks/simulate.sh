@@ -37,7 +37,7 @@ seeds() {
   export SWARM_SEEDS=$1-$((10#$1 + $2 - 1))
 }
 
-simulate_cluster() { build_and_run samples/Simulate "${1:-1}" "${2:-500}" "${@:3}"; }
+simulate_cluster() { build_and_run tests/Swarm.Simulator "${1:-1}" "${2:-500}" "${@:3}"; }
 
 simulate_histories() {
   seeds "${1:-1}" "${2:-1000}"

@@ -409,7 +409,7 @@ build_with_dotnet() {
   return $code
 }
 
-# build_and_run PROJECT [ARGUMENT...]: builds a project, such as samples/Simulate, and execs its program.
+# build_and_run PROJECT [ARGUMENT...]: builds a project, such as tests/Swarm.Simulator, and execs its program.
 build_and_run() {
   build_with_dotnet "$1" || exit 1
   exec "artifacts/bin/${1##*/}/release/${1##*/}" "${@:2}"

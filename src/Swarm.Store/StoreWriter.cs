@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Store.Internal;
 using Swarm.Store.Writer;
 
 namespace Swarm.Store;
@@ -132,9 +131,7 @@ public sealed class StoreWriter : IAsyncDisposable
     public ulong LeadingTerm => Volatile.Read(ref _term);
 
     /// <summary>Gets the most recent snapshot of the writer's counters.</summary>
-    /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public WriterCounters Counters => Volatile.Read(ref _counters);
+    internal WriterCounters Counters => Volatile.Read(ref _counters);
 
     /// <summary>Starts receiving events from the log.</summary>
     /// <exception cref="InvalidOperationException">The writer has already been started.</exception>

@@ -16,7 +16,6 @@ using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Store;
-using Swarm.Store.Internal;
 
 namespace Swarm.Testing;
 
@@ -80,8 +79,11 @@ public sealed class SimulatedCluster
     /// <summary>Gets the committed state of the cluster.</summary>
     public StoreView State => _manager.Writer.Committed;
 
-    /// <summary>Gets the counters of the manager's writer.</summary>
-    internal WriterCounters Counters => _manager.Writer.Counters;
+    /// <summary>Gets the manager's current writer.</summary>
+    internal StoreWriter Writer => _manager.Writer;
+
+    /// <summary>Gets or sets a callback that runs just before the manager crashes or steps down.</summary>
+    internal Action? BeforeLeaderFails { get; set; }
 
     /// <summary>
     /// Gets a client connected to the manager. It is replaced when the manager restarts. Wrap its calls in <see cref="Call{T}"/> so that
@@ -132,7 +134,7 @@ public sealed class SimulatedCluster
 
         if (node == Manager)
         {
-            CountInterruptedWrites();
+            BeforeLeaderFails?.Invoke();
         }
 
         node.Host!.Crash();
@@ -175,12 +177,9 @@ public sealed class SimulatedCluster
         _supervisor.Post(async () =>
         {
             await Task.Delay(after, _supervisor.Time);
-            CountInterruptedWrites();
+            BeforeLeaderFails?.Invoke();
             _manager.Consensus.StepDown();
         });
-
-    /// <summary>Gets the number of times the manager crashed or lost leadership while writing.</summary>
-    public int InterruptedWrites { get; private set; }
 
     /// <summary>
     /// Determines whether the cluster has converged: every desired task is running and reported as RUNNING, and no other tasks are running.
@@ -213,14 +212,6 @@ public sealed class SimulatedCluster
             throw new InvalidOperationException(
                 $"seed {Loop.Seed}: did not converge within {timeout}: {ClusterInvariants.FindDifference(State, Workload)}"
             );
-        }
-    }
-
-    private void CountInterruptedWrites()
-    {
-        if (!Counters.IsIdle)
-        {
-            InterruptedWrites++;
         }
     }
 
@@ -277,7 +268,7 @@ public sealed class SimulatedCluster
             Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             Controllers = _options.Controllers,
             PlacementPlugins = _options.PlacementPlugins,
-            VolumePlugins = _options.Storage?.CreatePlugins(node.Name),
+            VolumePlugins = _options.CreateVolumePlugins?.Invoke(node.Name),
         };
         manager.AddFeature(new JobsFeature());
         node.Node = new SwarmNode(
@@ -310,7 +301,11 @@ public sealed class SimulatedCluster
                 // A lone manager sends no heartbeats, so tick less often to keep long simulations fast.
                 Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
                 Manager = manager,
-                Agent = new SwarmAgentOptions { VolumePlugins = _options.Storage?.CreatePlugins(node.Name), VolumeDirectory = "/volumes" },
+                Agent = new SwarmAgentOptions
+                {
+                    VolumePlugins = _options.CreateVolumePlugins?.Invoke(node.Name),
+                    VolumeDirectory = "/volumes",
+                },
                 Loggers = _loggers,
             }
         );

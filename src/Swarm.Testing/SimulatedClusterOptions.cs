@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -22,20 +23,17 @@ public sealed class SimulatedClusterOptions
 
     /// <summary>Gets or sets the maximum time the manager's disk stays busy after a write, blocking later writes.</summary>
     /// <value>The default is zero.</value>
-    public TimeSpan MaxCommitDelay { get; set; }
+    internal TimeSpan MaxCommitDelay { get; set; }
 
     /// <summary>
     /// Gets or sets the maximum clock skew between a worker and the manager, in either direction. A worker gets a new random offset each
     /// time it starts.
     /// </summary>
     /// <value>The default is zero. The maximum is 1 hour, because certificates are backdated by that much.</value>
-    public TimeSpan MaxClockOffset { get; set; }
+    internal TimeSpan MaxClockOffset { get; set; }
 
-    /// <summary>
-    /// Gets or sets the storage system for cluster volumes. Every node gets its plugin and is identified to it by node name.
-    /// </summary>
-    /// <value>The default is null, which disables volumes.</value>
-    public SimulatedStorage? Storage { get; set; }
+    /// <summary>Creates a node's volume plugins, given its name. The default is null, which disables volumes.</summary>
+    internal Func<string, IVolumePlugins>? CreateVolumePlugins { get; set; }
 
     /// <summary>Gets or sets each node's generic resources, such as <c>gpu=a,gpu=b</c> or <c>license=3</c>.</summary>
     /// <value>Empty by default.</value>

@@ -10,7 +10,7 @@ using Swarm.Store;
 namespace Swarm.Testing;
 
 /// <summary>Compares a cluster's committed state with the tasks that are actually running.</summary>
-public static class ClusterInvariants
+internal static class ClusterInvariants
 {
     /// <summary>
     /// Finds the first difference between the desired state and the running tasks. Tasks on DOWN nodes are ignored, because the managers

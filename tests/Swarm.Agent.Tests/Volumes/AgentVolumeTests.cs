@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
-using Swarm.Testing;
 using Swarm.Tests.Agents;
 using Csi = Swarm.Api.Csi;
 

@@ -34,7 +34,7 @@ internal sealed class HistoryCluster : IDisposable
                 MaxCommitDelay = MaxCommitDelay,
                 NanoCpus = 4 * Cpu,
                 MemoryBytes = 8L << 30,
-                Storage = Storage,
+                CreateVolumePlugins = node => Storage.CreatePlugins(node),
                 GenericResources = ["gpu=a,gpu=b", "license=3"],
                 CreateExecutors = (node, time) => [StartEngine(node, time)],
             }

@@ -119,14 +119,14 @@ public sealed class ScenarioTests
     // In the script, $0 is the simulator.
     private static int RunInNetworkNamespace(string script)
     {
-        using Process process = Process.Start("unshare", ["--net", "bash", "-c", script, TestMachine.BuiltProgram("Simulate")]);
+        using Process process = Process.Start("unshare", ["--net", "bash", "-c", script, TestMachine.BuiltProgram("Swarm.Simulator")]);
         process.WaitForExit();
         return process.ExitCode;
     }
 
     private static string RunProcess(ulong seed)
     {
-        string tool = TestMachine.BuiltProgram("Simulate");
+        string tool = TestMachine.BuiltProgram("Swarm.Simulator");
         using Process process = Process.Start(
             new ProcessStartInfo(tool, [seed.ToString(CultureInfo.InvariantCulture), "1"]) { RedirectStandardOutput = true }
         )!;

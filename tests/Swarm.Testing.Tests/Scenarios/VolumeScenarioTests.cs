@@ -108,7 +108,7 @@ public sealed class VolumeScenarioTests
             {
                 Seed = seed,
                 Workers = 3,
-                Storage = _storage,
+                CreateVolumePlugins = node => _storage.CreatePlugins(node),
                 MaxCommitDelay = TimeSpan.FromMilliseconds(50),
             }
         );

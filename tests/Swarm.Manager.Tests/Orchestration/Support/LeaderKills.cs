@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 using Swarm.Store;
-using Swarm.Testing;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>Options for a <see cref="ClusterScenario"/>.</summary>
-public sealed class ClusterScenarioOptions
+internal sealed class ClusterScenarioOptions
 {
     /// <summary>Gets or sets the random seed. The same seed reproduces the same run.</summary>
     /// <value>The default is 1.</value>

@@ -8,13 +8,13 @@ using Mode = Swarm.Api.Csi.VolumeCapability.Types.AccessMode.Types.Mode;
 using NodeType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 using ServiceType = Swarm.Api.Csi.PluginCapability.Types.Service.Types.Type;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// A simulated storage system with a CSI plugin on each node. It stores no files, but detects out-of-order calls that could corrupt data on
 /// a real system. This type is not thread-safe.
 /// </summary>
-public sealed class SimulatedStorage
+internal sealed class SimulatedStorage
 {
     /// <summary>The name of the plugin.</summary>
     public const string PluginName = "simulated";

@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>Totals the reservations on a node. It shares no code with the scheduler so that it can catch scheduler bugs.</summary>
 internal static class NodeReservations

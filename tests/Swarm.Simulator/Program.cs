@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Simulates a cluster with fault injection for each seed, and prints the result and a hash of the event trace.
-// Usage: Simulate FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]
+// Usage: Swarm.Simulator FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]
 using System.Globalization;
-using Swarm.Testing;
 
 if (
     args.Length < 2
@@ -10,7 +9,7 @@ if (
     || !int.TryParse(args[1], NumberStyles.None, CultureInfo.InvariantCulture, out int count)
 )
 {
-    await Console.Error.WriteLineAsync("Error: usage: Simulate FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]");
+    await Console.Error.WriteLineAsync("Error: usage: Swarm.Simulator FIRST_SEED COUNT [NODES] [TASKS] [FAULTS] [LOSS]");
     return 2;
 }
 

@@ -2,7 +2,7 @@
 using Grpc.Core;
 using Swarm.Rpc;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>A node's volume plugin, which calls the simulated storage system directly rather than over the network.</summary>
 /// <param name="storage">The storage system.</param>

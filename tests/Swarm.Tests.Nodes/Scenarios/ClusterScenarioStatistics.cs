@@ -2,13 +2,13 @@
 using System.Globalization;
 using System.Text;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// Immutable statistics across <see cref="ClusterScenario"/> runs. Use them to confirm that faults were actually exercised, since a
 /// fault-free scenario passes trivially.
 /// </summary>
-public sealed class ClusterScenarioStatistics
+internal sealed class ClusterScenarioStatistics
 {
     private readonly SortedDictionary<string, long[]> _sorted = new(StringComparer.Ordinal);
 

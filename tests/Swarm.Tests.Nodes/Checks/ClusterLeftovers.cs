@@ -5,10 +5,10 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>Finds objects that the managers should have deleted. This type is thread-safe.</summary>
-public static class ClusterLeftovers
+internal static class ClusterLeftovers
 {
     // The default length of a service's revision history.
     private const int MaxRevisions = 10;

@@ -3,9 +3,10 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Store.Internal;
+using Swarm.Store;
+using Swarm.Testing;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// Subjects a <see cref="SimulatedCluster"/> to seeded random requests and faults, then verifies that it converges and goes idle once the
@@ -16,7 +17,7 @@ namespace Swarm.Testing;
 /// (even while joining), lost or delayed messages, one-way and two-way partitions, clock skew, and leadership loss with entries in flight.
 /// A <see cref="ClusterHistoryChecker"/> checks every committed entry.
 /// </remarks>
-public sealed class ClusterScenario
+internal sealed class ClusterScenario
 {
     private const int BurstFaults = 4;
     private const int ServiceCount = 3;
@@ -34,6 +35,7 @@ public sealed class ClusterScenario
     private string _secret = "";
     private int _servicesCreated;
     private int _requests;
+    private int _interruptedWrites;
 
     /// <summary>Creates a scenario.</summary>
     /// <param name="options">The cluster size and fault settings.</param>
@@ -55,6 +57,7 @@ public sealed class ClusterScenario
                 },
             }
         );
+        _cluster.BeforeLeaderFails = () => _interruptedWrites += _cluster.Writer.Counters.IsIdle ? 0 : 1;
         _calls = new RetryingCalls(_cluster, Count);
         _random = _cluster.Loop.ForkRandom();
     }
@@ -126,7 +129,7 @@ public sealed class ClusterScenario
         _checker.Check();
         RequireValidWorkload();
         RequireFewWrites();
-        _faults["writes interrupted"] = _cluster.InterruptedWrites;
+        _faults["writes interrupted"] = _interruptedWrites;
         return new ClusterScenarioResult(
             _options.Seed,
             _cluster.Loop.Trace.Hash,
@@ -407,7 +410,7 @@ public sealed class ClusterScenario
             );
         }
 
-        WriterCounters counters = _cluster.Counters;
+        WriterCounters counters = _cluster.Writer.Counters;
         if (counters.Errors != 0 || counters.EntriesRejected != 0)
         {
             throw new InvalidOperationException($"{counters.Errors} controller errors, {counters.EntriesRejected} rejected entries");

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>The result of a <see cref="ClusterScenario"/>.</summary>
 /// <param name="Seed">The scenario's seed.</param>
@@ -12,7 +12,7 @@ namespace Swarm.Testing;
 /// <param name="Changes">The total number of store creates, updates and removals.</param>
 /// <param name="SecretsRead">The number of tasks that found their secret when they started.</param>
 /// <param name="Faults">The number of requests and faults of each kind, by name.</param>
-public sealed record ClusterScenarioResult(
+internal sealed record ClusterScenarioResult(
     ulong Seed,
     ulong TraceHash,
     long Steps,

@@ -6,7 +6,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Testing;
+namespace Swarm.Tests;
 
 /// <summary>
 /// Checks cluster invariants after every committed entry, rather than only in the final state. This type is not thread-safe.
@@ -23,7 +23,7 @@ namespace Swarm.Testing;
 /// <item>Responses match the committed objects.</item>
 /// </list>
 /// </remarks>
-public sealed class ClusterHistoryChecker : IDisposable
+internal sealed class ClusterHistoryChecker : IDisposable
 {
     private const int MaxStoredServices = 1000;
     private readonly int _capacity;
