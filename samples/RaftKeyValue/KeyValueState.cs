@@ -2,7 +2,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
-using Swarm.Raft;
+using Swarm.Raft.Hosting;
 
 namespace RaftKeyValue;
 

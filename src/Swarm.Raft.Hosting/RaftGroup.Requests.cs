@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Hosting;
 

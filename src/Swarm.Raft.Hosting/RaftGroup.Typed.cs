@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Raft.Internal;
-
 namespace Swarm.Raft.Hosting;
 
 /// <summary>Typed commands.</summary>

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
 
 namespace Swarm.Raft.Hosting;
@@ -86,7 +85,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             throw new InvalidOperationException($"The Raft group '{Name}' has already been started. Create a new instance to restart it.");
         }
 
-        TypedCommands.CheckSnapshots(StateMachine);
+        (StateMachine as RaftStateMachine)?.CheckSnapshots();
         string directory = Path.GetFullPath(Options.Directory);
         (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
             RaftDiskOptions.Embedded(directory),

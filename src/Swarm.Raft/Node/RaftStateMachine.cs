@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.Raft;
 
 /// <summary>
-/// Base class for a state machine whose commands and results are bytes; see <see cref="RaftStateMachine{TCommand, TResult}"/> for typed
+/// Base class for a state machine whose commands and results are bytes; see <c>Swarm.Raft.Hosting</c> for typed
 /// ones. The state must depend only on the commands, never on the clock, random numbers or files. Calls never overlap.
 /// </summary>
 public abstract class RaftStateMachine : IRaftStateMachine
@@ -52,7 +54,10 @@ public abstract class RaftStateMachine : IRaftStateMachine
     void IRaftStateMachine.Restore(SnapshotMetadata snapshot, Stream content) => RestoreFrom(content);
 
     /// <summary>Round-trips the initial state, so that broken snapshot code fails before the log depends on it.</summary>
-    internal void CheckSnapshots()
+    /// <exception cref="InvalidOperationException">Writing or reading the snapshot failed.</exception>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void CheckSnapshots()
     {
         try
         {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft;
+namespace Swarm.Raft.Hosting;
 
 /// <summary>Serializes the commands and results of a typed state machine. Thread-safe.</summary>
 internal interface ITypedStateMachine

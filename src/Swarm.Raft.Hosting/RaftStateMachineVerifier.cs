@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft;
+namespace Swarm.Raft.Hosting;
 
 /// <summary>Checks a state machine in a unit test, without a group, a disk or a particular test framework.</summary>
 public static class RaftStateMachineVerifier

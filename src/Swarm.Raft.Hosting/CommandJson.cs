@@ -8,7 +8,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Swarm.Raft;
+namespace Swarm.Raft.Hosting;
 
 /// <summary>JSON settings that fail where the serializer's defaults would silently drop data.</summary>
 internal static class CommandJson

@@ -5,7 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Swarm.Raft;
+namespace Swarm.Raft.Hosting;
 
 /// <summary>
 /// Base class for a state machine with typed commands and results, which are serialized as JSON, including public fields and tuples. A

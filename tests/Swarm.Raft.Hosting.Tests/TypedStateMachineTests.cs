@@ -3,7 +3,7 @@ using System.Numerics;
 using System.Text;
 using System.Text.Json.Serialization;
 
-namespace Swarm.Raft.Tests.Node;
+namespace Swarm.Raft.Hosting.Tests;
 
 public sealed partial class TypedStateMachineTests
 {

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
-using System.ComponentModel;
 using System.Text.Json;
 
-namespace Swarm.Raft.Internal;
+namespace Swarm.Raft.Hosting;
 
-/// <summary>Exposes the thread-safe serializer and the startup check of a <see cref="RaftStateMachine"/>.</summary>
-/// <remarks>Intended for use by other Swarm packages only.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TypedCommands
+/// <summary>Serializes typed commands, and normalizes them for comparison.</summary>
+internal static class TypedCommands
 {
     // The length of the marker that precedes an encoded command's JSON.
     private const int MarkerBytes = 4;
@@ -27,10 +24,6 @@ public static class TypedCommands
     /// <summary>Deserializes the result of an applied command.</summary>
     /// <exception cref="InvalidOperationException">The result does not survive a round trip.</exception>
     public static TResult Decode<TResult>(IRaftStateMachine machine, byte[] result) => (TResult)AsTyped(machine).DecodeResult(result)!;
-
-    /// <summary>Round-trips the state of a <see cref="RaftStateMachine"/> that is not in use yet. Ignores other implementations.</summary>
-    /// <exception cref="InvalidOperationException">Writing or reading the snapshot failed.</exception>
-    public static void CheckSnapshots(IRaftStateMachine machine) => (machine as RaftStateMachine)?.CheckSnapshots();
 
     /// <summary>
     /// Returns an encoded command's JSON with properties sorted and trailing decimal zeros trimmed, for recognizing a retry. Its hash is
