@@ -11,9 +11,15 @@ internal static class HttpApi
     {
         app.Use(HandleErrorsAsync);
         app.MapGet("/kv/{key}", ReadAsync);
-        app.MapPut("/kv/{key}", (string key, RaftGroup group, HttpContext http) => WriteAsync(Operation.Put, key, group, http));
-        app.MapPatch("/kv/{key}", (string key, RaftGroup group, HttpContext http) => WriteAsync(Operation.Increment, key, group, http));
-        app.MapDelete("/kv/{key}", (string key, RaftGroup group, HttpContext http) => WriteAsync(Operation.Delete, key, group, http));
+        app.MapPut("/kv/{key}", (string key, RaftGroup<Command, Reply> group, HttpContext http) =>
+            WriteAsync(Operation.Put, key, group, http)
+        );
+        app.MapPatch("/kv/{key}", (string key, RaftGroup<Command, Reply> group, HttpContext http) =>
+            WriteAsync(Operation.Increment, key, group, http)
+        );
+        app.MapDelete("/kv/{key}", (string key, RaftGroup<Command, Reply> group, HttpContext http) =>
+            WriteAsync(Operation.Delete, key, group, http)
+        );
         app.MapPut("/members/{id}", AddMemberAsync);
         app.MapDelete("/members/{id}", RemoveMemberAsync);
         app.MapPut("/leader/{id}", TransferAsync);
@@ -27,15 +33,15 @@ internal static class HttpApi
         return value is null ? Line(404, $"key '{key}' not found") : Results.Text(value);
     }
 
-    private static async Task<IResult> WriteAsync(Operation operation, string key, RaftGroup group, HttpContext http)
+    private static async Task<IResult> WriteAsync(Operation operation, string key, RaftGroup<Command, Reply> group, HttpContext http)
     {
         var command = new Command(operation, key, await ReadBodyAsync(http));
 
         // With a command ID, a retry on any member returns the original reply instead of applying the command again.
         string? commandId = http.Request.Headers["Idempotency-Key"];
         Reply reply = commandId is null
-            ? await group.ProposeAsync<Reply>(command, http.RequestAborted)
-            : await group.ProposeAsync<Reply>(command, commandId, http.RequestAborted);
+            ? await group.ProposeAsync(command, http.RequestAborted)
+            : await group.ProposeAsync(command, commandId, http.RequestAborted);
         return Line(reply.Status, reply.Text);
     }
 

@@ -3,7 +3,9 @@ using Microsoft.Extensions.Options;
 using RaftKeyValue;
 
 WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(args);
-builder.Services.AddRaftGroup("kv", options => builder.Configuration.Bind("Raft", options)).AddStateMachine<KeyValueState>();
+builder
+    .Services.AddRaftGroup("kv", options => builder.Configuration.Bind("Raft", options))
+    .AddStateMachine<KeyValueState, Command, Reply>();
 builder.Services.AddHealthChecks();
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 builder.WebHost.ConfigureKestrel(server => server.Limits.MaxRequestBodySize = 1024 * 1024);

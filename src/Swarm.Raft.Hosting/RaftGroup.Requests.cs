@@ -100,7 +100,12 @@ public partial class RaftGroup
         return new GroupCall(deadline, caller);
     }
 
-    private async Task<byte[]> ProposeOnceAsync(ReadOnlyMemory<byte> command, string? commandId, bool isTyped, CancellationToken stop)
+    private protected async Task<byte[]> ProposeOnceAsync(
+        ReadOnlyMemory<byte> command,
+        string? commandId,
+        bool isTyped,
+        CancellationToken stop
+    )
     {
         using GroupCall call = BeginCall(stop);
         if (command.IsEmpty || command.Length > MaxCommandBytes)
@@ -108,10 +113,10 @@ public partial class RaftGroup
             throw new ArgumentException($"A command must be 1 to {MaxCommandBytes} bytes long, not {command.Length}.", nameof(command));
         }
 
-        if (!isTyped && TypedCommands.IsTyped(StateMachine))
+        if (!isTyped && StateMachine is ITypedStateMachine)
         {
             throw new ArgumentException(
-                $"{StateMachine.GetType()} accepts typed commands, not raw bytes. Call ProposeAsync<TResult>(command).",
+                $"{StateMachine.GetType()} accepts typed commands, not raw bytes. Use RaftGroup<TCommand, TResult>.",
                 nameof(command)
             );
         }

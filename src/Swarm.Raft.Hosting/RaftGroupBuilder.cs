@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace Swarm.Raft.Hosting;
 
@@ -24,8 +25,45 @@ public sealed class RaftGroupBuilder
     /// <typeparam name="T">A class that derives from <see cref="RaftStateMachine"/>, or implements <see cref="IRaftStateMachine"/> and
     /// returns only byte arrays or null from its <c>Apply</c>.</typeparam>
     /// <returns>The same builder, for chaining.</returns>
-    /// <exception cref="InvalidOperationException">The group already has a state machine.</exception>
+    /// <exception cref="InvalidOperationException">The group already has a state machine, or this one takes typed commands.</exception>
     public RaftGroupBuilder AddStateMachine<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>()
+        where T : class, IRaftStateMachine
+    {
+        if (typeof(T).IsAssignableTo(typeof(ITypedStateMachine)))
+        {
+            string type = typeof(T).Name;
+            throw new InvalidOperationException($"{type} takes typed commands. Call AddStateMachine<{type}, TCommand, TResult>().");
+        }
+
+        Register<T>();
+        return this;
+    }
+
+    /// <summary>
+    /// Registers a typed state machine as <see cref="AddStateMachine{T}"/> does. The group can then also be resolved as a
+    /// <see cref="RaftGroup{TCommand, TResult}"/>.
+    /// </summary>
+    /// <typeparam name="T">The state machine type.</typeparam>
+    /// <typeparam name="TCommand">Its command type.</typeparam>
+    /// <typeparam name="TResult">Its result type.</typeparam>
+    /// <returns>The same builder, for chaining.</returns>
+    /// <exception cref="InvalidOperationException">The group already has a state machine.</exception>
+    public RaftGroupBuilder AddStateMachine<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T,
+        TCommand,
+        TResult
+    >()
+        where T : RaftStateMachine<TCommand, TResult>
+    {
+        Register<T>();
+        Services.AddKeyedSingleton(Name, static (services, name) =>
+            (RaftGroup<TCommand, TResult>)services.GetRequiredKeyedService<RaftGroup>(name)
+        );
+        Services.TryAddSingleton(static services => (RaftGroup<TCommand, TResult>)services.GetRequiredService<RaftGroup>());
+        return this;
+    }
+
+    private void Register<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>()
         where T : class, IRaftStateMachine
     {
         if (Services.Any(s => s.IsKeyedService && s.ServiceType == typeof(IRaftStateMachine) && Name.Equals(s.ServiceKey)))
@@ -37,7 +75,6 @@ public sealed class RaftGroupBuilder
 
         Services.AddKeyedSingleton<T>(Name);
         Services.AddKeyedSingleton<IRaftStateMachine>(Name, static (services, name) => Resolve<T>(services, name));
-        return this;
     }
 
     private static T Resolve<T>(IServiceProvider services, object? name)

@@ -15,7 +15,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class RaftServiceCollectionExtensions
 {
     /// <summary>
-    /// Adds a Raft group member that starts and stops with the host. Call <see cref="RaftGroupBuilder.AddStateMachine"/> on the result.
+    /// Adds a Raft group member that starts and stops with the host. Call <c>AddStateMachine</c> on the result.
     /// <see cref="RaftGroup"/> is registered as a service keyed by the group name, and can be resolved without a key if there is only one
     /// group. Applications that use health checks also get a <c>raft-NAME</c> check.
     /// </summary>
@@ -76,12 +76,11 @@ public static class RaftServiceCollectionExtensions
             ?? throw new InvalidOperationException(
                 $"The Raft group '{name}' has no state machine. Call AddRaftGroup(\"{name}\", …).AddStateMachine<T>()."
             );
-        return new RaftGroup(
-            name,
-            services.GetRequiredService<IOptionsMonitor<RaftGroupOptions>>().Get(name),
-            machine,
-            services.GetService<ILogger<RaftGroup>>()
-        );
+        RaftGroupOptions options = services.GetRequiredService<IOptionsMonitor<RaftGroupOptions>>().Get(name);
+        ILogger? logger = services.GetService<ILogger<RaftGroup>>();
+        return machine is ITypedStateMachine typed
+            ? typed.CreateGroup(name, options, logger)
+            : new RaftGroup(name, options, machine, logger);
     }
 
     private static bool IsUnnamed(IConfigureOptions<RaftGroupOptions> setup) =>

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Microsoft.Extensions.Logging;
 
 namespace Swarm.Raft.Hosting;
 
@@ -95,7 +96,7 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
     {
         if (!command.StartsWith(Marker))
         {
-            return EncodeError("The command was ignored because it was proposed as raw bytes. Use ProposeAsync<TResult>.");
+            return EncodeError("The command was ignored because it was proposed as raw bytes. Use RaftGroup<TCommand, TResult>.");
         }
 
         TResult result = Apply(DecodeCommand(command[Marker.Length..]));
@@ -111,32 +112,33 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
     }
 
     /// <inheritdoc/>
-    byte[] ITypedStateMachine.EncodeCommand(object command, Type resultType)
+    byte[] ITypedStateMachine.EncodeCommand(object command) =>
+        command is TCommand typed
+            ? EncodeCommand(typed)
+            : throw new ArgumentException($"{GetType()} accepts {typeof(TCommand)} commands, not {command.GetType()}.", nameof(command));
+
+    /// <inheritdoc/>
+    object? ITypedStateMachine.DecodeResult(byte[] result) => DecodeResult(result);
+
+    /// <inheritdoc/>
+    RaftGroup ITypedStateMachine.CreateGroup(string name, RaftGroupOptions options, ILogger? logger) =>
+        new RaftGroup<TCommand, TResult>(name, options, this, logger);
+
+    internal byte[] EncodeCommand(TCommand command)
     {
-        if (command is not TCommand typed)
-        {
-            throw new ArgumentException($"{GetType()} accepts {typeof(TCommand)} commands, not {command.GetType()}.", nameof(command));
-        }
-
-        if (!resultType.IsAssignableFrom(typeof(TResult)))
-        {
-            throw new ArgumentException($"{GetType()} returns {typeof(TResult)}, not {resultType}.");
-        }
-
         try
         {
-            byte[] json = JsonSerializer.SerializeToUtf8Bytes(typed, _commands);
+            byte[] json = JsonSerializer.SerializeToUtf8Bytes(command, _commands);
             _ = CommandJson.ReadLossless(json, _commands);
             return [.. Marker, .. json];
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new ArgumentException($"{command.GetType()} does not survive a JSON round trip: {e.Message}", nameof(command), e);
+            throw new ArgumentException($"{command!.GetType()} does not survive a JSON round trip: {e.Message}", nameof(command), e);
         }
     }
 
-    /// <inheritdoc/>
-    object? ITypedStateMachine.DecodeResult(byte[] result)
+    internal TResult DecodeResult(byte[] result)
     {
         if (result is [Error, ..])
         {
@@ -145,7 +147,7 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
 
         try
         {
-            return CommandJson.ReadLossless(result.AsMemory(1), _results);
+            return CommandJson.ReadLossless(result.AsMemory(1), _results)!;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -96,7 +96,7 @@ public static class RaftStateMachineVerifier
         ArgumentNullException.ThrowIfNull(command);
         if (machine is ITypedStateMachine typed)
         {
-            return typed.EncodeCommand(command, typeof(object));
+            return typed.EncodeCommand(command);
         }
 
         return command is byte[] { Length: > 0 } bytes

@@ -4,26 +4,11 @@ using System.Text.Json;
 
 namespace Swarm.Raft.Hosting;
 
-/// <summary>Serializes typed commands, and normalizes them for comparison.</summary>
+/// <summary>Normalizes typed commands for comparison.</summary>
 internal static class TypedCommands
 {
     // The length of the marker that precedes an encoded command's JSON.
     private const int MarkerBytes = 4;
-
-    /// <summary>Returns whether a state machine takes typed commands.</summary>
-    public static bool IsTyped(IRaftStateMachine machine) => machine is ITypedStateMachine;
-
-    /// <summary>Serializes a command for a caller that expects the given result type.</summary>
-    /// <exception cref="ArgumentException">A type does not match, or the command does not survive a round trip.</exception>
-    public static byte[] Encode<TResult>(IRaftStateMachine machine, object command)
-    {
-        ArgumentNullException.ThrowIfNull(command);
-        return AsTyped(machine).EncodeCommand(command, typeof(TResult));
-    }
-
-    /// <summary>Deserializes the result of an applied command.</summary>
-    /// <exception cref="InvalidOperationException">The result does not survive a round trip.</exception>
-    public static TResult Decode<TResult>(IRaftStateMachine machine, byte[] result) => (TResult)AsTyped(machine).DecodeResult(result)!;
 
     /// <summary>
     /// Returns an encoded command's JSON with properties sorted and trailing decimal zeros trimmed, for recognizing a retry. Its hash is
@@ -74,8 +59,4 @@ internal static class TypedCommands
                 break;
         }
     }
-
-    private static ITypedStateMachine AsTyped(IRaftStateMachine machine) =>
-        machine as ITypedStateMachine
-        ?? throw new ArgumentException($"{machine.GetType()} accepts only bytes. Derive it from RaftStateMachine<TCommand, TResult>.");
 }

@@ -32,7 +32,7 @@ public sealed class RaftDocumentTests
         // Each call runs the example twice.
         foreach (int sum in (int[])[42, 126])
         {
-            string printed = await DocumentedCode.RunAsync(Hosting, "AddStateMachine<Counter>", ("/var/lib/billing", home));
+            string printed = await DocumentedCode.RunAsync(Hosting, "AddStateMachine<Counter,", ("/var/lib/billing", home));
             Assert.Equal($"result {sum}, value {sum}", printed.Trim());
         }
 

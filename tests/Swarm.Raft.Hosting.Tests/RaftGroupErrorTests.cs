@@ -135,9 +135,13 @@ public sealed class RaftGroupErrorTests : IDisposable
     [Fact]
     public async Task TypedRetry_IgnoresFormatting_ButNotValues()
     {
-        await using var group = new RaftGroup("bank", new RaftGroupOptions { Directory = _home }, new Payments());
+        await using var group = new RaftGroup<Dictionary<string, decimal>, int>(
+            "bank",
+            new RaftGroupOptions { Directory = _home },
+            new Payments()
+        );
         await group.StartAsync();
-        Task<int> PayAsync(Dictionary<string, decimal> amounts) => group.ProposeAsync<int>(amounts, "payment");
+        Task<int> PayAsync(Dictionary<string, decimal> amounts) => group.ProposeAsync(amounts, "payment");
 
         Assert.Equal(1, await PayAsync(new() { ["a"] = 10m, ["b"] = 0.5m }));
         Assert.Equal(1, await PayAsync(new() { ["b"] = 0.50m, ["a"] = 10.00m }));
@@ -150,13 +154,17 @@ public sealed class RaftGroupErrorTests : IDisposable
     [Fact]
     public async Task RawBytes_ForATypedMachine_AreNotProposed()
     {
-        await using var group = new RaftGroup("bank", new RaftGroupOptions { Directory = _home }, new Payments());
+        await using var group = new RaftGroup<Dictionary<string, decimal>, int>(
+            "bank",
+            new RaftGroupOptions { Directory = _home },
+            new Payments()
+        );
         await group.StartAsync();
 
         await Assert.ThrowsAsync<ArgumentException>(() => group.ProposeAsync(new byte[8]));
         await Assert.ThrowsAsync<ArgumentException>(() => group.ProposeAsync(new byte[8], "payment"));
 
-        Assert.Equal(1, await group.ProposeAsync<int>(new Dictionary<string, decimal>(), "payment"));
+        Assert.Equal(1, await group.ProposeAsync(new Dictionary<string, decimal>(), "payment"));
     }
 
     [Fact]

@@ -101,6 +101,33 @@ public sealed class RaftGroupOptionsTests : IDisposable
     }
 
     [Fact]
+    public async Task Host_WithATypedStateMachine_HasOneGroupUnderBothTypes()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddRaftGroup("a", o => o.Directory = _home).AddStateMachine<Length, string, int>();
+        using IHost host = builder.Build();
+        await host.StartAsync();
+
+        RaftGroup<string, int> group = host.Services.GetRequiredService<RaftGroup<string, int>>();
+
+        Assert.Equal(5, await group.ProposeAsync("hello").WaitAsync(TestLimits.Hang));
+        Assert.Equal(2, await group.ProposeAsync("hi", "greeting").WaitAsync(TestLimits.Hang));
+        Assert.Same(group, host.Services.GetRequiredService<RaftGroup>());
+        Assert.Same(group, host.Services.GetRequiredKeyedService<RaftGroup<string, int>>("a"));
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public void TypedStateMachine_AddedWithoutItsTypes_SaysWhatToCall()
+    {
+        RaftGroupBuilder group = new ServiceCollection().AddRaftGroup("a");
+
+        InvalidOperationException error = Assert.Throws<InvalidOperationException>(group.AddStateMachine<Length>);
+
+        Assert.Contains("AddStateMachine<Length, TCommand, TResult>()", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Host_WithWrongOptions_DoesNotStart_AndNamesThemAll()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
@@ -181,6 +208,15 @@ public sealed class RaftGroupOptionsTests : IDisposable
         InvalidOperationException error = await Assert.ThrowsAsync<InvalidOperationException>(() => host.StartAsync());
 
         Assert.Contains(advice, error.Message, StringComparison.Ordinal);
+    }
+
+    private sealed class Length : RaftStateMachine<string, int>
+    {
+        protected override int Apply(string command) => command.Length;
+
+        protected override void WriteSnapshot(Stream output) { }
+
+        protected override void ReadSnapshot(Stream input) { }
     }
 
     private sealed class EchoGroup : RaftGroup

@@ -15,7 +15,7 @@ public sealed partial class TypedStateMachineTests
         ITypedStateMachine machine = generated ? new Echo<Command>(Context.Default) : new Echo<Command>();
         var command = new Move((3, 4), DayOfWeek.Friday);
 
-        byte[] bytes = machine.EncodeCommand(command, typeof(Command));
+        byte[] bytes = machine.EncodeCommand(command);
 
         Assert.Contains("Friday", Encoding.UTF8.GetString(bytes), StringComparison.Ordinal);
         Assert.Equal(command, machine.DecodeResult(Apply(machine, bytes)));
@@ -29,7 +29,6 @@ public sealed partial class TypedStateMachineTests
         AssertRejected<List<object>>(new List<object> { 1 });
         AssertRejected<GetOnly>(new GetOnly { Items = { 1 } });
         AssertRejected<Hidden>(new Hidden { Amount = 1 });
-        Assert.Throws<ArgumentException>(() => ((ITypedStateMachine)new Echo<int>()).EncodeCommand(1, typeof(string)));
     }
 
     [Fact]
@@ -78,7 +77,7 @@ public sealed partial class TypedStateMachineTests
     public void CommandOfANewerVersion_StopsTheMemberInsteadOfDiverging()
     {
         ITypedStateMachine newer = new Echo<Undeclared>();
-        byte[] command = newer.EncodeCommand(new Undeclared(1), typeof(object));
+        byte[] command = newer.EncodeCommand(new Undeclared(1));
 
         Assert.Throws<InvalidDataException>(() => Apply(new Echo<Plain>(), command));
     }
@@ -104,7 +103,7 @@ public sealed partial class TypedStateMachineTests
     private static void AssertRejected<T>(object command, string advice = "")
     {
         ITypedStateMachine machine = new Echo<T>();
-        ArgumentException error = Assert.Throws<ArgumentException>(() => machine.EncodeCommand(command, typeof(T)));
+        ArgumentException error = Assert.Throws<ArgumentException>(() => machine.EncodeCommand(command));
         Assert.Contains(advice, error.Message, StringComparison.Ordinal);
     }
 
