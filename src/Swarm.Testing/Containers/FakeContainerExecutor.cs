@@ -72,7 +72,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
             IEnumerable<FakeContainer> users = engine.Containers.Where(c => LocalVolumes.GetFollowedSources(c.Definition).Contains(name));
             try
             {
-                await Task.WhenAll(users.Select(static c => c.Removed.Task)).WaitAsync(MaxReleaseTime, engine.Time, cancellationToken);
+                await WaitForRemovalAsync([.. users]).WaitAsync(MaxReleaseTime, engine.Time, cancellationToken);
             }
             catch (TimeoutException)
             {
@@ -87,6 +87,14 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
 
     protected override ITaskController CreateControllerCore(ClusterTask task, ITaskDependencies dependencies) =>
         new FakeContainerController(task, engine, images.LastOrDefault(image => image.Matches(task.Spec.Container.Image)), _node);
+
+    private static async Task WaitForRemovalAsync(FakeContainer[] containers)
+    {
+        foreach (FakeContainer container in containers)
+        {
+            await container.Removed.Task;
+        }
+    }
 }
 
 internal sealed class FakeImage(string name, Func<FakeProcess, Task<int>> program)
