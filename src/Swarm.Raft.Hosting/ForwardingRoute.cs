@@ -18,7 +18,7 @@ internal sealed class ForwardingRoute(ulong leader, CancellationTokenSource repl
     internal CancellationToken Replaced => replaced.Token;
 
     /// <summary>Aborts the attempts in flight, without running their continuations on this thread.</summary>
-    internal void Abandon() => _ = replaced.CancelAsync();
+    internal void Abandon() => replaced.CancelAfter(TimeSpan.Zero);
 
     internal ulong GetNextHop(long now)
     {

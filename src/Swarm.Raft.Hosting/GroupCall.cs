@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics;
-
 namespace Swarm.Raft.Hosting;
 
 /// <summary>The deadline and retry state of one call to a <see cref="RaftGroup"/>. Not thread-safe.</summary>
@@ -27,15 +25,15 @@ internal sealed class GroupCall(CallDeadline deadline, CancellationToken caller)
 }
 
 /// <summary>A deadline shared by the calls that start at nearly the same time, which saves a timer per call. Thread-safe.</summary>
-internal sealed class CallDeadline(TimeSpan timeout)
+internal sealed class CallDeadline(TimeSpan timeout, TimeProvider time)
 {
-    private readonly long _started = Stopwatch.GetTimestamp();
+    private readonly long _started = time.GetTimestamp();
 
     // The source needs no disposal: its timer is released when it fires.
-    internal CancellationToken Token { get; } = new CancellationTokenSource(timeout).Token;
+    internal CancellationToken Token { get; } = new CancellationTokenSource(timeout, time).Token;
 
     /// <summary>Gets whether a new call would still get 99% of the timeout.</summary>
-    internal bool IsFresh => Stopwatch.GetElapsedTime(_started) < timeout / 100;
+    internal bool IsFresh => time.GetElapsedTime(_started) < timeout / 100;
 
-    internal TimeSpan Remaining => TimeSpan.FromTicks(Math.Max(0, (timeout - Stopwatch.GetElapsedTime(_started)).Ticks));
+    internal TimeSpan Remaining => TimeSpan.FromTicks(Math.Max(0, (timeout - time.GetElapsedTime(_started)).Ticks));
 }

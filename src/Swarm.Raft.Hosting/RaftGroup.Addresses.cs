@@ -16,7 +16,7 @@ public partial class RaftGroup
         var calls = new Dictionary<string, Task<MemberReport?>>();
         try
         {
-            await _started.Task.WaitAsync(stop);
+            await _started.Task.InContext().WaitAsync(stop);
             for (long round = 0; Failure is null && !Machine.Addresses.IsRemoved(Id); round++)
             {
                 var targets = new HashSet<string>(GetPeers().Peers);
@@ -45,7 +45,7 @@ public partial class RaftGroup
                     _ = PublishAddressAsync();
                 }
 
-                await Task.Delay(PollInterval, stop);
+                await Task.Delay(PollInterval, Time, stop);
             }
         }
         catch (Exception e) when (stop.IsCancellationRequested || e is RaftException)

@@ -14,14 +14,14 @@ public partial class RaftGroup
     private ForwardingRoute? _route;
     private long _cutOffAt = long.MaxValue;
 
+    /// <summary>Gets a monotonic time in milliseconds.</summary>
+    private long Now => (long)Time.GetElapsedTime(0).TotalMilliseconds;
+
     /// <summary>Gets whether this member has been without a leader for longer than an election normally takes.</summary>
-    private bool IsCutOff => Environment.TickCount64 >= Volatile.Read(ref _cutOffAt);
+    private bool IsCutOff => Now >= Volatile.Read(ref _cutOffAt);
 
     private void ResetCutOff() =>
-        Volatile.Write(
-            ref _cutOffAt,
-            Leader == 0 ? Environment.TickCount64 + (long)(2 * _node!.ElectionTimeout.TotalMilliseconds) : long.MaxValue
-        );
+        Volatile.Write(ref _cutOffAt, Leader == 0 ? Now + (long)(2 * _node!.ElectionTimeout.TotalMilliseconds) : long.MaxValue);
 
     /// <summary>Returns the route to the current leader, and aborts the attempts that are still waiting for a previous one.</summary>
     private ForwardingRoute RefreshRoute()
@@ -32,7 +32,7 @@ public partial class RaftGroup
             if (_route is null || _route.Leader != leader)
             {
                 _route?.Abandon();
-                _route = new ForwardingRoute(leader, new CancellationTokenSource());
+                _route = new ForwardingRoute(leader, new CancellationTokenSource(Timeout.InfiniteTimeSpan, Time));
             }
 
             return _route;
@@ -85,7 +85,7 @@ public partial class RaftGroup
     {
         CancellationToken abandoned = call.Token;
         ForwardingRoute route = RefreshRoute();
-        long started = Environment.TickCount64;
+        long started = Now;
         ulong hop = route.GetNextHop(started);
 
         // A dead connection looks just like a slow leader, so each timeout doubles the next one.
@@ -111,7 +111,7 @@ public partial class RaftGroup
         }
         catch (RaftException e) when (e.Code is RaftErrorCode.NotLeader or RaftErrorCode.OutcomeUnknown)
         {
-            long now = Environment.TickCount64;
+            long now = Now;
             route.ReportFailure(hop, Members.Keys.Where(id => id != node.Id), now);
             if (now - started > timeout.TotalMilliseconds / 2)
             {
@@ -141,8 +141,8 @@ public partial class RaftGroup
             throw new RaftException(RaftErrorCode.NotLeader, route.Leader);
         }
 
-        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stop, route.Replaced);
-        attempt.CancelAfter(timeout);
+        using var timer = new CancellationTokenSource(timeout, Time);
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(stop, route.Replaced, timer.Token);
         try
         {
             return (GroupRequestKind)request[0] == GroupRequestKind.Ping
@@ -202,7 +202,7 @@ public partial class RaftGroup
                 return GroupRequest.EncodeResult(0, []);
             }
 
-            if (kind == GroupRequestKind.Propose && isLeader)
+            if (kind == GroupRequestKind.Propose && isLeader && _transport!.CanBlock)
             {
                 return ServeProposal(node, data, timeout, stop);
             }
@@ -210,8 +210,8 @@ public partial class RaftGroup
             if (isLeader)
             {
                 // Give up when the sender does, or abandoned requests would use up the transport's connections.
-                using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                limit.CancelAfter(timeout);
+                using var timer = new CancellationTokenSource(timeout, Time);
+                using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, timer.Token);
                 (ulong index, byte[] result) = await ExecuteHereAsync(node, kind, data, limit.Token);
                 return GroupRequest.EncodeResult(index, result);
             }

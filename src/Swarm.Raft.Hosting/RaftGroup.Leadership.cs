@@ -73,8 +73,8 @@ public partial class RaftGroup
     /// </exception>
     public virtual async Task TransferLeadershipAsync(ulong memberId = 0, CancellationToken cancellationToken = default)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(Options.RequestTimeout);
+        using var timer = new CancellationTokenSource(Options.RequestTimeout, Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         await ReadBarrierAsync(cancellationToken);
         RaftNode node = _node!;
         if (memberId != 0 && !node.Members.IsVoter(memberId))
@@ -134,7 +134,7 @@ public partial class RaftGroup
             try
             {
                 // A failed attempt blocks commands for one election timeout, so let them through before the next.
-                await changed.WaitAsync(3 * node.ElectionTimeout, stop);
+                await changed.WaitAsync(3 * node.ElectionTimeout, Time, stop);
             }
             catch (TimeoutException)
             {

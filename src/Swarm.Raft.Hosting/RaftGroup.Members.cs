@@ -200,17 +200,17 @@ public partial class RaftGroup
         return next != 0;
     }
 
-    private static async Task TransferLeadershipAsync(RaftNode node, CancellationToken stop)
+    private async Task TransferLeadershipAsync(RaftNode node, CancellationToken stop)
     {
         try
         {
             if (StartTransfer(node, await node.GetStatusAsync(CancellationToken.None)))
             {
-                using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-                limit.CancelAfter(node.ElectionTimeout);
+                using var timer = new CancellationTokenSource(node.ElectionTimeout, Time);
+                using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, timer.Token);
                 while (node.Leader == node.Id || node.Leader == 0)
                 {
-                    await Task.Delay(RetryDelay, limit.Token);
+                    await Task.Delay(RetryDelay, Time, limit.Token);
                 }
 
                 // Wait for the new leader to commit in-flight commands, so that their callers get results.

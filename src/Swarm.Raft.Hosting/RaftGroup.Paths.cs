@@ -39,7 +39,7 @@ public partial class RaftGroup
             if (witness != 0 && await LosesLargePacketsAsync(route, witness))
             {
                 // A transfer to a lagging member would only block commands.
-                await node.ReadBarrierAsync(route.Replaced);
+                await node.ReadBarrierAsync().InContext().WaitAsync(route.Replaced);
                 route.Replaced.ThrowIfCancellationRequested();
                 string problem =
                     $"The leader, member {route.Leader}, receives small packets but not large ones. "
@@ -48,7 +48,7 @@ public partial class RaftGroup
                 node.TransferLeadership(node.Members.IsVoter(node.Id) ? node.Id : witness);
 
                 // Limits the disruption if the transfer fails or does not help.
-                await Task.Delay(10 * node.ElectionTimeout, CancellationToken.None);
+                await Task.Delay(10 * node.ElectionTimeout, Time, CancellationToken.None);
             }
         }
         catch (Exception e) when (e is RaftException or OperationCanceledException)

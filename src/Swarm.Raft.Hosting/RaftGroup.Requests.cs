@@ -93,7 +93,7 @@ public partial class RaftGroup
         CallDeadline? deadline = _deadline;
         if (deadline is not { IsFresh: true })
         {
-            deadline = new CallDeadline(Options.RequestTimeout);
+            deadline = new CallDeadline(Options.RequestTimeout, Time);
             _deadline = deadline;
         }
 
@@ -170,7 +170,7 @@ public partial class RaftGroup
         {
             try
             {
-                await node.ReadBarrierAsync(call.Token);
+                await node.ReadBarrierAsync().InContext().WaitAsync(call.Token);
                 return;
             }
             catch (RaftException e)
@@ -265,7 +265,7 @@ public partial class RaftGroup
 
         if (call.Remaining > needed + (2 * RetryDelay))
         {
-            await Task.Delay(RetryDelay, call.Caller);
+            await Task.Delay(RetryDelay, Time, call.Caller);
             if (!call.Token.IsCancellationRequested)
             {
                 return;
@@ -296,8 +296,8 @@ public partial class RaftGroup
         {
             try
             {
-                applied ??= Machine.WaitForAsync(index);
-                await applied.WaitAsync(_node!.ElectionTimeout, call.Token);
+                applied ??= Machine.WaitForAsync(index).InContext();
+                await applied.WaitAsync(_node!.ElectionTimeout, Time, call.Token);
                 return;
             }
             catch (TimeoutException)
@@ -316,7 +316,7 @@ public partial class RaftGroup
     {
         try
         {
-            return await _started.Task.WaitAsync(call.Token);
+            return await _started.Task.InContext().WaitAsync(call.Token);
         }
         catch (OperationCanceledException e)
         {
@@ -346,7 +346,7 @@ public partial class RaftGroup
                 GroupRequestKind.ReplaceMember => ReplaceMemberAsync(node, ReplaceRequest.Decode(data.Span), stop),
                 _ => node.ProposeAsync(data, CancellationToken.None),
             };
-            var entry = (AppliedEntry)(await applied.WaitAsync(stop))!;
+            var entry = (AppliedEntry)(await applied.InContext().WaitAsync(stop))!;
             return (entry.Index, entry.Result ?? []);
         }
         catch (OperationCanceledException e)

@@ -40,14 +40,14 @@ public partial class RaftGroup
         _disk.Write(_initial.Entries.Span[^(int)(_initial.HardState.Commit - last)..], _initial.HardState);
         _disk.Sync();
         var forced = new DirectoryRecord(record.Directory) { Id = record.Id, History = NextRandom() };
-        forced.Write(SystemBlockFileSystem.Instance, directory);
+        forced.Write(Options.Environment.Files, directory);
         return forced;
     }
 
     private void SaveStart()
     {
         int version = _start!.Version;
-        _initial = _start.Record.Save(SystemBlockFileSystem.Instance, Path.GetFullPath(Options.Directory), _disk!, Options.Id);
+        _initial = _start.Record.Save(Options.Environment.Files, Path.GetFullPath(Options.Directory), _disk!, Options.Id);
         _savedVersion = version;
         if (_start.IsDecided && Id != Options.Id)
         {
@@ -60,7 +60,7 @@ public partial class RaftGroup
         // A different seed for each member prevents repeated split votes.
         Options.Node.Core.Id = Options.Node.Core.Seed = Id;
         _transport!.Identify(Id, _start!.Record.History);
-        var workQueues = RaftWorkQueues.CreateDedicated(Id);
+        RaftWorkQueues workQueues = Options.Environment.CreateWorkQueues(Id);
         _node = new RaftNode(
             Options.Node,
             _initial,
@@ -68,9 +68,10 @@ public partial class RaftGroup
             {
                 Storage = new RaftDiskStorage(_disk!, workQueues.Snapshots, workQueues.Storage),
                 StateMachine = Machine,
-                Transport = _transport,
+                Transport = _transport.Messages,
                 Observer = new Observer(this),
                 WorkQueues = workQueues,
+                Time = Time,
             }
         );
         WatchLeadership(_node);
@@ -113,7 +114,7 @@ public partial class RaftGroup
 
             for (int silent = 0; ; silent = Leader == 0 ? silent + 1 : 0)
             {
-                await Task.Delay(PollInterval, stop);
+                await Task.Delay(PollInterval, Time, stop);
                 await ReplaceLostMemberAsync(stop);
                 await FindLostQuorumAsync(silent, stop);
             }
@@ -138,7 +139,7 @@ public partial class RaftGroup
         // An existing group can't contact a member that isn't listening, so silence proves nothing until then.
         while (_transport!.ListenProblem is not null)
         {
-            await Task.Delay(PollInterval, stop);
+            await Task.Delay(PollInterval, Time, stop);
         }
 
         // An existing group's leader tries to connect every second, but if this machine was down, TCP can take up to 4 s to retransmit the
@@ -172,6 +173,7 @@ public partial class RaftGroup
 
             await Task.Delay(
                 _start.IsDecided ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Min(50 * round, PollInterval.TotalMilliseconds)),
+                Time,
                 stop
             );
         }
@@ -273,7 +275,7 @@ public partial class RaftGroup
         {
             if (node is not null)
             {
-                RaftStatus status = await node.GetStatusAsync(stop);
+                RaftStatus status = await node.GetStatusAsync(CancellationToken.None).InContext().WaitAsync(stop);
                 last = (status.LastTerm, status.LastIndex);
             }
         }
@@ -305,7 +307,7 @@ public partial class RaftGroup
         while ((report = await RequestReportAsync(address, request, stop)) is null)
         {
             // The new member is not running yet.
-            await Task.Delay(RetryDelay, stop);
+            await Task.Delay(RetryDelay, Time, stop);
         }
 
         if (report.Record.Id != id || report.Record.History != _start.Record.History)

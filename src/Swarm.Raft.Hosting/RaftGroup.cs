@@ -16,7 +16,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     private readonly ILogger _logger = NullLogger.Instance;
     private readonly TaskCompletionSource<RaftNode> _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private RaftDisk? _disk;
-    private TcpRaftTransport? _transport;
+    private IGroupTransport? _transport;
     private RaftNode? _node;
     private volatile Exception? _failure;
     private int _stopped;
@@ -66,6 +66,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
 
     private RaftGroupOptions Options => field ?? throw NotOverridden();
 
+    private TimeProvider Time => Options.Environment.Time;
+
     private GroupMachine Machine => field ?? throw NotOverridden();
 
     /// <summary>
@@ -87,8 +89,10 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
 
         (StateMachine as RaftStateMachine)?.CheckSnapshots();
         string directory = Path.GetFullPath(Options.Directory);
+        RaftDiskOptions log = RaftDiskOptions.Embedded(directory);
+        log.FileSystem = Options.Environment.Files;
         (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
-            RaftDiskOptions.Embedded(directory),
+            log,
             new LogIdentity(Name, Options.Id),
             hasOthers: Options.Members.Count > 1 || Options.Join,
             (corruption, oldLog) => GroupLog.LogCorrupted(_logger, Name, corruption.File, corruption.Detail, oldLog)
@@ -110,7 +114,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             SaveStart();
         }
 
-        _transport = new TcpRaftTransport(
+        _transport = Options.Environment.CreateTransport(
             Options.CreateTransport(Name) with
             {
                 OnRequest = RespondAsync,
@@ -237,8 +241,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         }
 
         // Kubernetes probes time out after 1 s by default, which is also the default election timeout.
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(node.ElectionTimeout * 0.8);
+        using var timer = new CancellationTokenSource(node.ElectionTimeout * 0.8, Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timer.Token);
         string problem = "is lagging behind. It may be receiving a snapshot, or its network, disk or state machine may be slow";
         try
         {
@@ -248,7 +252,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             problem = "has commands that are not being committed. Check the disks of all members and the network between them";
             while (node.AppliedIndex < status.LastIndex)
             {
-                await Task.Delay(node.ElectionTimeout / 100, limit.Token);
+                await Task.Delay(node.ElectionTimeout / 100, Time, limit.Token);
             }
 
             ulong leader = Leader;

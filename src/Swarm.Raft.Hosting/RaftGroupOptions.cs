@@ -67,6 +67,8 @@ public sealed class RaftGroupOptions
     /// </summary>
     public RaftNodeOptions Node { get; } = new();
 
+    internal GroupEnvironment Environment { get; init; } = new();
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">One or more options are invalid.</exception>
     internal void Validate()

@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft.Storage;
+
+namespace Swarm.Raft.Hosting;
+
+/// <summary>The clock, disk, threads and network of a <see cref="RaftGroup"/>. Simulations replace them.</summary>
+internal class GroupEnvironment
+{
+    internal virtual TimeProvider Time => TimeProvider.System;
+
+    internal virtual IBlockFileSystem Files => SystemBlockFileSystem.Instance;
+
+    internal virtual RaftWorkQueues CreateWorkQueues(ulong id) => RaftWorkQueues.CreateDedicated(id);
+
+    internal virtual IGroupTransport CreateTransport(TcpRaftTransportOptions options, Func<RaftAddresses> addresses) =>
+        new TcpGroupTransport(new TcpRaftTransport(options, addresses));
+}
