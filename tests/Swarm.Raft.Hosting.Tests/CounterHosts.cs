@@ -102,6 +102,7 @@ internal sealed class CounterHosts : IAsyncDisposable
                 o.Directory = Path.Combine(_home, $"{id}");
                 o.Join = members.Length == 0;
                 o.Members = (members.Length == 0 ? [id] : members).ToDictionary(m => m, AddressOf);
+                o.Tls.AllowUnauthenticated = true;
                 o.RequestTimeout = RequestTimeout;
                 o.ForceNewGroup = ForceNewGroup;
                 o.Node.SnapshotEntries = 20;
