@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
-using Swarm.Raft.Internal;
 
 namespace Swarm.Raft.Hosting;
 
@@ -94,14 +93,19 @@ public partial class RaftGroup
         CallDeadline? deadline = _deadline;
         if (deadline is not { IsFresh: true })
         {
-            deadline = new CallDeadline(Options.RequestTimeout);
+            deadline = new CallDeadline(Options.RequestTimeout, Time);
             _deadline = deadline;
         }
 
         return new GroupCall(deadline, caller);
     }
 
-    private async Task<byte[]> ProposeOnceAsync(ReadOnlyMemory<byte> command, string? commandId, bool isTyped, CancellationToken stop)
+    private protected async Task<byte[]> ProposeOnceAsync(
+        ReadOnlyMemory<byte> command,
+        string? commandId,
+        bool isTyped,
+        CancellationToken stop
+    )
     {
         using GroupCall call = BeginCall(stop);
         if (command.IsEmpty || command.Length > MaxCommandBytes)
@@ -109,10 +113,10 @@ public partial class RaftGroup
             throw new ArgumentException($"A command must be 1 to {MaxCommandBytes} bytes long, not {command.Length}.", nameof(command));
         }
 
-        if (!isTyped && TypedCommands.IsTyped(StateMachine))
+        if (!isTyped && StateMachine is ITypedStateMachine)
         {
             throw new ArgumentException(
-                $"{StateMachine.GetType()} accepts typed commands, not raw bytes. Call ProposeAsync<TResult>(command).",
+                $"{StateMachine.GetType()} accepts typed commands, not raw bytes. Use RaftGroup<TCommand, TResult>.",
                 nameof(command)
             );
         }
@@ -166,7 +170,7 @@ public partial class RaftGroup
         {
             try
             {
-                await node.ReadBarrierAsync(call.Token);
+                await node.ReadBarrierAsync().InContext().WaitAsync(call.Token);
                 return;
             }
             catch (RaftException e)
@@ -261,7 +265,7 @@ public partial class RaftGroup
 
         if (call.Remaining > needed + (2 * RetryDelay))
         {
-            await Task.Delay(RetryDelay, call.Caller);
+            await Task.Delay(RetryDelay, Time, call.Caller);
             if (!call.Token.IsCancellationRequested)
             {
                 return;
@@ -292,8 +296,8 @@ public partial class RaftGroup
         {
             try
             {
-                applied ??= Machine.WaitForAsync(index);
-                await applied.WaitAsync(_node!.ElectionTimeout, call.Token);
+                applied ??= Machine.WaitForAsync(index).InContext();
+                await applied.WaitAsync(_node!.ElectionTimeout, Time, call.Token);
                 return;
             }
             catch (TimeoutException)
@@ -312,7 +316,7 @@ public partial class RaftGroup
     {
         try
         {
-            return await _started.Task.WaitAsync(call.Token);
+            return await _started.Task.InContext().WaitAsync(call.Token);
         }
         catch (OperationCanceledException e)
         {
@@ -342,7 +346,7 @@ public partial class RaftGroup
                 GroupRequestKind.ReplaceMember => ReplaceMemberAsync(node, ReplaceRequest.Decode(data.Span), stop),
                 _ => node.ProposeAsync(data, CancellationToken.None),
             };
-            var entry = (AppliedEntry)(await applied.WaitAsync(stop))!;
+            var entry = (AppliedEntry)(await applied.InContext().WaitAsync(stop))!;
             return (entry.Index, entry.Result ?? []);
         }
         catch (OperationCanceledException e)

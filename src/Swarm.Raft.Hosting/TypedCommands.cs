@@ -1,36 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
-using System.ComponentModel;
 using System.Text.Json;
 
-namespace Swarm.Raft.Internal;
+namespace Swarm.Raft.Hosting;
 
-/// <summary>Exposes the thread-safe serializer and the startup check of a <see cref="RaftStateMachine"/>.</summary>
-/// <remarks>Intended for use by other Swarm packages only.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TypedCommands
+/// <summary>Normalizes typed commands for comparison.</summary>
+internal static class TypedCommands
 {
     // The length of the marker that precedes an encoded command's JSON.
     private const int MarkerBytes = 4;
-
-    /// <summary>Returns whether a state machine takes typed commands.</summary>
-    public static bool IsTyped(IRaftStateMachine machine) => machine is ITypedStateMachine;
-
-    /// <summary>Serializes a command for a caller that expects the given result type.</summary>
-    /// <exception cref="ArgumentException">A type does not match, or the command does not survive a round trip.</exception>
-    public static byte[] Encode<TResult>(IRaftStateMachine machine, object command)
-    {
-        ArgumentNullException.ThrowIfNull(command);
-        return AsTyped(machine).EncodeCommand(command, typeof(TResult));
-    }
-
-    /// <summary>Deserializes the result of an applied command.</summary>
-    /// <exception cref="InvalidOperationException">The result does not survive a round trip.</exception>
-    public static TResult Decode<TResult>(IRaftStateMachine machine, byte[] result) => (TResult)AsTyped(machine).DecodeResult(result)!;
-
-    /// <summary>Round-trips the state of a <see cref="RaftStateMachine"/> that is not in use yet. Ignores other implementations.</summary>
-    /// <exception cref="InvalidOperationException">Writing or reading the snapshot failed.</exception>
-    public static void CheckSnapshots(IRaftStateMachine machine) => (machine as RaftStateMachine)?.CheckSnapshots();
 
     /// <summary>
     /// Returns an encoded command's JSON with properties sorted and trailing decimal zeros trimmed, for recognizing a retry. Its hash is
@@ -81,8 +59,4 @@ public static class TypedCommands
                 break;
         }
     }
-
-    private static ITypedStateMachine AsTyped(IRaftStateMachine machine) =>
-        machine as ITypedStateMachine
-        ?? throw new ArgumentException($"{machine.GetType()} accepts only bytes. Derive it from RaftStateMachine<TCommand, TResult>.");
 }
