@@ -81,7 +81,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
     {
         var engine = new EngineDescription
         {
-            Plugins = { NetworkDrivers.Describe(NetworkObjects.Bridge), NetworkDrivers.Describe(NetworkObjects.Host) },
+            Plugins = { NetworkObjects.DescribeDriver(NetworkObjects.Bridge), NetworkObjects.DescribeDriver(NetworkObjects.Host) },
         };
         if (_machine is not null)
         {
@@ -90,7 +90,7 @@ internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDispos
         else
         {
             // Shown to users when a task needs this node's networking.
-            engine.Labels[NetworkDrivers.ProblemLabel] = _support.Problem;
+            engine.Labels[NodeProblems.NetworkLabel] = _support.Problem;
         }
 
         return Task.FromResult(new NodeDescription { Engine = engine });

@@ -5,13 +5,33 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>
-/// Validates addresses reported by other machines to prevent server-side request forgery. Otherwise, a malicious worker could make a
-/// gateway or manager call itself, or the cloud metadata service that holds its credentials. Thread-safe.
-/// </summary>
+/// <summary>The addresses that a node reports about itself. Thread-safe.</summary>
+/// <remarks>
+/// They are validated to prevent server-side request forgery. Otherwise, a malicious worker could make a gateway or manager call itself, or
+/// the cloud metadata service that holds its credentials.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReportedAddress
 {
+    /// <summary>The engine label that holds a node's configured IP address, if it has one.</summary>
+    /// <remarks>
+    /// A node's status holds its session's source address, which may not be where it listens if it is behind NAT or multihomed. The
+    /// advertised address is stored separately because placement constraints must not rely on an address that the node can choose.
+    /// </remarks>
+    public const string AdvertisedLabel = "swarm.ext.v1.advertised-address";
+
+    /// <summary>
+    /// A node's comma-separated public addresses. Nodes report their interfaces' addresses in this engine label, and operators can add
+    /// others, such as NAT addresses, in a node label with the same name.
+    /// </summary>
+    public const string PublicLabel = "swarm.ext.v1.public-addresses";
+
+    /// <summary>How many addresses a node can report.</summary>
+    public const int MaxPublicAddresses = 64;
+
+    /// <summary>The engine label that holds a node's data path address, if it differs from the one used to connect to managers.</summary>
+    public const string DataPathLabel = "swarm.ext.v1.data-path-address";
+
     private static readonly IPNetwork[] Forbidden =
     [
         // Link-local ranges, where most clouds host their metadata service.
@@ -68,6 +88,10 @@ public static class ReportedAddress
 
         return (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
     }
+
+    /// <summary>Gets a node's data path address.</summary>
+    /// <returns>An IP address, or an empty string if the node has never connected to a manager.</returns>
+    public static string GetDataPath(Node node) => Select(node, DataPathLabel);
 
     // Also strips the scope ID, since ::1%1 does not equal ::1.
     private static IPAddress Unwrap(IPAddress address)

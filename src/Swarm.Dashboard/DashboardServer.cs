@@ -115,7 +115,7 @@ internal sealed class DashboardServer
 
     public async Task GetChangesAsync(HttpContext http)
     {
-        int count = (int)http.GetNumber("count", ChangeRecords.MaxRecords, ChangeRecords.MaxRecords);
+        int count = (int)http.GetNumber("count", ManagerRecords.MaxChanges, ManagerRecords.MaxChanges);
         IReadOnlyList<ChangeRow> changes = await _cluster.ReadChangesAsync(count, await _access.CanChangeAsync(http), http.RequestAborted);
         await ApiResponse.WriteAsync(http, changes, DashboardJson.Default.IReadOnlyListChangeRow);
     }

@@ -103,15 +103,15 @@ public sealed class ClusterBootstrap
 
     /// <summary>
     /// The ranges from which IPv4 subnets are allocated, such as <c>10.20.0.0/16</c>. The default is
-    /// <see cref="AddressPoolRules.Default"/>.
+    /// <see cref="ClusterNetworkRules.DefaultPool"/>.
     /// </summary>
-    public IReadOnlyList<string> AddressPools { get; init; } = [AddressPoolRules.Default];
+    public IReadOnlyList<string> AddressPools { get; init; } = [ClusterNetworkRules.DefaultPool];
 
     /// <summary>The prefix length of subnets allocated from <see cref="AddressPools"/>, from 8 to 29. The default is 24.</summary>
-    public int SubnetSize { get; init; } = AddressPoolRules.DefaultSubnetSize;
+    public int SubnetSize { get; init; } = ClusterNetworkRules.DefaultSubnetSize;
 
     /// <summary>The UDP port for traffic between tasks on different nodes, from 1024 to 49151. The default is 4789.</summary>
-    public int DataPathPort { get; init; } = (int)DataPath.DefaultPort;
+    public int DataPathPort { get; init; } = (int)ClusterNetworkRules.DefaultTunnelPort;
 
     /// <summary>Creates bootstrap data with newly generated keys, tokens and IDs.</summary>
     /// <param name="issuer">Creates keys and certificates.</param>
@@ -133,8 +133,8 @@ public sealed class ClusterBootstrap
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: a setting is not valid.</exception>
     internal void Validate()
     {
-        AddressPoolRules.Validate(AddressPools, SubnetSize);
-        DataPath.ValidatePort(DataPathPort);
+        ClusterNetworkRules.ValidatePools(AddressPools, SubnetSize);
+        ClusterNetworkRules.ValidateTunnelPort(DataPathPort);
     }
 
     internal void WriteTo(IStoreTransaction transaction)

@@ -69,7 +69,7 @@ public sealed class SuspectNodes
 
     /// <summary>Gets an opaque ID for a node's application build, to store with a suspect, or an empty string if it is unknown.</summary>
     public static string GetBuild(Node? node) =>
-        node?.Description?.Engine?.Labels.GetValueOrDefault(NodeVersions.BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
+        node?.Description?.Engine?.Labels.GetValueOrDefault(NodeProcesses.BuildLabel) is { Length: <= MaxBuildLength } build ? build : "";
 
     /// <summary>Gets whether a deployment has replaced a build on all nodes that are running or can return.</summary>
     /// <param name="build">The result of <see cref="GetBuild"/> for the node that crashed. An unknown build is never replaced.</param>

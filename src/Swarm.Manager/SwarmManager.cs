@@ -267,7 +267,7 @@ public sealed class SwarmManager : IAsyncDisposable
 
     /// <summary>
     /// Gets the role that servers use to authorize a worker's calls to the client API, as configured by the
-    /// <see cref="WorkerClients.Label"/> cluster setting. By default, this manager's peers have full client access, and workers allowed to
+    /// <c>swarm.ext.v1.worker-clients</c> cluster setting. By default, this manager's peers have full client access, and workers allowed to
     /// run a gateway have read-only access. Reserved workers never have access.
     /// </summary>
     /// <param name="nodeId">The worker's node ID.</param>
@@ -615,7 +615,7 @@ public sealed class SwarmManager : IAsyncDisposable
     {
         string[] capabilities =
         [
-            NodeShutdown.Feature,
+            NodeProcesses.DepartureFeature,
             .. manager.Admission.Features.SelectMany(static feature => feature.Capabilities).Order(StringComparer.Ordinal),
             NetworksService.Feature,
             RaftTransport.LinkFeature,

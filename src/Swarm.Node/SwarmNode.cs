@@ -78,7 +78,7 @@ public class SwarmNode : IAsyncDisposable
 
     /// <summary>
     /// Gets a control API client for use by the application and its tasks. A manager handles the calls in-process. A worker sends them to
-    /// any manager, where they fail with PermissionDenied unless the <see cref="WorkerClients.Label"/> cluster setting allows them. Nodes
+    /// any manager, where they fail with PermissionDenied unless the <c>swarm.ext.v1.worker-clients</c> cluster setting allows them. Nodes
     /// that use <see cref="SwarmNodeOptions.Peers"/> do not need that setting.
     /// </summary>
     public virtual SwarmClient Client => Lifecycle.Client;

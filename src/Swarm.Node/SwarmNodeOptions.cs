@@ -261,8 +261,8 @@ public sealed class SwarmNodeOptions
                 + "digits, '-' and '_'."
         );
         _ = GenericResourceParser.Parse(Placement.GenericResources);
-        AddressPoolRules.Validate(NewCluster.AddressPools, NewCluster.SubnetSize);
-        DataPath.ValidatePort(NewCluster.DataPathPort);
+        ClusterNetworkRules.ValidatePools(NewCluster.AddressPools, NewCluster.SubnetSize);
+        ClusterNetworkRules.ValidateTunnelPort(NewCluster.DataPathPort);
         int socketBytes = System.Text.Encoding.UTF8.GetByteCount(Addresses.ControlSocket ?? "");
         Require(
             socketBytes <= MaxSocketPath,

@@ -171,7 +171,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable, ILocalVolum
         NodeDescription description = _services.Description?.Clone() ?? EngineDescriptions.Unknown;
         if (_services.Networks.Problem is { Length: > 0 } problem)
         {
-            description.Engine.Labels[NetworkDrivers.ProblemLabel] = problem;
+            description.Engine.Labels[NodeProblems.NetworkLabel] = problem;
         }
 
         if (_isFull)

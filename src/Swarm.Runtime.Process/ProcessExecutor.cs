@@ -103,7 +103,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
                 // The host network is always available, even if the node cannot attach processes to other networks.
                 Engine = new EngineDescription
                 {
-                    Plugins = { RuntimePlugins.Describe(RuntimeName), NetworkDrivers.Describe(NetworkObjects.Host) },
+                    Plugins = { RuntimePlugins.Describe(RuntimeName), NetworkObjects.DescribeDriver(NetworkObjects.Host) },
                 },
             }
         );

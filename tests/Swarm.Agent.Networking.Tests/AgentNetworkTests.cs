@@ -70,7 +70,7 @@ public sealed class AgentNetworkTests
         _networks.Failures["describe networks"] = new([error, error]);
         _manager.Greeting.Node.Description = new NodeDescription
         {
-            Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe(NetworkObjects.Overlay) } },
+            Engine = new EngineDescription { Plugins = { NetworkObjects.DescribeDriver(NetworkObjects.Overlay) } },
         };
         _world.Start();
         _world.Until(() => _manager.Sessions.Count == 2, "the problem");

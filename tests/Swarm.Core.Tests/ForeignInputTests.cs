@@ -20,10 +20,10 @@ public sealed class ForeignInputTests
         var node = new Node
         {
             Status = new NodeStatus { Addr = "192.0.2.7" },
-            Description = new NodeDescription { Engine = new() { Labels = { [AdvertisedAddress.Label] = reported } } },
+            Description = new NodeDescription { Engine = new() { Labels = { [ReportedAddress.AdvertisedLabel] = reported } } },
         };
 
-        Assert.Equal(used, AdvertisedAddress.Get(node));
+        Assert.Equal(used, node.GetAdvertisedAddress());
     }
 
     [Fact]

@@ -93,11 +93,11 @@ public sealed class StatusTextTests
     public void MountedVolumes_BesideAReason_KeepAllCharacters()
     {
         const string path = "/a, b] [swarm.reason=node-ended]%41";
-        string message = StatusText.Create("any words", StatusReason.DataGone) + MountedVolumes.Format([("rows", "l1")], [path]);
+        string message = StatusText.Create("any words", StatusReason.DataGone) + EngineVolumes.FormatMounted([("rows", "l1")], [path]);
         var task = new ClusterTask { Status = new ClusterTaskStatus { Message = message } };
 
-        Assert.Equal("l1", MountedVolumes.GetIdentity(task, "rows"));
-        Assert.Equal([path], MountedVolumes.GetAnonymous(task));
+        Assert.Equal("l1", EngineVolumes.GetIdentity(task, "rows"));
+        Assert.Equal([path], EngineVolumes.GetAnonymous(task));
         Assert.Equal(StatusReason.DataGone, task.Status.GetReason());
     }
 

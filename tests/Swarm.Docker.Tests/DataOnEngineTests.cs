@@ -54,7 +54,7 @@ public sealed class DataOnEngineTests
         ClusterTask first = Database("first");
         ITaskController controller = await on.RunAsync(first);
         first.Status = new() { Message = "started" + await ReadVolumesAsync(controller) };
-        Api.Ext.DataLocation[] expected = [new() { Volume = "rows", Identity = MountedVolumes.GetIdentity(first, "rows") }];
+        Api.Ext.DataLocation[] expected = [new() { Volume = "rows", Identity = EngineVolumes.GetIdentity(first, "rows") }];
         await controller.RemoveAsync(Cancel);
         Assert.StartsWith("l", expected[0].Identity, StringComparison.Ordinal);
         Assert.Equal(

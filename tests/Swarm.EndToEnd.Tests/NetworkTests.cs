@@ -64,7 +64,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
         foreach (Node node in await cluster.Client.Nodes.ListAsync(cancellationToken: TestContext.Current.CancellationToken))
         {
             int host = node.Description.Hostname[^1] - '0';
-            Assert.Equal(NetworkCluster.GetTunnelAddress(host), DataPath.GetAddress(node));
+            Assert.Equal(NetworkCluster.GetTunnelAddress(host), ReportedAddress.GetDataPath(node));
             Assert.True(cluster.HasTunnel(host), $"host {host} has no tunnel");
         }
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Manager;
 using InProcessCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.EndToEnd.Tests;
@@ -58,7 +59,7 @@ public sealed class NodeExampleTests : IDisposable
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(managers: 1, workers: 0);
         ExampleNodes.Client = cluster.Client;
 
-        await DocumentedCode.RunAsync("docs/guides/security.md", "WorkerClients.Label", _client);
+        await DocumentedCode.RunAsync("docs/guides/security.md", "swarm.ext.v1.worker-clients", _client);
 
         Assert.Equal("read-only", (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).GetWorkerClients());
     }

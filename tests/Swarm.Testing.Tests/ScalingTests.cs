@@ -51,7 +51,7 @@ public sealed class ScalingTests
         await RunsAsync(cluster, "mailer", 0);
         await cluster.WaitUntilAsync("the problem has ended", static s => Status(s, "mailer").Problem.Length == 0);
         await cluster.Client.Services.RemoveAsync("mailer");
-        await cluster.WaitUntilAsync("the decisions are deleted", static s => !s.ResourcesByKind(ScalingRecords.Kind).Any());
+        await cluster.WaitUntilAsync("the decisions are deleted", static s => !s.ResourcesByKind(ManagerRecords.ScalingKind).Any());
     }
 
     [Theory]
@@ -296,7 +296,7 @@ public sealed class ScalingTests
     public void NewVersionOfAProgram_KeepsTheNumberOfAPerson_UntilItChangesItsRange()
     {
         ServiceSpec stored = Declare("1.0.0", 10).CreateSpec(default);
-        stored = ServiceBuilder.From(DeployedReplicas.Deploy(stored, null)).Replicas(5).Build();
+        stored = ServiceBuilder.From(ScaledReplicas.Deploy(stored, null)).Replicas(5).Build();
 
         Declare("2.0.0", 10).ApplyTo(stored);
         Assert.True(stored.Replicated.Replicas == 5 && ScaledReplicas.FindRange(stored) is null);

@@ -234,11 +234,11 @@ internal sealed class ThinNode : IDisposable
             TlsInfo = _group.Tls,
             Engine = new EngineDescription
             {
-                Labels = { [NodeVersions.Label] = NodeVersions.Current },
+                Labels = { [NodeProcesses.VersionLabel] = NodeProcesses.CurrentVersion },
                 Plugins =
                 {
                     new PluginDescription { Type = RuntimeNames.PluginType, Name = RuntimeNames.Docker },
-                    NetworkDrivers.Describe("overlay"),
+                    NetworkObjects.DescribeDriver("overlay"),
                 },
             },
         };

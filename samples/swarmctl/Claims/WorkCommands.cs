@@ -434,7 +434,7 @@ internal static class WorkCommands
             _ => "no",
         };
 
-    private static IEnumerable<string> GetHistory(WorkSummary work) => work.Schedule?.History.Select(ScheduleRecords.Describe) ?? [];
+    private static IEnumerable<string> GetHistory(WorkSummary work) => work.Schedule?.History.Select(BatchJobSchedule.Describe) ?? [];
 
     private static string GetWorkType(WorkSummary work) => work.Id.Split('/')[0];
 

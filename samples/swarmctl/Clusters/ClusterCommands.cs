@@ -12,6 +12,8 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The <c>swarmctl cluster</c> commands.</summary>
 internal static class ClusterCommands
 {
+    private const string WorkerClientsLabel = "swarm.ext.v1.worker-clients";
+
     /// <summary>Creates the commands.</summary>
     /// <param name="cli">The CLI context.</param>
     /// <returns>The command group.</returns>
@@ -82,7 +84,7 @@ internal static class ClusterCommands
             fields.AddLine("    Manager: " + tokens.Manager);
         }
 
-        if (cluster.GetWorkerClients() is { Length: > 0 } access)
+        if (spec.Annotations?.Labels.GetValueOrDefault(WorkerClientsLabel) is ("none" or "read-only" or "full") and string access)
         {
             fields.AddLine("Control API for programs on workers: " + access);
         }
@@ -110,10 +112,10 @@ internal static class ClusterCommands
 
     private static void SetWorkerClients(Annotations annotations, string access)
     {
-        annotations.Labels.Remove(WorkerClients.Label);
+        annotations.Labels.Remove(WorkerClientsLabel);
         if (access != "default")
         {
-            annotations.Labels.Add(WorkerClients.Label, access);
+            annotations.Labels.Add(WorkerClientsLabel, access);
         }
     }
 
@@ -188,9 +190,9 @@ internal static class ClusterCommands
         Option<string?> workers = Flag.OneOf(
             "--worker-clients",
             "Allow programs on workers to use the control API",
-            WorkerClients.None,
-            WorkerClients.ReadOnly,
-            WorkerClients.Full,
+            "none",
+            "read-only",
+            "full",
             "default"
         );
         var acme = new AcmeFlags();

@@ -43,7 +43,7 @@ internal static class BatchJobFields
         fields.AddIfSet(" Problem", scheduleStatus.Problem);
         foreach (ScheduleOccurrence entry in scheduleStatus.History.Reverse())
         {
-            fields.Add(" Scheduled", ScheduleRecords.Describe(entry));
+            fields.Add(" Scheduled", BatchJobSchedule.Describe(entry));
         }
 
         if (BatchJobSchedule.Find(service.Spec) is { } schedule)

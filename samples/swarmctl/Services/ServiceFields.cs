@@ -83,16 +83,14 @@ internal static class ServiceFields
 
     private static void LastError(FieldList fields, IEnumerable<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
-        ClusterTask? last = tasks
-            .Where(static t => TaskReasons.Describe(t).Length > 0)
-            .MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
+        ClusterTask? last = tasks.Where(static t => t.GetProblem().Length > 0).MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
         if (last is not null)
         {
             fields.AddHeading("Last Error");
             fields.Add(" Task", last.Id);
             fields.AddIfSet(" Node", names.Node(last.NodeId));
             fields.Add(" State", TaskTables.LastState(last, now));
-            fields.Add(" Reason", TaskReasons.Describe(last));
+            fields.Add(" Reason", last.GetProblem());
         }
     }
 

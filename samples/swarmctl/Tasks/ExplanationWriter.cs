@@ -31,7 +31,7 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
             ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])),
             ("data", Value.ForList([.. story.Data.Select(Structs.Text)])),
             ("scheduleProblem", Structs.Text(story.Schedule.Problem)),
-            ("plannedRuns", Value.ForList([.. story.Schedule.History.Select(ScheduleRecords.Describe).Select(Structs.Text)])),
+            ("plannedRuns", Value.ForList([.. story.Schedule.History.Select(BatchJobSchedule.Describe).Select(Structs.Text)])),
             ("scalingProblem", Structs.Text(story.Scaling.Problem)),
             ("scalingDecisions", Structs.List(story.Scaling.Decisions, ToStruct))
         );
@@ -203,7 +203,7 @@ internal sealed class ExplanationWriter(TextWriter output, DateTimeOffset now, b
 
         foreach (ScheduleOccurrence entry in schedule.History.TakeLast(all ? int.MaxValue : MaxDecisions))
         {
-            WriteLine($"  {ScheduleRecords.Describe(entry)}.");
+            WriteLine($"  {BatchJobSchedule.Describe(entry)}.");
         }
     }
 

@@ -42,7 +42,7 @@ internal static class PsTable
                 names.Node(task.NodeId),
                 TaskTables.State(task.DesiredState),
                 TaskTables.LastState(task, now),
-                TaskReasons.Describe(task),
+                task.GetProblem(),
                 string.Join(", ", (task.Status?.PortStatus?.Ports ?? []).Select(TaskFields.Port))
             );
             previous = name;

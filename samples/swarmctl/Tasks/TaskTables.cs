@@ -95,13 +95,13 @@ internal static class TaskTables
     // In a crash loop, the current task is always new and has no error yet, so show its predecessor's error.
     private static string Reason(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
-        string own = TaskReasons.Describe(task);
+        string own = task.GetProblem();
         if (own.Length > 0 || task.ObservedState() >= TaskState.Running || !IsCurrent(task))
         {
             return own;
         }
 
-        string previous = TaskReasons.DescribePrevious(task, slot);
+        string previous = task.GetPreviousError(slot);
         return previous.Length == 0 ? "" : "previous task: " + previous;
     }
 

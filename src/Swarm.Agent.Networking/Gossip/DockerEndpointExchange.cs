@@ -101,7 +101,7 @@ internal sealed class DockerEndpointExchange : IAsyncDisposable
             // Encrypt with the second-oldest key, so that a new key reaches every member before it is used.
             List<EncryptionKey> sorted =
             [
-                .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Gossip && k.Key.Length is 16 or 24 or 32)
+                .. keys.Where(static k => k.Subsystem == NetworkObjects.GossipKeySubsystem && k.Key.Length is 16 or 24 or 32)
                     .OrderBy(static k => k.LamportTime),
             ];
             if (sorted.Count > 1)

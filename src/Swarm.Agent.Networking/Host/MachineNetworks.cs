@@ -104,7 +104,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <summary>Adds the node's network drivers, failures and address to its description.</summary>
     public void Describe(EngineDescription engine)
     {
-        engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
+        engine.Plugins.Add(NetworkObjects.DescribeDriver(NetworkObjects.Overlay));
         engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem
             ? problem
             : ClientAddresses.Preserved;
@@ -114,7 +114,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         string? failure = _worker.FirstNetworkFailure ?? _state.Problems.Concat(_gossipFailures).FirstOrDefault();
         if (failure is not null)
         {
-            engine.Labels[NetworkDrivers.ProblemLabel] = $"the node's networking is degraded: {failure.TrimEnd('.')}";
+            engine.Labels[NodeProblems.NetworkLabel] = $"the node's networking is degraded: {failure.TrimEnd('.')}";
         }
 
         if (_engines is not null)
@@ -126,7 +126,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         // the host has it.
         if (_state.Address is { } address && !IPAddress.IsLoopback(address) && _records.HasAddress(address))
         {
-            engine.Labels[DataPath.AddressLabel] = address.ToString();
+            engine.Labels[ReportedAddress.DataPathLabel] = address.ToString();
         }
     }
 

@@ -210,13 +210,15 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
             }
 
             // A manager that connects to itself appears as 127.0.0.1, which other nodes cannot use.
-            IPAddress? address = IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? parsed) ? parsed : null;
+            IPAddress? address = IPAddress.TryParse(ReportedAddress.GetDataPath(node), out IPAddress? parsed) ? parsed : null;
             bool isBetter = address is not null && (!IPAddress.IsLoopback(address) || _settings.Address.Equals(IPAddress.None) || !isSame);
             _settings = _settings with
             {
                 NodeId = node.Id,
                 Address = isBetter ? address! : _settings.Address,
-                TunnelPort = (ushort)(node.VXLANUDPPort is > 0 and <= ushort.MaxValue ? node.VXLANUDPPort : DataPath.DefaultPort),
+                TunnelPort = (ushort)(
+                    node.VXLANUDPPort is > 0 and <= ushort.MaxValue ? node.VXLANUDPPort : ClusterNetworkRules.DefaultTunnelPort
+                ),
             };
             return isSame;
         }

@@ -17,7 +17,7 @@ internal static class NetworkKeys
     {
         VxlanKey[] found =
         [
-            .. keys.Where(static k => k.Subsystem == NetworkKeySubsystems.Ipsec && k.Key.Length is 16 or 24 or 32)
+            .. keys.Where(static k => k.Subsystem == NetworkObjects.IpsecKeySubsystem && k.Key.Length is 16 or 24 or 32)
                 .OrderBy(static k => k.LamportTime)
                 .Select(static k => new VxlanKey(unchecked((uint)k.LamportTime), k.Key.Memory))
                 .DistinctBy(static k => k.Tag),

@@ -14,10 +14,10 @@ internal sealed class UnpublishedPortLabels
     public static Dictionary<string, string> Create(IReadOnlyList<UnpublishedPort> ports)
     {
         var labels = new Dictionary<string, string>();
-        foreach (UnpublishedPort port in ports.Take(UnpublishedPorts.MaxPorts))
+        foreach (UnpublishedPort port in ports.Take(NodeProblems.MaxPorts))
         {
-            labels[UnpublishedPorts.LabelOf(port.Port, port.Protocol.ToString())] =
-                port.Reason.Length > 0 ? port.Reason : UnpublishedPorts.NoAddress;
+            labels[NodeProblems.GetPortLabel(port.Port, port.Protocol.ToString())] =
+                port.Reason.Length > 0 ? port.Reason : NodeProblems.NoPortAddress;
         }
 
         return labels;

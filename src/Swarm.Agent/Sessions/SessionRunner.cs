@@ -77,7 +77,7 @@ internal sealed partial class SessionRunner
 
                 // The session may have closed during the await, leaving the connection unusable.
                 connection.Closed.ThrowIfCancellationRequested();
-                if (peer.Features.Contains(NodeShutdown.Feature))
+                if (peer.Features.Contains(NodeProcesses.DepartureFeature))
                 {
                     var request = new Api.Ext.AnnounceRequest { SessionId = connection.SessionId, Grace = Duration.FromTimeSpan(grace) };
                     await connection.Shutdown.AnnounceAsync(request, options);

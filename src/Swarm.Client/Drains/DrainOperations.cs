@@ -44,7 +44,7 @@ public class DrainOperations
         CancellationToken cancellationToken = default
     )
     {
-        DrainDeadline.Validate(DrainDeadline.With(new NodeSpec(), deadline, null));
+        DrainRules.ValidateDeadline(DrainRules.WithDeadline(new NodeSpec(), deadline, null));
         IReadOnlyList<Node> nodes = await _nodes.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service> services = await _services.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
@@ -68,7 +68,7 @@ public class DrainOperations
             spec =>
             {
                 spec.Availability = NodeSpec.Types.Availability.Drain;
-                DrainDeadline.Set(spec, deadline, start: null);
+                DrainRules.SetDeadline(spec, deadline, start: null);
             },
             cancellationToken
         );

@@ -31,7 +31,7 @@ internal sealed class DrainPlanner
     )
     {
         _drained = nodes.Where(n => nodeIds.Contains(n.Id)).ToDictionary(static n => n.Id, StringComparer.Ordinal);
-        _deadline = deadline ?? _drained.Values.Min(static n => DrainDeadline.Find(n.Spec)) ?? DrainDeadline.Default;
+        _deadline = deadline ?? _drained.Values.Min(static n => DrainRules.FindDeadline(n.Spec)) ?? DrainRules.DefaultDeadline;
         _otherNodes =
         [
             .. nodes.Where(n => !_drained.ContainsKey(n.Id) && !n.MustBeEmpty()).Select(NameText.Of).Order(StringComparer.Ordinal),
@@ -170,7 +170,7 @@ internal sealed class DrainPlanner
         string[] files =
         [
             .. LocalVolumes.GetSources(tasks[0].Spec).Where(source => !EngineVolumes.IsRemote(node, source)),
-            .. MountedVolumes.GetAnonymous(tasks[0]),
+            .. EngineVolumes.GetAnonymous(tasks[0]),
             .. (tasks[0].Spec?.Container?.Mounts ?? []).Where(IsWritableFolder).Select(static m => m.Source),
         ];
         if (files.Length > 0)

@@ -43,7 +43,7 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
                 progress?.Report($"The drain deadline for {name} has expired. Stopping the remaining tasks.");
             }
 
-            deadline = DrainDeadline.FindStart(node.Spec) + DrainDeadline.Find(node.Spec);
+            deadline = DrainRules.FindStart(node.Spec) + DrainRules.FindDeadline(node.Spec);
             ClusterTask[] all = cache.All<ClusterTask>();
             ClusterTask[] left = [.. all.Where(t => t.NodeId == id && MayRun(t))];
             Report(node, left, all);
@@ -123,9 +123,9 @@ internal sealed partial class DrainWaiter(NodeOperations nodes, TaskOperations t
         }
 
         // A new attempt has no error yet, so keep showing the most recent one.
-        string? problem = slot.Where(t => TaskReasons.CreatedAt(t) >= TaskReasons.CreatedAt(task))
-            .OrderBy(TaskReasons.CreatedAt)
-            .Select(TaskReasons.Describe)
+        string? problem = slot.Where(t => TaskTimes.CreatedAt(t) >= TaskTimes.CreatedAt(task))
+            .OrderBy(TaskTimes.CreatedAt)
+            .Select(static t => t.GetProblem())
             .LastOrDefault(static reason => reason.Length > 0);
         return problem is null
             ? "is running while another node prepares its replacement"

@@ -41,7 +41,7 @@ internal static class EventDescriber
         {
             (ObjectChangeKind.Created, Node) => [("create", "joined the cluster")],
             (ObjectChangeKind.Created, ClusterTask { Status.State: TaskState.Pending } task)
-                when TaskReasons.Describe(task) is { Length: > 0 } reason => [("create", "was created"), ("wait", $"is waiting: {reason}")],
+                when task.GetProblem() is { Length: > 0 } reason => [("create", "was created"), ("wait", $"is waiting: {reason}")],
             (ObjectChangeKind.Created, _) => [("create", "was created")],
             (ObjectChangeKind.Removed, ClusterTask { DesiredState: < TaskState.Remove, Status.State: >= TaskState.Complete }) =>
             [
@@ -97,7 +97,7 @@ internal static class EventDescriber
                 yield return (action, text);
             }
         }
-        else if (state < TaskState.Assigned && TaskReasons.Describe(task) is { Length: > 0 } reason && reason != TaskReasons.Describe(old))
+        else if (state < TaskState.Assigned && task.GetProblem() is { Length: > 0 } reason && reason != old.GetProblem())
         {
             yield return ("wait", $"is waiting: {reason}");
         }
@@ -183,7 +183,7 @@ internal static class EventDescriber
             yield return ("problem", problem.Length > 0 ? $"reported a problem: {problem}" : "recovered");
         }
 
-        if (!Equals(DrainDeadline.GetUserAnnotations(old), DrainDeadline.GetUserAnnotations(node)))
+        if (!Equals(DrainRules.GetUserAnnotations(old), DrainRules.GetUserAnnotations(node)))
         {
             yield return ("update", "has new labels");
         }

@@ -62,7 +62,7 @@ internal static class AttemptExplainer
     /// <returns>The error or container exit code, or an empty string if there was no error.</returns>
     public static string ReasonOf(ClusterTask task)
     {
-        string error = TaskReasons.Describe(task);
+        string error = task.GetProblem();
         bool hasFailed = task.ObservedState() == TaskState.Failed;
         return error.Length == 0 && hasFailed && task.Status?.Container is { ExitCode: not 0 and var code }
             ? string.Create(CultureInfo.InvariantCulture, $"exit code {code}")
@@ -111,6 +111,6 @@ internal static class AttemptExplainer
     private static bool Differ(ClusterTask task, ClusterTask next) =>
         !SpecNormalizer.HasSameWork(task.Spec, next.Spec)
         || !Equals(task.Spec?.Placement ?? new Placement(), next.Spec?.Placement ?? new Placement())
-        || GatewayPort.Of(task) != GatewayPort.Of(next)
+        || PublishedService.GetGatewayPort(task) != PublishedService.GetGatewayPort(next)
         || !Equals(task.Endpoint?.Spec ?? new EndpointSpec(), next.Endpoint?.Spec ?? new EndpointSpec());
 }

@@ -67,11 +67,11 @@ internal static class BatchJobRunProgress
         [
             .. tasks
                 .GroupBy(t => SlotOf(batchJob, t))
-                .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskReasons.CreatedAt(t)))!),
+                .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskTimes.CreatedAt(t)))!),
         ];
         ClusterTask[] open = Array.FindAll(last, static t => t.ObservedState() != TaskState.Complete);
         string error = open.Select(static t => t.Status?.Err ?? "").FirstOrDefault(static e => e.Length > 0) ?? "";
-        DateTimeOffset start = tasks.Min(TaskReasons.CreatedAt);
+        DateTimeOffset start = tasks.Min(TaskTimes.CreatedAt);
         DateTimeOffset end = last.Max(t => t.Status?.Timestamp.ToTime() ?? start);
         string time = GoDuration.Format(TimeSpan.FromSeconds(Math.Max(0, Math.Round((end - start).TotalSeconds))));
         string retries = (tasks.Length - last.Length) switch

@@ -29,7 +29,7 @@ internal static class DataNotes
     public static IEnumerable<string> FindAnonymous(IEnumerable<ClusterTask> tasks) =>
         from task in tasks
         where task.ObservedState() is TaskState.Starting or TaskState.Running
-        from path in MountedVolumes.GetAnonymous(task)
+        from path in EngineVolumes.GetAnonymous(task)
         group path by task.ServiceAnnotations?.Name into paths
         select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to an anonymous volume. Later tasks will not get these "
             + "files, although the node keeps them, except in a crash loop. For data, mount a named volume at this path. For a cache, set "

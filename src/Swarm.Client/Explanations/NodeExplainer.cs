@@ -225,7 +225,7 @@ internal sealed class NodeExplainer
     private static string DescribeNetworks(ClusterTask task, Node node) =>
         task.Networks.Any(static a => a.Network?.GetDriver() == NetworkObjects.Overlay)
         && !node.HasNetworkDriver(NetworkObjects.Overlay)
-        && node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? reason) == true
+        && node.Description?.Engine?.Labels.TryGetValue(NodeProblems.NetworkLabel, out string? reason) == true
             ? $"cannot connect tasks to networks: {reason.TrimEnd('.')}"
             : "";
 

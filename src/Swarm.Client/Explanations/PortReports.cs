@@ -26,8 +26,8 @@ internal static class PortReports
 
             problems.AddRange(
                 from node in Connected(nodes)
-                let reason = UnpublishedPorts.GetReason(node, port)
-                where reason.Length > 0 && reason != UnpublishedPorts.NoAddress
+                let reason = NodeProblems.GetPortProblem(node, port)
+                where reason.Length > 0 && reason != NodeProblems.NoPortAddress
                 group NameText.Of(node) by reason into names
                 select $"{name} is not published on {NameText.List([.. names])}: {names.Key}"
             );
@@ -41,7 +41,7 @@ internal static class PortReports
     public static IPAddress? FindMissingAddress(Service service, PortConfig port, IEnumerable<Node> nodes)
     {
         Node[] connected = [.. Connected(nodes)];
-        return connected.Length > 0 && Array.TrueForAll(connected, n => UnpublishedPorts.GetReason(n, port) == UnpublishedPorts.NoAddress)
+        return connected.Length > 0 && Array.TrueForAll(connected, n => NodeProblems.GetPortProblem(n, port) == NodeProblems.NoPortAddress)
             ? PublishOptions.Get(service.Spec?.Annotations, port).HostAddress
             : null;
     }

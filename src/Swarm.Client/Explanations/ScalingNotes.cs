@@ -40,7 +40,7 @@ internal static class ScalingNotes
 
     /// <summary>Determines whether a service may have been autoscaled in the past. If not, there is no need to load its history.</summary>
     public static bool CanHaveScaled(Service service) =>
-        DeployedReplicas.HasRequestedScaling(service.Spec)
+        ScaledReplicas.HasRequestedScaling(service.Spec)
         || ScaledReplicas.FindRange(service.PreviousSpec) is not null
         || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
 

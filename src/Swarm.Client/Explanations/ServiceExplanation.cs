@@ -123,7 +123,7 @@ public sealed record ServiceExplanation(
         }
         else if (schedule.Next is { } next)
         {
-            plan = $"The next run starts at {ScheduleRecords.Format(next)}";
+            plan = $"The next run starts at {BatchJobSchedule.Format(next)}";
         }
         else
         {

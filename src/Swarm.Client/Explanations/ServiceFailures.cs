@@ -20,7 +20,7 @@ internal static class ServiceFailures
     /// <returns>The reason in parentheses with a leading space, or an empty string if unknown.</returns>
     public static string OfUpdate(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
-        string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Describe(failed) : "";
+        string reason = FindCause(service, tasks) is { } failed ? failed.GetProblem() : "";
         if (reason.Length == 0)
         {
             reason = SwarmKitTexts.GetCause(service.UpdateStatus);
@@ -46,8 +46,8 @@ internal static class ServiceFailures
                 continue;
             }
 
-            string reason = TaskReasons.Describe(newest);
-            reason = reason.Length > 0 ? reason : TaskReasons.DescribePrevious(newest, slot);
+            string reason = newest.GetProblem();
+            reason = reason.Length > 0 ? reason : newest.GetPreviousError(slot);
             reason = reason.Length > 0 ? reason : OfCompletion(slot);
             if (reason.Length > 0)
             {
@@ -85,7 +85,7 @@ internal static class ServiceFailures
                 int ends = CountExits(slot);
                 string what = newest.ObservedState() == TaskState.Complete ? "exited" : "failed";
                 string times = ends > 1 ? string.Create(CultureInfo.InvariantCulture, $" {ends} times") : "";
-                string reason = TaskReasons.Describe(newest);
+                string reason = newest.GetProblem();
                 return $"{NameOf(service, newest)} {what}{times} and will not be restarted ({limit})"
                     + (reason.Length > 0 ? ": " + reason : "");
             }
@@ -138,7 +138,7 @@ internal static class ServiceFailures
             .OrderBy(static g => g.Key.Slot)
             .ThenBy(static g => g.Key.Node, StringComparer.Ordinal)
             .Select(static g =>
-                g.OrderBy(TaskReasons.CreatedAt)
+                g.OrderBy(TaskTimes.CreatedAt)
                     .ThenByDescending(static t => t.DesiredState)
                     .ThenBy(static t => t.Id, StringComparer.Ordinal)
                     .ToList()

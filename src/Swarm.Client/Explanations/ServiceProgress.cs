@@ -96,7 +96,7 @@ public sealed record ServiceProgress(
         List<ClusterTask>[] slots = [.. ServiceFailures.SlotsOf(service, tasks)];
         return (ulong)slots.Length < desired
             || Array.Exists(slots, static s =>
-                s is [{ } first] && first.ObservedState() < TaskState.Running && TaskReasons.Describe(first).Length == 0
+                s is [{ } first] && first.ObservedState() < TaskState.Running && first.GetProblem().Length == 0
             );
     }
 

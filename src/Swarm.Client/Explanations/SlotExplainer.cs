@@ -126,7 +126,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         && slot.Exists(t => t.Id != task.Id && t.ObservedState() == TaskState.Running && t.DesiredState <= TaskState.Running)
         && (
             obstacles.Count == 0
-                ? TaskReasons.Describe(task).Length > 0
+                ? task.GetProblem().Length > 0
                 : obstacles.Any(static o =>
                     o.Reason is PlacementReason.MaxReplicasReached or PlacementReason.HostPortInUse or PlacementReason.InsufficientResources
                 )
@@ -158,7 +158,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             TaskState.Pending => (SlotCondition.Waiting, DescribePending(task, obstacles)),
             < TaskState.Assigned => (
                 SlotCondition.Waiting,
-                TaskReasons.Describe(task) is { Length: > 0 } reason
+                task.GetProblem() is { Length: > 0 } reason
                     ? $"has not been assigned to a node yet: {reason}"
                     : "is new and has not been assigned to a node yet"
             ),
@@ -202,7 +202,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     {
         if (PendingReason.Has(task, PlacementReason.DataNotAvailable))
         {
-            return $"is waiting because {TaskReasons.Describe(task)}";
+            return $"is waiting because {task.GetProblem()}";
         }
 
         int candidates = task.NodeId.Length > 0 ? 1 : nodes.Nodes.Count;
@@ -221,7 +221,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             return string.Create(CultureInfo.InvariantCulture, $"is waiting because none of the {candidates} nodes can run it");
         }
 
-        if (TaskReasons.Describe(task) is { Length: > 0 } reason)
+        if (task.GetProblem() is { Length: > 0 } reason)
         {
             return $"is waiting for a node: {reason}";
         }
@@ -249,7 +249,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
                 : $"{ready} and will start once the previous task has stopped";
         }
 
-        double seconds = Math.Ceiling((TaskReasons.CreatedAt(task) + task.GetRestartDelay() - now).TotalSeconds);
+        double seconds = Math.Ceiling((TaskTimes.CreatedAt(task) + task.GetRestartDelay() - now).TotalSeconds);
         return seconds > 0
             ? string.Create(CultureInfo.InvariantCulture, $"{ready} and will start in {seconds} s, after its restart delay")
             : $"{ready} and will start soon";

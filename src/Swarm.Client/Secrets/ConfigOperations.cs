@@ -51,7 +51,7 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
         CallAsync(Control.RemoveConfigAsync(new() { ConfigId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
-    /// Creates a config for <c>AddSharedConfig</c>, or a new version if it already exists. The <see cref="SharedConfigs.Label"/> label
+    /// Creates a config for <c>AddSharedConfig</c>, or a new version if it already exists. The <see cref="DataVersion.SharedLabel"/> label
     /// makes it readable on every node; labels from earlier versions are not copied. The latest 10 versions are retained, along with any
     /// that services still need.
     /// </summary>
@@ -68,7 +68,7 @@ public class ConfigOperations : DataOperations<Config, ConfigSpec, Filters>
         ArgumentNullException.ThrowIfNull(json);
         var spec = new ConfigSpec
         {
-            Annotations = new Annotations { Name = name, Labels = { [SharedConfigs.Label] = "true" } },
+            Annotations = new Annotations { Name = name, Labels = { [DataVersion.SharedLabel] = "true" } },
             Data = ByteString.CopyFromUtf8(json),
         };
         IReadOnlyList<Config> later = await ListAsync(WithLabel(DataVersion.NameLabel, name), cancellationToken);

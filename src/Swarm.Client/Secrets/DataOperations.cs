@@ -213,12 +213,12 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
             }
 
             DataVersion next = DataVersion.GetNext(versions);
-            if (!SwarmNames.IsSecretName(next.ObjectName))
+            if (!ObjectNaming.IsSecretName(next.ObjectName))
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,
-                    $"the new version's name, {next.ObjectName}, is longer than {SwarmNames.MaxSecretName} characters: create a {KindName} "
-                        + "with a shorter name"
+                    $"the new version's name, {next.ObjectName}, is longer than {ObjectNaming.MaxSecretName} characters: "
+                        + $"create a {KindName} with a shorter name"
                 );
             }
 

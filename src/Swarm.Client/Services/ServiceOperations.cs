@@ -629,9 +629,9 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
                 NamePrefixes =
                 {
                     ServiceRevisions.GetNamePrefix(service.Id),
-                    ScalingRecords.GetName(service.Id),
-                    ScheduleRecords.GetName(service.Id),
-                    ChangeRecords.GetNamePrefix(service.Id),
+                    ManagerRecords.GetName(ManagerRecords.ScalingKind, service.Id),
+                    ManagerRecords.GetName(ManagerRecords.ScheduleKind, service.Id),
+                    ManagerRecords.GetChangePrefix(service.Id),
                 },
             },
         };
@@ -693,7 +693,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
     private static ServiceSpec Redeploy(ServiceSpec desired, ServiceSpec stored)
     {
         ServiceSpec spec = ScaledReplicas
-            .Resolve(DeployedReplicas.Deploy(BatchJobSchedule.PreservePausedState(desired, stored), stored), stored)
+            .Resolve(ScaledReplicas.Deploy(BatchJobSchedule.PreservePausedState(desired, stored), stored), stored)
             .Clone();
         if (stored.Annotations.Labels.TryGetValue(TraceLabel.Name, out string? trace))
         {

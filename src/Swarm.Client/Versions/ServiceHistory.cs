@@ -57,19 +57,23 @@ public sealed class ServiceHistory
             .Select(ServiceRevisions.Read)
             .OfType<ServiceRevision>();
         IReadOnlyList<ServiceRevision> revisions = ServiceRevisions.Complete(service, stored);
-        var records = ChangeRecords.Read(resources).Where(r => r.Record.ObjectId == service.Id).ToList();
+        var records = ManagerRecords.ReadChanges(resources).Where(r => r.Record.ObjectId == service.Id).ToList();
         foreach (ServiceRevision revision in revisions)
         {
             // A service that has never changed has no stored revision, so its author and timestamp come from the creation record.
-            revision.Author = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) ?? revision.Author;
-            revision.RestoredBy = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: true) ?? "";
+            revision.Author = ManagerRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) ?? revision.Author;
+            revision.RestoredBy = ManagerRecords.FindAuthor(records, revision.SpecVersion, isRollback: true) ?? "";
             revision.CreatedAt ??= records
                 .Find(r => r.Record.SpecVersion == revision.SpecVersion && r.Record.Action == ChangeRecord.Types.Action.Created)
                 .Resource?.Meta?.CreatedAt;
         }
 
-        ScalingStatus scaling = ScalingRecords.Read(Array.Find(all, r => ScalingRecords.GetServiceId(r) == service.Id));
-        ScheduleStatus schedule = ScheduleRecords.Read(Array.Find(all, r => ScheduleRecords.GetServiceId(r) == service.Id));
+        ScalingStatus scaling = ManagerRecords.ReadScaling(
+            Array.Find(all, r => ManagerRecords.GetKey(ManagerRecords.ScalingKind, r) == service.Id)
+        );
+        ScheduleStatus schedule = ManagerRecords.ReadSchedule(
+            Array.Find(all, r => ManagerRecords.GetKey(ManagerRecords.ScheduleKind, r) == service.Id)
+        );
         return new ServiceHistory(service, revisions, scaling, schedule);
     }
 

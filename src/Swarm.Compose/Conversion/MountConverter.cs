@@ -91,7 +91,7 @@ internal static class MountConverter
             throw mount.Reject("the volume name is missing: add the source key");
         }
 
-        if (source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal))
+        if (source.StartsWith(ClusterVolumes.GroupPrefix, StringComparison.Ordinal))
         {
             return source;
         }

@@ -15,7 +15,7 @@ internal static class StackConverter
     /// <exception cref="SwarmException">The stack name or the file is invalid.</exception>
     public static Stack Convert(string name, ComposeMap file, ComposeScope scope)
     {
-        ComposeRules.StackName.Require(SwarmNames.IsServiceName(name), name);
+        ComposeRules.StackName.Require(ObjectNaming.IsServiceName(name), name);
         var names = new StackNames(name, file);
         IReadOnlyList<ComposeEntry> services = file.Map("services")?.Entries ?? [];
         ServiceSpec[] specs = [.. services.Select(s => ServiceConverter.Convert(s, names, scope))];

@@ -172,7 +172,7 @@ internal static class StackConflicts
             .Concat(
                 (network.Spec?.Ipam?.Configs ?? [])
                     .Select(static c => IPNetwork.TryParse(c.Subnet, out IPNetwork subnet) ? subnet : default)
-                    .Where(static s => s != default && !AddressPoolRules.IsSizeOnly(s))
+                    .Where(static s => s != default && !ClusterNetworkRules.IsSizeOnly(s))
             );
 
     private static SwarmException Reject(string message) => new(SwarmErrorCode.FailedPrecondition, message);

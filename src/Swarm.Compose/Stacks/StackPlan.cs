@@ -109,7 +109,7 @@ public static class StackPlan
     internal static ServiceSpec Complete(ServiceSpec desired, ServiceSpec? stored, DeployedStack deployed)
     {
         ServiceSpec spec = ScaledReplicas
-            .Resolve(DeployedReplicas.Deploy(BatchJobSchedule.PreservePausedState(desired, stored), stored), stored)
+            .Resolve(ScaledReplicas.Deploy(BatchJobSchedule.PreservePausedState(desired, stored), stored), stored)
             .Clone();
         ResolveNames(spec.Task, deployed);
         if (stored?.Annotations?.Labels.TryGetValue(TraceLabel.Name, out string? trace) == true)

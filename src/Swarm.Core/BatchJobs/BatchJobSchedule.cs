@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Core.Internal;
+using Outcome = Swarm.Api.Ext.ScheduleOccurrence.Types.Outcome;
 
 namespace Swarm.Core;
 
-/// <summary>Reads and writes the labels that define a batch job's cron schedule. Thread-safe.</summary>
+/// <summary>Reads and writes the labels that define a batch job's cron schedule, and formats its history. Thread-safe.</summary>
 /// <remarks>The SwarmKit API has no fields for these settings. A SwarmKit manager preserves the labels but does not act on them.</remarks>
 public static class BatchJobSchedule
 {
@@ -232,6 +236,35 @@ public static class BatchJobSchedule
         schedule = times.With(overlap.Value, deadline.Value);
         return true;
     }
+
+    /// <summary>Formats a history entry for display.</summary>
+    /// <returns>A message without a trailing period, such as "2027-01-10 03:30 UTC: ran (run 4)".</returns>
+    public static string Describe(ScheduleOccurrence entry)
+    {
+        ArgumentNullException.ThrowIfNull(entry);
+        string count = entry.HasMore ? $"at least {entry.Count}" : $"{entry.Count}";
+        string times =
+            entry.Count > 1
+                ? $"{count} times from {Format(entry.Times?.First)} to {Format(entry.Times?.Last)}"
+                : Format(entry.Times?.First);
+        string outcome = entry.Outcome switch
+        {
+            Outcome.Running => $"started (run {entry.Run})",
+            Outcome.Ran => $"ran (run {entry.Run})",
+            Outcome.Failed => $"failed (run {entry.Run})",
+            Outcome.Missed => "missed",
+            _ => "skipped",
+        };
+        return entry.Reason.Length == 0 ? $"{times}: {outcome}" : $"{times}: {outcome} because {entry.Reason}";
+    }
+
+    /// <summary>Formats a scheduled time.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static string Format(Timestamp? time) =>
+        time.ToTime() is { } known
+            ? known.ToString(known.Second == 0 ? "yyyy-MM-dd HH:mm 'UTC'" : "yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture)
+            : "an unknown time";
 
     private static TimeZoneInfo? FindSubstitute(Annotations annotations) => CronSchedule.FindSubstitute(GetTimeZoneName(annotations));
 

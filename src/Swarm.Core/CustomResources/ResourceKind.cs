@@ -40,7 +40,7 @@ public sealed class ResourceKind<TSpec, TStatus>
     private ResourceKind(string name, Func<Type, JsonTypeInfo?> json)
     {
         ArgumentNullException.ThrowIfNull(name);
-        if (SwarmNames.FindResourceNameError("kind", name) is { } problem)
+        if (ObjectNaming.FindResourceNameError("kind", name) is { } problem)
         {
             throw new ArgumentException(problem, nameof(name));
         }

@@ -86,7 +86,7 @@ public static class GatewayLabels
     public static string? FindWarning(ServiceSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);
-        return GatewayPort.IsStickyBehindMesh(spec)
+        return PublishedService.IsStickyBehindMesh(spec)
             ? $"{Sticky} cannot pin a browser to one task of service {spec.Annotations.Name}: gateways reach its tasks only through the "
                 + "routing mesh. Run it as containers, or as processes without a published port and without networks"
             : null;

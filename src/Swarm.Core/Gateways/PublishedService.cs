@@ -20,7 +20,7 @@ namespace Swarm.Core.Internal;
 /// <param name="IsSticky">Whether cookie-based session affinity is enabled.</param>
 /// <param name="Certificate">The value of <see cref="GatewayLabels.Certificate"/>, or null for the default.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PublishedService(
+public sealed partial record PublishedService(
     string Id,
     string Name,
     string Hosts,

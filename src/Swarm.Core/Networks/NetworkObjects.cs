@@ -45,6 +45,15 @@ public static class NetworkObjects
     /// <summary>The driver option that enables direct server return. Docker checks only for its presence.</summary>
     public const string DirectReturnOption = "dsr";
 
+    /// <summary>The <see cref="EncryptionKey.Subsystem"/> of the keys for the gossip protocol between nodes.</summary>
+    public const string GossipKeySubsystem = "networking:gossip";
+
+    /// <summary>The <see cref="EncryptionKey.Subsystem"/> of the keys for task-to-task traffic on encrypted networks.</summary>
+    public const string IpsecKeySubsystem = "networking:ipsec";
+
+    /// <summary>The plugin type for network drivers, as used by Docker Engine.</summary>
+    public const string DriverPluginType = "Network";
+
     /// <summary>Gets whether the network is local to each node. Managers do not allocate addresses for such networks.</summary>
     /// <returns>True for every driver except <see cref="Overlay"/>.</returns>
     public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
@@ -106,4 +115,31 @@ public static class NetworkObjects
         ArgumentNullException.ThrowIfNull(text);
         return IPAddress.TryParse(text.Split('/')[0], out IPAddress? address) ? address : null;
     }
+
+    /// <summary>Gets whether a node lists a network driver.</summary>
+    /// <param name="driver">The name of the driver, for example <see cref="Overlay"/>.</param>
+    /// <returns>False if the driver is not listed or the node has not reported a description yet.</returns>
+    public static bool HasNetworkDriver(this Node node, string driver) =>
+        node.Description?.Engine is { } engine && engine.HasNetworkDriver(driver);
+
+    /// <summary>Gets whether an engine description lists a network driver.</summary>
+    /// <param name="driver">The name of the driver, for example <see cref="Overlay"/>.</param>
+    /// <returns>True if the driver is in the list.</returns>
+    public static bool HasNetworkDriver(this EngineDescription engine, string driver)
+    {
+        // Avoid allocating an enumerator, since this runs per node and task.
+        for (int i = 0; i < engine.Plugins.Count; i++)
+        {
+            PluginDescription plugin = engine.Plugins[i];
+            if (plugin.Type == DriverPluginType && plugin.Name == driver)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Creates a driver's plugin entry for a node description.</summary>
+    public static PluginDescription DescribeDriver(string driver) => new() { Type = DriverPluginType, Name = driver };
 }

@@ -57,7 +57,7 @@ public static class DockerWorkers
         if (
             (IsDockerEngine(node) || HasGossip(node))
             && node.Status is { State: not NodeStatus.Types.State.Down }
-            && IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? address)
+            && IPAddress.TryParse(ReportedAddress.GetDataPath(node), out IPAddress? address)
         )
         {
             return address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;

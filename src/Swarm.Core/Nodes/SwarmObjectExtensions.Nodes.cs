@@ -13,14 +13,14 @@ public static partial class SwarmObjectExtensions
     public static string GetVersion(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return node.Description?.Engine?.Labels.TryGetValue(NodeVersions.Label, out string? version) == true ? version : "";
+        return node.Description?.Engine?.Labels.TryGetValue(NodeProcesses.VersionLabel, out string? version) == true ? version : "";
     }
 
     /// <summary>Gets the IP address at which a node's ports can be reached, or an empty string if it has never connected.</summary>
     public static string GetAdvertisedAddress(this Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
-        return AdvertisedAddress.Get(node);
+        return ReportedAddress.Select(node, ReportedAddress.AdvertisedLabel);
     }
 
     /// <summary>Describes what is wrong with a node, such as a full disk. Returns an empty string if no problem is known.</summary>
@@ -34,11 +34,6 @@ public static partial class SwarmObjectExtensions
 
         return node.Description.GetProblem() is { Length: > 0 } problem ? problem : node.GetHostnameProblem();
     }
-
-    /// <summary>Gets whether a drain is in progress, with the node's tasks still waiting for their replacements.</summary>
-    public static bool IsDraining(this Node node) =>
-        node.Spec?.Availability == NodeSpec.Types.Availability.Drain
-        && LabelValues.Find(node.Spec.Annotations, DrainDeadline.StartLabel) is not null;
 
     /// <summary>Gets whether a node is down, or its process appears to have exited without announcing a shutdown.</summary>
     public static bool AppearsLost(this Node node)

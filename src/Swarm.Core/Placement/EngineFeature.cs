@@ -14,7 +14,7 @@ namespace Swarm.Core.Internal;
 public sealed record EngineFeature(string Name, System.Version Since, Func<ClusterTask, bool> IsUsed)
 {
     /// <summary>The engine label in which a node reports the Engine API version that it uses.</summary>
-    public const string VersionLabel = LastDescription.CapabilityPrefix + "engine-api";
+    public const string VersionLabel = NodeReports.CapabilityPrefix + "engine-api";
 
     /// <summary>
     /// Gets the settings, based on the Engine API changelog. Those with a fallback, such as the CPU limit and mounts, are omitted.

@@ -39,7 +39,7 @@ public static class NodeCapabilities
     /// <summary>The node allows privileged containers.</summary>
     public const string Privileged = "privileged";
 
-    private const string LabelPrefix = LastDescription.CapabilityPrefix;
+    private const string LabelPrefix = NodeReports.CapabilityPrefix;
     private const string ConstraintPrefix = "engine.labels." + LabelPrefix;
     private const string ConstraintSuffix = "==true";
     private const string RuntimePrefix = "runtime.";

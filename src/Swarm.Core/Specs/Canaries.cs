@@ -42,7 +42,7 @@ public static class Canaries
         SpecNormalizer.HasSameWork(SpecNormalizer.WithoutPullOptions(spec.Task), SpecNormalizer.WithoutPullOptions(other.Task))
         && (spec.Task?.Placement ?? new()).Equals(other.Task?.Placement ?? new())
         && (spec.Endpoint ?? new()).Equals(other.Endpoint ?? new())
-        && GatewayPort.Of(spec) == GatewayPort.Of(other);
+        && PublishedService.GetGatewayPort(spec) == PublishedService.GetGatewayPort(other);
 
     /// <summary>
     /// Checks a requested spec against the canary rules. Called by managers, and by deployments before they change anything.

@@ -27,4 +27,9 @@ public static partial class SwarmObjectExtensions
     /// </summary>
     public static bool HasAutomaticRollback(this Service service) =>
         service.PreviousSpec is null && service.UpdateStatus.GetReason() != StatusReason.RolledBackBeforeBackup;
+
+    /// <summary>Gets whether a drain is in progress, with the node's tasks still waiting for their replacements.</summary>
+    public static bool IsDraining(this Node node) =>
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain
+        && LabelValues.Find(node.Spec.Annotations, DrainRules.StartLabel) is not null;
 }

@@ -50,7 +50,7 @@ public static class StartOrder
 
         string[] names = [.. Split(text).Select(GetName)];
         LabelValues.Require(
-            names.Length is > 0 and <= MaxServices && Array.TrueForAll(names, static n => SwarmNames.IsServiceName(n)),
+            names.Length is > 0 and <= MaxServices && Array.TrueForAll(names, static n => ObjectNaming.IsServiceName(n)),
             $"invalid value \"{text}\" for label {Label}: use 1 to {MaxServices} service names, separated by commas"
         );
         LabelValues.Require(

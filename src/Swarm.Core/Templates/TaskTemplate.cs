@@ -20,7 +20,7 @@ namespace Swarm.Core.Internal;
 /// Anything else fails with an error that quotes the expression. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class TaskTemplate : GoTemplate
+public sealed partial class TaskTemplate : GoTemplate
 {
     private readonly ClusterTask? _task;
     private readonly NodeDescription? _node;
@@ -35,11 +35,11 @@ public sealed class TaskTemplate : GoTemplate
     }
 
     /// <summary>Gets additional single-argument functions, keyed by name, such as <c>secret</c>, <c>config</c> and <c>env</c>.</summary>
-    public IReadOnlyDictionary<string, Func<string, string>> Functions { get; init; } =
+    internal IReadOnlyDictionary<string, Func<string, string>> Functions { get; init; } =
         new Dictionary<string, Func<string, string>>(StringComparer.Ordinal);
 
     /// <summary>Gets the function that encodes task and node values before they are inserted.</summary>
-    public Func<string, string> Encode { get; init; } = static value => value;
+    internal Func<string, string> Encode { get; init; } = static value => value;
 
     /// <summary>Expands a template.</summary>
     /// <returns>The expanded string.</returns>

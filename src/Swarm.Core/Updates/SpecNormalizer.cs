@@ -94,7 +94,7 @@ public static class SpecNormalizer
 
         if (
             !(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint)
-            || GatewayPort.Of(task) != GatewayPort.Of(service.Spec)
+            || PublishedService.GetGatewayPort(task) != PublishedService.GetGatewayPort(service.Spec)
         )
         {
             return false;

@@ -25,6 +25,11 @@ public readonly record struct DataVersion(string Name, int Number)
     [EditorBrowsable(EditorBrowsableState.Never)]
     public const string NumberLabel = "swarm.ext.v1.version";
 
+    /// <summary>A config label that, when <c>true</c>, lets any node read the latest version even if none of its tasks use it.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string SharedLabel = "swarm.ext.v1.shared";
+
     private const string Separator = ".v";
 
     /// <summary>Gets the name of the object that contains this version.</summary>

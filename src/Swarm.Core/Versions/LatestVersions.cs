@@ -39,7 +39,7 @@ internal static class LatestVersions
         foreach ((string label, string value) in annotations.Labels)
         {
             // Both prefixes have the same length.
-            if (IsLabel(label) && (value != Value || !SwarmNames.IsSecretName(label.AsSpan(SecretPrefix.Length))))
+            if (IsLabel(label) && (value != Value || !ObjectNaming.IsSecretName(label.AsSpan(SecretPrefix.Length))))
             {
                 throw new SwarmException(
                     SwarmErrorCode.InvalidArgument,

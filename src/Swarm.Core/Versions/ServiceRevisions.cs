@@ -39,19 +39,8 @@ public static class ServiceRevisions
 
     /// <summary>Parses the revision stored in a resource.</summary>
     /// <returns>The revision, or null if the resource does not contain one.</returns>
-    public static ServiceRevision? Read(Resource resource)
-    {
-        try
-        {
-            return resource.Payload is { } payload && payload.TryRead(out ServiceRevision? revision) && revision.Number > 0
-                ? revision
-                : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null; // Another program may have written the resource.
-        }
-    }
+    public static ServiceRevision? Read(Resource resource) =>
+        ManagerRecords.ReadPayload<ServiceRevision>(resource) is { Number: > 0 } revision ? revision : null;
 
     /// <summary>Builds a service's full history, adding its current and previous specs if they are missing.</summary>
     /// <param name="stored">The stored revisions, in any order.</param>

@@ -35,7 +35,7 @@ public static class DataLocationRecords
 
     /// <summary>Gets the required identity of an expected volume, or an empty string if unknown.</summary>
     public static string GetExpectedIdentity(ClusterTask task, string volume) =>
-        VolumeIdentity.Find(LabelValues.Find(task.Annotations, ExpectedIdentitiesLabel)?.Split(' ') ?? [], volume);
+        EngineVolumes.FindIdentity(LabelValues.Find(task.Annotations, ExpectedIdentitiesLabel)?.Split(' ') ?? [], volume);
 
     /// <summary>Returns a copy of the task that expects the volumes at the given locations.</summary>
     public static ClusterTask WithExpectedVolumes(ClusterTask task, IReadOnlyList<DataLocation> locations)
@@ -106,17 +106,8 @@ public static class DataLocationRecords
         service.Replicated?.Replicas == 1 && !LocalVolumes.HasTemplate(source) ? 1 : task.Slot;
 
     /// <summary>Parses the location stored in a resource, or returns null if there is none.</summary>
-    public static DataLocation? Read(Resource? resource)
-    {
-        try
-        {
-            return resource is { Kind: Kind, Payload: { } payload } && payload.TryRead(out DataLocation? location) ? location : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null; // Another program may have written the resource.
-        }
-    }
+    public static DataLocation? Read(Resource? resource) =>
+        resource?.Kind == Kind ? ManagerRecords.ReadPayload<DataLocation>(resource) : null;
 
     /// <summary>Checks whether a node is the location's machine rejoining under a new ID, for example after a restore.</summary>
     /// <remarks>The engine ID alone is not enough, because machines cloned from one disk image share it.</remarks>
@@ -145,5 +136,5 @@ public static class DataLocationRecords
 
     /// <summary>Checks whether the node reports a different volume under the recorded name.</summary>
     public static bool IsReplaced(DataLocation location, Node node) =>
-        VolumeIdentity.Differ(location.Identity, EngineVolumes.GetIdentity(node, location.Volume));
+        EngineVolumes.IdentitiesDiffer(location.Identity, EngineVolumes.GetIdentity(node, location.Volume));
 }

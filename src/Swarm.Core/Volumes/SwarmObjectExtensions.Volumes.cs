@@ -18,20 +18,20 @@ public static partial class SwarmObjectExtensions
     public static string GetProblem(this Volume volume)
     {
         ArgumentNullException.ThrowIfNull(volume);
-        return volume.Spec?.Annotations?.Labels.TryGetValue(VolumeObjects.ProblemLabel, out string? problem) == true ? problem : "";
+        return volume.Spec?.Annotations?.Labels.TryGetValue(ClusterVolumes.ProblemLabel, out string? problem) == true ? problem : "";
     }
 
     /// <summary>Gets a volume's labels, excluding the one in which managers record its problem.</summary>
     public static IEnumerable<KeyValuePair<string, string>> GetUserLabels(this Volume volume) =>
-        volume.Spec?.Annotations?.Labels.Where(static l => l.Key != VolumeObjects.ProblemLabel) ?? [];
+        volume.Spec?.Annotations?.Labels.Where(static l => l.Key != ClusterVolumes.ProblemLabel) ?? [];
 
     /// <summary>Gets whether a task spec refers to a cluster volume by ID, name or group, ignoring case.</summary>
     public static bool IsRequestedBy(this Volume volume, TaskSpec? spec)
     {
         ArgumentNullException.ThrowIfNull(volume);
-        string? group = volume.Spec?.Group is { Length: > 0 } name ? TaskVolumes.GroupPrefix + name : null;
+        string? group = volume.Spec?.Group is { Length: > 0 } name ? ClusterVolumes.GroupPrefix + name : null;
         string?[] sources = [volume.Id, volume.Spec?.Annotations?.Name ?? "", group];
-        return TaskVolumes.GetRequests(spec).Any(request => sources.Contains(request.Source, StringComparer.OrdinalIgnoreCase));
+        return ClusterVolumes.GetRequests(spec).Any(request => sources.Contains(request.Source, StringComparer.OrdinalIgnoreCase));
     }
 
     /// <summary>

@@ -77,7 +77,7 @@ internal sealed class ClusterReader(SwarmClient client)
     {
         (Resource Resource, ChangeRecord Record)[] records =
         [
-            .. ChangeRecords.Read(await ListAsync(ChangeRecords.Kind, [], cancel)).Take(count),
+            .. ManagerRecords.ReadChanges(await ListAsync(ManagerRecords.ChangeKind, [], cancel)).Take(count),
         ];
         string[] prefixes =
         [
@@ -117,9 +117,9 @@ internal sealed class ClusterReader(SwarmClient client)
     {
         IReadOnlyList<Service> services = await client.Services.ListAsync(null, cancel);
         IEnumerable<NextRun> batchJobs =
-            from resource in await ListAsync(ScheduleRecords.Kind, [], cancel)
-            join service in services on ScheduleRecords.GetServiceId(resource) equals service.Id
-            let status = ScheduleRecords.Read(resource)
+            from resource in await ListAsync(ManagerRecords.ScheduleKind, [], cancel)
+            join service in services on ManagerRecords.GetKey(ManagerRecords.ScheduleKind, resource) equals service.Id
+            let status = ManagerRecords.ReadSchedule(resource)
             let next = BatchJobSchedule.IsPaused(service.Spec.Annotations) ? null : status.Next.ToTime()
             orderby status.Problem.Length == 0, next is null, next
             select new NextRun(
@@ -127,7 +127,7 @@ internal sealed class ClusterReader(SwarmClient client)
                 next,
                 BatchJobSchedule.Describe(service.Spec),
                 RowText.OrNull(status.Problem),
-                [.. status.History.Reverse().Select(ScheduleRecords.Describe)]
+                [.. status.History.Reverse().Select(BatchJobSchedule.Describe)]
             );
         IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
             .Concat((await ReadHostsAsync(null, cancel)).Where(static h => h.Kind == "host"))
@@ -187,14 +187,14 @@ internal sealed class ClusterReader(SwarmClient client)
     /// <param name="cancel">Cancels the call.</param>
     public async Task<IReadOnlyList<ScalingRow>> ReadScalingAsync(IReadOnlyList<Service> services, int decisions, CancellationToken cancel)
     {
-        string[] names = [.. services.Select(static s => ScalingRecords.GetName(s.Id))];
-        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ScalingRecords.Kind, names, cancel)).ToLookup(
-            ScalingRecords.GetServiceId
+        string[] names = [.. services.Select(static s => ManagerRecords.GetName(ManagerRecords.ScalingKind, s.Id))];
+        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ManagerRecords.ScalingKind, names, cancel)).ToLookup(
+            static r => ManagerRecords.GetKey(ManagerRecords.ScalingKind, r)
         );
         return
         [
             .. from service in services
-            let status = ScalingRecords.Read(stored[service.Id].FirstOrDefault())
+            let status = ManagerRecords.ReadScaling(stored[service.Id].FirstOrDefault())
             let rule = Describe(service.Spec)
             where rule is not null || status.Decisions.Count > 0
             select new ScalingRow(
@@ -273,7 +273,7 @@ internal sealed class ClusterReader(SwarmClient client)
     }
 
     private async Task<HostStatus[]> ListHostsAsync(CancellationToken cancel) =>
-        [.. (await ListAsync(HostRecords.Kind, [], cancel)).Select(HostRecords.Read).OfType<HostStatus>()];
+        [.. (await ListAsync(ManagerRecords.HostKind, [], cancel)).Select(ManagerRecords.ReadHost).OfType<HostStatus>()];
 
     private async Task<RepeatedField<Resource>> ListAsync(string kind, string[] prefixes, CancellationToken cancel)
     {

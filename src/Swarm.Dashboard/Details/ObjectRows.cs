@@ -53,7 +53,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
             .. task
                 .ResourceReferences.Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config)
                 .Select(static r => (r.ResourceType == ResourceType.Secret ? ObjectKind.Secret : ObjectKind.Config, r.ResourceId)),
-            .. TaskVolumes.GetRequests(task).Select(static v => (ObjectKind.Volume, v.Source)),
+            .. ClusterVolumes.GetRequests(task).Select(static v => (ObjectKind.Volume, v.Source)),
         ];
     }
 
@@ -90,7 +90,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
         };
 
     private ObjectRow Create(Volume volume) =>
-        CreateRow(volume, ObjectKind.Volume, TaskVolumes.GroupPrefix + volume.Spec?.Group) with
+        CreateRow(volume, ObjectKind.Volume, ClusterVolumes.GroupPrefix + volume.Spec?.Group) with
         {
             Driver = volume.Spec?.Driver?.Name,
             Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],

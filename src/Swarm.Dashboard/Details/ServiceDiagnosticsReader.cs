@@ -39,7 +39,8 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
             Data = story.Data,
-            Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling]
+            Scaling = await cluster.ReadScalingAsync([history.Service], ManagerRecords.MaxScalingDecisions, cancellationToken)
+                is [var scaling]
                 ? scaling
                 : null,
             ClientAddresses = await cluster.ReadClientAddressesAsync(history.Service, cancellationToken),

@@ -40,7 +40,7 @@ internal static class NodeRows
             IsLeader = manager is { Leader: true },
             IsUnreachable = isUnreachable,
             IsSilent = status.GetReason() == StatusReason.HeartbeatTimeout,
-            DrainDeadline = node.IsDraining() ? DrainDeadline.FindStart(spec) + DrainDeadline.Find(spec) : null,
+            DrainDeadline = node.IsDraining() ? DrainRules.FindStart(spec) + DrainRules.FindDeadline(spec) : null,
             Address = RowText.OrNull(status.Addr),
             Cpus = (description.Resources?.NanoCpus ?? 0) / NanoCpus,
             MemoryBytes = description.Resources?.MemoryBytes ?? 0,
@@ -49,7 +49,7 @@ internal static class NodeRows
             Problem = RowText.OrNull(
                 status.State == NodeStatus.Types.State.Ready ? node.GetProblem() : StatusText.WithoutTags(status.Message)
             ),
-            Labels = RowText.OrNull(DescribeLabels(DrainDeadline.With(spec, null, null).Annotations)),
+            Labels = RowText.OrNull(DescribeLabels(DrainRules.WithDeadline(spec, null, null).Annotations)),
         };
     }
 

@@ -40,7 +40,7 @@ internal static class ServiceRows
                     ? RowText.OrNull(stack)
                     : null,
             Ports = RowText.OrNull(string.Join(", ", PortsOf(service).Select(Describe))),
-            Hosts = LabelReader.TryRead(service, out PublishedService? published, out _)
+            Hosts = PublishedService.TryRead(service, out PublishedService? published, out _)
                 ? RowText.OrNull(string.Join(", ", published.GetHosts()))
                 : null,
             WaitsForData = tasks.Any(static t =>

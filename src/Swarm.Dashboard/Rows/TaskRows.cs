@@ -85,13 +85,13 @@ internal static class TaskRows
     // In a crash loop the current task is always new and has no error yet, so fall back to its predecessor's.
     private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
     {
-        string own = TaskReasons.Describe(task);
+        string own = task.GetProblem();
         if (own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete)
         {
             return own;
         }
 
-        if (TaskReasons.DescribePrevious(task, slot) is { Length: > 0 } previous)
+        if (task.GetPreviousError(slot) is { Length: > 0 } previous)
         {
             return "previous task: " + previous;
         }

@@ -92,10 +92,10 @@ internal static class ClusterSettings
 
     private static void CheckNetworks(DockerInitRequest request)
     {
-        uint size = request.SubnetSize == 0 ? AddressPoolRules.DefaultSubnetSize : request.SubnetSize;
+        uint size = request.SubnetSize == 0 ? ClusterNetworkRules.DefaultSubnetSize : request.SubnetSize;
         if (request.DefaultAddrPool is { } pools)
         {
-            if (size > AddressPoolRules.MaxSubnetSize)
+            if (size > ClusterNetworkRules.MaxSubnetSize)
             {
                 throw EngineApiException.ServerError($"subnet size is out of range: {size}");
             }
@@ -111,10 +111,11 @@ internal static class ClusterSettings
             }
         }
 
-        if (request.DataPathPort is not 0 and (< DataPath.MinPort or > DataPath.MaxPort))
+        if (request.DataPathPort is not 0 and (< ClusterNetworkRules.MinTunnelPort or > ClusterNetworkRules.MaxTunnelPort))
         {
             throw EngineApiException.ServerError(
-                $"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}"
+                "Datapath port number is not in valid range "
+                    + $"({ClusterNetworkRules.MinTunnelPort}-{ClusterNetworkRules.MaxTunnelPort}) : {request.DataPathPort}"
             );
         }
     }

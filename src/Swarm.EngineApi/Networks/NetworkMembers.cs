@@ -18,7 +18,7 @@ internal static class NetworkMembers
         [
             .. ClusterObjects
                 .InOrder(state.All<Node>().Where(n => n.Attachments.Any(a => a.Network?.Id == networkId)))
-                .Select(static n => new DockerNetworkPeer { Name = ObjectNaming.GetName(n), Ip = DataPath.GetAddress(n) }),
+                .Select(static n => new DockerNetworkPeer { Name = ObjectNaming.GetName(n), Ip = ReportedAddress.GetDataPath(n) }),
         ];
 
     /// <summary>Finds the services in a network, with their running tasks.</summary>
@@ -60,7 +60,7 @@ internal static class NetworkMembers
                     EndpointIp = WithoutPrefixLength(attachment.Addresses.FirstOrDefault("")),
                     Info = new Dictionary<string, string>(StringComparer.Ordinal)
                     {
-                        ["Host IP"] = state.Get<Node>(task.NodeId) is { } node ? DataPath.GetAddress(node) : "",
+                        ["Host IP"] = state.Get<Node>(task.NodeId) is { } node ? ReportedAddress.GetDataPath(node) : "",
                     },
                 };
             }

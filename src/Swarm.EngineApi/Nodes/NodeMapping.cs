@@ -23,7 +23,7 @@ internal static partial class NodeMapping
             Spec = new DockerNodeSpec
             {
                 Name = node.Spec?.Annotations?.Name ?? "",
-                Labels = ObjectMapping.CopyMap(DrainDeadline.With(node.Spec ?? new(), null, null).Annotations?.Labels),
+                Labels = ObjectMapping.CopyMap(DrainRules.WithDeadline(node.Spec ?? new(), null, null).Annotations?.Labels),
                 Role = EnumText.Write(node.Spec?.DesiredRole ?? NodeRole.Worker),
                 Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
             },

@@ -125,7 +125,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         string? failedId = service.UpdateStatus.GetFailedTaskId();
         if (Array.Find(tasks, t => t.Id == failedId) is { } failed)
         {
-            return TaskReasons.Describe(failed);
+            return failed.GetProblem();
         }
 
         if (service.UpdateStatus.State == UpdateState.Updating && !service.HasWaitingCanaries())
@@ -181,7 +181,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         // "docker service update" sends this parameter, and "docker stack deploy" does not.
         spec =
             request.Query("registryAuthFrom").Length == 0
-                ? DeployedReplicas.Deploy(BatchJobSchedule.PreservePausedState(spec, stored.Spec), stored.Spec)
+                ? ScaledReplicas.Deploy(BatchJobSchedule.PreservePausedState(spec, stored.Spec), stored.Spec)
                 : spec;
         Rollback rollback = request.Query("rollback") switch
         {

@@ -122,7 +122,7 @@ internal static class SystemVersion
             details["MinAPIVersion"] = version.MinApiVersion;
         }
 
-        version.Components.Add(new DockerComponent { Name = "Swarm", Version = NodeVersions.Current });
+        version.Components.Add(new DockerComponent { Name = "Swarm", Version = NodeProcesses.CurrentVersion });
         return version;
     }
 

@@ -58,7 +58,7 @@ internal static class TaskMapping
     // it.
     private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
-        string reason = TaskReasons.Describe(task);
+        string reason = task.GetProblem();
         if (task.Status.GetReason() == StatusReason.ContainerUnhealthy)
         {
             return "dockerexec: " + reason;
@@ -74,7 +74,7 @@ internal static class TaskMapping
             return "the task exited, but only batch jobs run to completion: use --mode replicated-job";
         }
 
-        if (task.ObservedState() < TaskState.Running && TaskReasons.DescribePrevious(task, slot) is { Length: > 0 } previous)
+        if (task.ObservedState() < TaskState.Running && task.GetPreviousError(slot) is { Length: > 0 } previous)
         {
             return "previous task: " + previous;
         }

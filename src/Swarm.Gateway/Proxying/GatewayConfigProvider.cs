@@ -210,7 +210,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
             .ThenBy(static s => s.Id, StringComparer.Ordinal);
         foreach (Service service in oldestFirst)
         {
-            if (LabelReader.TryRead(service, out PublishedService? published, out string? problem))
+            if (PublishedService.TryRead(service, out PublishedService? published, out string? problem))
             {
                 publications.Add(
                     service.Id,

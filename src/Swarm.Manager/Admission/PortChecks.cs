@@ -20,7 +20,7 @@ internal static class PortChecks
             ControlRules.PortIngressNetwork,
             !NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null
         );
-        uint tunnels = DataPath.GetPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
+        uint tunnels = ClusterNetworkRules.GetTunnelPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
         foreach (PortConfig port in spec.Endpoint?.Ports ?? [])
         {
             violations.Require(

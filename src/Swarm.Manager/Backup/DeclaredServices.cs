@@ -36,10 +36,10 @@ internal static class DeclaredServices
         // application's declaration win.
         ServiceSpec spec = restored.Spec.Clone();
         spec.Task.ForceUpdate = stored.Spec.Task.ForceUpdate;
-        spec.Annotations.Labels.Remove(DeployedReplicas.DeclarationStartLabel);
-        if (stored.Spec.Annotations.Labels.TryGetValue(DeployedReplicas.DeclarationStartLabel, out string? start))
+        spec.Annotations.Labels.Remove(ScaledReplicas.DeclarationStartLabel);
+        if (stored.Spec.Annotations.Labels.TryGetValue(ScaledReplicas.DeclarationStartLabel, out string? start))
         {
-            spec.Annotations.Labels.Add(DeployedReplicas.DeclarationStartLabel, start);
+            spec.Annotations.Labels.Add(ScaledReplicas.DeclarationStartLabel, start);
         }
 
         if (spec.Equals(stored.Spec))
@@ -53,5 +53,5 @@ internal static class DeclaredServices
     }
 
     private static string? GetDeclaration(Service service) =>
-        service.Spec?.Annotations?.Labels.GetValueOrDefault(DeployedReplicas.DeclarationLabel);
+        service.Spec?.Annotations?.Labels.GetValueOrDefault(ScaledReplicas.DeclarationLabel);
 }

@@ -14,12 +14,12 @@ using Action = Swarm.Api.Ext.ChangeRecord.Types.Action;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Writes an audit record of who made a change, in the same transaction as the change. <see cref="ChangeRecords"/> reads the records. This
+/// Writes an audit record of who made a change, in the same transaction as the change. <see cref="ManagerRecords"/> reads the records. This
 /// type is immutable.
 /// </summary>
 internal sealed class AuthorRecorder(ServerCallContext context)
 {
-    private static readonly ResourceRing Ring = new("changeslog", ChangeRecords.MaxRecords);
+    private static readonly ResourceRing Ring = new("changeslog", ManagerRecords.MaxChanges);
 
     private readonly ICallerIdentity? _caller = context.FindCaller();
     private readonly CallOrigin _origin = CallOrigin.Read(context.RequestHeaders ?? Metadata.Empty);
@@ -58,17 +58,17 @@ internal sealed class AuthorRecorder(ServerCallContext context)
             Summary = string.Join(", ", Summarize(before, after)),
             Stack = CallOrigin.Clean(subject.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel) ?? ""),
         };
-        ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "Recent changes and their authors. Maintained by the managers.");
+        ManagedKinds.EnsureExists(tx, ManagerRecords.ChangeKind, "Recent changes and their authors. Maintained by the managers.");
         string id = Ring.AllocateSlot(tx);
 
         // Resource names are shared across kinds, so use an unpredictable suffix that cannot be claimed in advance.
-        string name = ChangeRecords.GetNamePrefix(subject.Id) + tx.Ids.NewId();
+        string name = ManagerRecords.GetChangePrefix(subject.Id) + tx.Ids.NewId();
         tx.Create(
             new Resource
             {
                 Id = id,
                 Annotations = new Annotations { Name = name },
-                Kind = ChangeRecords.Kind,
+                Kind = ManagerRecords.ChangeKind,
                 Payload = Payloads.Pack(change),
             }
         );
@@ -114,7 +114,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
     }
 
     private static Annotations GetUserAnnotations(IStoreObject o) =>
-        o is Node node ? DrainDeadline.GetUserAnnotations(node) : o.GetAnnotations() ?? new Annotations();
+        o is Node node ? DrainRules.GetUserAnnotations(node) : o.GetAnnotations() ?? new Annotations();
 
     private static string? Compare<T>(string name, T before, T after)
         where T : struct, System.Enum => before.Equals(after) ? null : $"{name}: {after.ToString().ToLowerInvariant()}";
@@ -141,7 +141,7 @@ internal sealed class AuthorRecorder(ServerCallContext context)
         Node? node = state.Get<Node>(caller.NodeId);
         string name = node is not null
             ? NameOf(node)
-            : ManagedKinds.ReadPayload<ClientInfo>(state.Get<Resource>(caller.NodeId))?.Name ?? caller.NodeId;
+            : ManagerRecords.ReadPayload<ClientInfo>(state.Get<Resource>(caller.NodeId))?.Name ?? caller.NodeId;
         if (caller.Role == CallerRole.Manager)
         {
             if (_origin.Tool.Length == 0)

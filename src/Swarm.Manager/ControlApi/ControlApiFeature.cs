@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// <summary>Provides the control API for reading and modifying objects, along with the change history.</summary>
 internal sealed class ControlApiFeature : BuiltInFeature
 {
-    public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ChangeRecords.Kind, Receipts.Kind];
+    public override IReadOnlyList<string> ResourceKinds => [ServiceRevisions.Kind, ManagerRecords.ChangeKind, Receipts.Kind];
 
     public override void AddTo(BuiltInContext manager)
     {

@@ -28,7 +28,7 @@ internal sealed class DrainService(StoreWriter writer) : Drains.DrainsBase
         foreach (string id in request.NodeIds.Distinct())
         {
             Node stored = tx.Get<Node>(id) ?? throw new SwarmException(SwarmErrorCode.NotFound, $"node {id} not found");
-            NodeSpec spec = DrainDeadline.With(stored.Spec, request.Deadline?.OrDefault(TimeSpan.Zero), start: null);
+            NodeSpec spec = DrainRules.WithDeadline(stored.Spec, request.Deadline?.OrDefault(TimeSpan.Zero), start: null);
             spec.Availability = NodeSpec.Types.Availability.Drain;
             Node drained = NodeCommands.ApplySpec(tx, stored, spec);
             tx.Update(drained);

@@ -75,7 +75,7 @@ internal static class NetworkCommands
 
         foreach (Node node in state.All<Node>())
         {
-            RequireOutside(subnets, DataPath.GetAddress(node), node);
+            RequireOutside(subnets, ReportedAddress.GetDataPath(node), node);
             RequireOutside(subnets, node.Status?.Addr ?? "", node);
         }
 
@@ -100,7 +100,7 @@ internal static class NetworkCommands
         if (AddressPools.FindMissingSubnet(state, spec) is { } length)
         {
             IEnumerable<string> pools = state.All<Cluster>().SelectMany(static c => c.DefaultAddressPool);
-            throw ControlRules.NetworkPoolsFull.Rejection(string.Join(", ", pools.DefaultIfEmpty(AddressPoolRules.Default)), length);
+            throw ControlRules.NetworkPoolsFull.Rejection(string.Join(", ", pools.DefaultIfEmpty(ClusterNetworkRules.DefaultPool)), length);
         }
     }
 
@@ -122,7 +122,7 @@ internal static class NetworkCommands
     {
         foreach (string text in subnets)
         {
-            if (IPNetwork.TryParse(text, out IPNetwork subnet) && !AddressPoolRules.IsSizeOnly(subnet))
+            if (IPNetwork.TryParse(text, out IPNetwork subnet) && !ClusterNetworkRules.IsSizeOnly(subnet))
             {
                 yield return subnet;
             }

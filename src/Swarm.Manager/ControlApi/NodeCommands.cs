@@ -47,21 +47,25 @@ internal static class NodeCommands
     /// </summary>
     public static Node ApplySpec(IStoreTransaction tx, Node stored, NodeSpec requested)
     {
-        DrainDeadline.Validate(requested);
+        DrainRules.ValidateDeadline(requested);
         CheckReservation(stored, requested);
-        Node plain = stored.WithSpec(DrainDeadline.With(requested, null, null));
+        Node plain = stored.WithSpec(DrainRules.WithDeadline(requested, null, null));
         if (requested.Availability != NodeSpec.Types.Availability.Drain)
         {
             return plain;
         }
 
-        TimeSpan? deadline = DrainDeadline.FindStart(requested) is null ? DrainDeadline.Find(requested) : null;
+        TimeSpan? deadline = DrainRules.FindStart(requested) is null ? DrainRules.FindDeadline(requested) : null;
         if (deadline is null && stored.Spec?.Availability == NodeSpec.Types.Availability.Drain)
         {
-            return stored.WithSpec(DrainDeadline.With(requested, DrainDeadline.Find(stored.Spec), DrainDeadline.FindStart(stored.Spec)));
+            return stored.WithSpec(
+                DrainRules.WithDeadline(requested, DrainRules.FindDeadline(stored.Spec), DrainRules.FindStart(stored.Spec))
+            );
         }
 
-        Node draining = stored.WithSpec(DrainDeadline.With(requested, deadline ?? DrainDeadline.Default, tx.Now.ToDateTimeOffset()));
+        Node draining = stored.WithSpec(
+            DrainRules.WithDeadline(requested, deadline ?? DrainRules.DefaultDeadline, tx.Now.ToDateTimeOffset())
+        );
         return deadline != TimeSpan.Zero && (draining.HasMovingTasks(tx) || draining.WaitsForOtherDrains(tx)) ? draining : plain;
     }
 

@@ -149,7 +149,7 @@ internal sealed class CustomResourceService(StoreWriter writer, CustomResourceUs
 
     private static string GetStoredName(string kind, string name)
     {
-        string? problem = SwarmNames.FindResourceNameError("kind", kind) ?? SwarmNames.FindResourceNameError("name", name);
+        string? problem = ObjectNaming.FindResourceNameError("kind", kind) ?? ObjectNaming.FindResourceNameError("name", name);
         return problem is null
             ? CustomResourceData.GetStoredName(kind, name)
             : throw new SwarmException(SwarmErrorCode.InvalidArgument, problem);

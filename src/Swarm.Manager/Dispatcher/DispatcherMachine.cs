@@ -432,7 +432,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
             ?? throw new SwarmException(SwarmErrorCode.NotFound, $"{SwarmKitTexts.NodeNotRegistered}: {nodeId}");
         if (NodeInstances.IsClone(node, description))
         {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, NodeInstances.CloneMessage) { Reason = NodeInstances.CloneReason };
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, NodeProcesses.CloneMessage) { Reason = NodeProcesses.CloneReason };
         }
 
         return description?.CalculateSize() > MaxDescriptionBytes

@@ -7,7 +7,7 @@ using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Resolves host name conflicts in favor of the first node to report the name (see <see cref="NodeHostnames"/>).</summary>
+/// <summary>Resolves host name conflicts in favor of the first node to report the name (see <see cref="NodeReports"/>).</summary>
 /// <remarks>
 /// <list type="bullet">
 /// <item>A reinstalled machine joins as a new node and takes over the name once its former node is DOWN or removed.</item>
@@ -38,10 +38,10 @@ internal static class HostnameReservations
             return completed;
         }
 
-        completed.Engine.Labels.Remove(NodeHostnames.OwnerLabel);
+        completed.Engine.Labels.Remove(NodeReports.HostnameOwnerLabel);
         if (owner.Length > 0)
         {
-            completed.Engine.Labels.Add(NodeHostnames.OwnerLabel, owner);
+            completed.Engine.Labels.Add(NodeReports.HostnameOwnerLabel, owner);
         }
 
         return completed;
@@ -93,5 +93,5 @@ internal static class HostnameReservations
         string.Equals(node.Description?.Hostname, name, StringComparison.OrdinalIgnoreCase);
 
     private static string GetLabel(NodeDescription? description) =>
-        description?.Engine?.Labels.GetValueOrDefault(NodeHostnames.OwnerLabel) ?? "";
+        description?.Engine?.Labels.GetValueOrDefault(NodeReports.HostnameOwnerLabel) ?? "";
 }

@@ -21,7 +21,7 @@ internal static class GatewayAddresses
             return null;
         }
 
-        foreach (PublishedService other in LabelReader.ReadAll(state.All<Service>().Where(s => s.Id != change.Service.Id)))
+        foreach (PublishedService other in PublishedService.ReadAll(state.All<Service>().Where(s => s.Id != change.Service.Id)))
         {
             if (GetAddresses(other).FirstOrDefault(added.Contains) is { } taken)
             {
@@ -36,13 +36,13 @@ internal static class GatewayAddresses
     public static ServiceSpec KeepLabels(ServiceSpec spec, Service stored) =>
         spec.WithAnnotations(
             spec.Annotations.WithLabels([
-                .. spec.Annotations.Labels.Except(LabelReader.GetLabels(spec.Annotations)),
-                .. LabelReader.GetLabels(stored.Spec?.Annotations),
+                .. spec.Annotations.Labels.Except(PublishedService.GetLabels(spec.Annotations)),
+                .. PublishedService.GetLabels(stored.Spec?.Annotations),
             ])
         );
 
     private static IEnumerable<string> GetAddresses(ServiceSpec? spec) =>
-        spec is null ? [] : LabelReader.ReadAll([new Service { Spec = spec }]).SelectMany(GetAddresses);
+        spec is null ? [] : PublishedService.ReadAll([new Service { Spec = spec }]).SelectMany(GetAddresses);
 
     private static IEnumerable<string> GetAddresses(PublishedService service) =>
         service.GetHosts().DefaultIfEmpty("*").Select(host => host + service.Path);

@@ -19,14 +19,14 @@ internal static class GatewayChecks
     public static void CheckService(IStoreReader state, SpecRequest change)
     {
         ServiceSpec spec = change.Spec;
-        if (LabelReader.GetLabels(spec.Annotations).ToHashSet().SetEquals(LabelReader.GetLabels(change.StoredSpec?.Annotations)))
+        if (PublishedService.GetLabels(spec.Annotations).ToHashSet().SetEquals(PublishedService.GetLabels(change.StoredSpec?.Annotations)))
         {
             return;
         }
 
         RequireAdministrator(state, change.Caller, $"a service's {GatewayLabels.Prefix}* labels");
 
-        if (!LabelReader.TryRead(new Service { Spec = spec }, out PublishedService? published, out string? problem))
+        if (!PublishedService.TryRead(new Service { Spec = spec }, out PublishedService? published, out string? problem))
         {
             GatewayRules.Setting.Require(problem is null, $"service {spec.Annotations.Name} cannot be published: {problem}");
             return;
@@ -91,10 +91,13 @@ internal static class GatewayChecks
             );
 
     private static bool IsServed(IStoreReader state, Service service, Secret secret) =>
-        LabelReader
+        PublishedService
             .ReadAll([service])
             .SelectMany(static s => s.GetHosts())
-            .Any(host => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)))?.SecretId == secret.Id);
+            .Any(host =>
+                ManagerRecords.ReadHost(state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.HostKind, host)))?.SecretId
+                == secret.Id
+            );
 
     // Applications on a worker authenticate with the node's certificate.
     private static void RequireAdministrator(IStoreReader state, ICallerIdentity? caller, string what)

@@ -9,10 +9,10 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <summary>Publishes services by host name and path, and gets their certificates. <see cref="LabelReader"/> reads the labels.</summary>
+/// <summary>Publishes services by host name and path, and gets their certificates. See <see cref="PublishedService"/>.</summary>
 internal sealed class GatewayFeature : BuiltInFeature
 {
-    public override IReadOnlyList<string> ResourceKinds => [HostRecords.Kind];
+    public override IReadOnlyList<string> ResourceKinds => [ManagerRecords.HostKind];
 
     // Keep the current gateway labels if another service has claimed an address that the failed update released. The rest of the spec still
     // rolls back.

@@ -34,8 +34,10 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
             "RenewHost",
             tx =>
             {
-                Resource? stored = tx.GetByName<Resource>(HostRecords.GetName(request.Host.ToLowerInvariant().TrimEnd('.')));
-                HostStatus status = HostRecords.Read(stored)
+                Resource? stored = tx.GetByName<Resource>(
+                    ManagerRecords.GetName(ManagerRecords.HostKind, request.Host.ToLowerInvariant().TrimEnd('.'))
+                );
+                HostStatus status = ManagerRecords.ReadHost(stored)
                     ?? throw new SwarmException(
                         SwarmErrorCode.NotFound,
                         $"no service has the host name {request.Host}. 'swarmctl host ls' lists all host names"
@@ -88,7 +90,8 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
                 while (feed.TryRead(out FeedItem? item))
                 {
                     state = item.View;
-                    hasChanged |= item.IsReset || item.Changes.Any(static c => c.Subject is Secret or Resource { Kind: HostRecords.Kind });
+                    hasChanged |=
+                        item.IsReset || item.Changes.Any(static c => c.Subject is Secret or Resource { Kind: ManagerRecords.HostKind });
                 }
 
                 RequireGateway(state ?? writer.Committed, caller);
@@ -108,8 +111,8 @@ internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.Gate
             Secret? account = state.GetByName<Secret>(HostCertificateSecrets.Account);
             string current = account is null ? "" : AcmeClient.GetThumbprint(account.Spec.Data.ToStringUtf8());
             Dictionary<string, GatewayHost> hosts = state
-                .ResourcesByKind(HostRecords.Kind)
-                .Select(HostRecords.Read)
+                .ResourcesByKind(ManagerRecords.HostKind)
+                .Select(ManagerRecords.ReadHost)
                 .OfType<HostStatus>()
                 .Select(s => new GatewayHost
                 {

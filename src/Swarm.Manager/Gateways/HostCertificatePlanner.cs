@@ -123,7 +123,7 @@ internal sealed class HostCertificatePlanner
         _cache = new(StringComparer.Ordinal);
         string caUrl = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
         var plan = new List<HostStatus>();
-        IEnumerable<IGrouping<string, PublishedService>> servicesByHost = LabelReader
+        IEnumerable<IGrouping<string, PublishedService>> servicesByHost = PublishedService
             .ReadAll(state.All<Service>())
             .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
             .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
@@ -131,7 +131,9 @@ internal sealed class HostCertificatePlanner
         foreach (IGrouping<string, PublishedService> services in servicesByHost)
         {
             var status = new HostStatus { Host = services.Key, Services = { services.Select(static s => s.Name) } };
-            HostStatus? stored = HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(status.Host)));
+            HostStatus? stored = ManagerRecords.ReadHost(
+                state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.HostKind, status.Host))
+            );
             string? own = services.Select(static s => s.Certificate).FirstOrDefault(static c => c is not null);
             if (own is null)
             {

@@ -49,7 +49,7 @@ internal sealed class HostCertificateReactor(
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
         static IEnumerable<KeyValuePair<string, string>> Labels(IStoreObject? o) =>
-            LabelReader.GetLabels((o as Service)?.Spec?.Annotations);
+            PublishedService.GetLabels((o as Service)?.Spec?.Annotations);
 
         if (changes.Any(c => c.Subject is Service ? !Labels(c.Old).SequenceEqual(Labels(c.New)) : _hasHosts))
         {
@@ -71,10 +71,10 @@ internal sealed class HostCertificateReactor(
 
     private static void Put(IStoreTransaction tx, HostStatus status)
     {
-        string name = HostRecords.GetName(status.Host);
+        string name = ManagerRecords.GetName(ManagerRecords.HostKind, status.Host);
         if (tx.GetByName<Resource>(name) is { } stored)
         {
-            if (stored.Kind == HostRecords.Kind)
+            if (stored.Kind == ManagerRecords.HostKind)
             {
                 tx.Update(stored.WithPayload(Payloads.Pack(status)));
                 return;
@@ -84,20 +84,20 @@ internal sealed class HostCertificateReactor(
             tx.Remove<Resource>(stored.Id);
         }
 
-        ManagedKinds.EnsureExists(tx, HostRecords.Kind, "The state of each host name. Maintained by the managers.");
+        ManagedKinds.EnsureExists(tx, ManagerRecords.HostKind, "The state of each host name. Maintained by the managers.");
         tx.Create(
             new Resource
             {
                 Id = tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
-                Kind = HostRecords.Kind,
+                Kind = ManagerRecords.HostKind,
                 Payload = Payloads.Pack(status),
             }
         );
     }
 
     private static HostStatus? Find(IStoreReader state, string host) =>
-        HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)));
+        ManagerRecords.ReadHost(state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.HostKind, host)));
 
     private void Request()
     {
@@ -150,8 +150,8 @@ internal sealed class HostCertificateReactor(
             });
         }
 
-        HashSet<string> names = [.. plan.Select(static s => HostRecords.GetName(s.Host))];
-        foreach (Resource old in state.ResourcesByKind(HostRecords.Kind).Where(r => !names.Contains(r.Annotations.Name)))
+        HashSet<string> names = [.. plan.Select(static s => ManagerRecords.GetName(ManagerRecords.HostKind, s.Host))];
+        foreach (Resource old in state.ResourcesByKind(ManagerRecords.HostKind).Where(r => !names.Contains(r.Annotations.Name)))
         {
             await WriteAsync(tx => tx.Remove<Resource>(old.Id));
         }

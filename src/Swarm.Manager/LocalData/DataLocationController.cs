@@ -169,7 +169,7 @@ internal sealed class DataLocationController : IController
             ulong slot = DataLocationRecords.GetSlot(service.Spec, task, source);
             string volume = LocalVolumes.GetName(source, task, node);
             DataLocation? stored = DataLocationRecords.Read(head.Get<Resource>(id));
-            string identity = MountedVolumes.GetIdentity(task, volume);
+            string identity = EngineVolumes.GetIdentity(task, volume);
             bool isSamePlace = stored?.NodeId == node.Id && stored.ServiceId == service.Id && stored.Volume == volume;
             if (HasMissedData(task))
             {

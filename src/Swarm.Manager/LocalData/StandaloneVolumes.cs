@@ -65,7 +65,7 @@ internal static class StandaloneVolumes
         {
             string id = DataLocationRecords.GetStandaloneId(name);
             DataLocation? location = DataLocationRecords.Read(context.Head.Get<Resource>(id))?.Clone();
-            string identity = MountedVolumes.GetIdentity(task, name);
+            string identity = EngineVolumes.GetIdentity(task, name);
             if (location is not { Identity.Length: 0 } || location.NodeId != node.Id || identity.Length == 0)
             {
                 continue;

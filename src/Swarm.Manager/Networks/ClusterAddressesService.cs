@@ -11,12 +11,17 @@ namespace Swarm.Manager;
 /// <summary>Lists the nodes' public addresses for egress policies. Thread-safe.</summary>
 internal sealed class ClusterAddressesService(StoreWriter writer) : ClusterAddresses.ClusterAddressesBase
 {
-    private static readonly string[] EngineLabels = [AdvertisedAddress.Label, DataPath.AddressLabel, PublicAddresses.Label];
+    private static readonly string[] EngineLabels =
+    [
+        ReportedAddress.AdvertisedLabel,
+        ReportedAddress.DataPathLabel,
+        ReportedAddress.PublicLabel,
+    ];
 
     public override Task<ListClusterAddressesResponse> List(ListClusterAddressesRequest request, ServerCallContext context) =>
         Task.FromResult(new ListClusterAddressesResponse { Addresses = { Collect(writer.Committed.All<Node>()) } });
 
-    internal static IEnumerable<string> Collect(IEnumerable<Node> nodes) => PublicAddresses.Filter(nodes.SelectMany(GetAddresses));
+    internal static IEnumerable<string> Collect(IEnumerable<Node> nodes) => IpRanges.SelectPublic(nodes.SelectMany(GetAddresses));
 
     private static IEnumerable<IPAddress> GetAddresses(Node node)
     {
@@ -24,12 +29,12 @@ internal sealed class ClusterAddressesService(StoreWriter writer) : ClusterAddre
         [
             node.Status?.Addr,
             node.ManagerStatus?.Addr,
-            node.Spec?.Annotations?.Labels.GetValueOrDefault(PublicAddresses.Label),
+            node.Spec?.Annotations?.Labels.GetValueOrDefault(ReportedAddress.PublicLabel),
             .. EngineLabels.Select(label => node.Description?.Engine?.Labels.GetValueOrDefault(label)),
         ];
         return lists
             .OfType<string>()
-            .SelectMany(static list => list.Split(',', PublicAddresses.MaxReported + 1, StringSplitOptions.TrimEntries))
+            .SelectMany(static list => list.Split(',', ReportedAddress.MaxPublicAddresses + 1, StringSplitOptions.TrimEntries))
             .Select(static text => IPEndPoint.TryParse(text, out IPEndPoint? endpoint) ? endpoint.Address : null)
             .OfType<IPAddress>();
     }

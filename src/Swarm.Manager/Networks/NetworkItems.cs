@@ -22,7 +22,7 @@ internal static class NetworkItems
         if (
             node is null
             || DockerWorkers.IsDockerEngine(node)
-            || DataPath.GetAddress(node) is not { Length: > 0 } address
+            || ReportedAddress.GetDataPath(node) is not { Length: > 0 } address
             || !node.Attachments.Any(HasAddresses)
         )
         {

@@ -102,8 +102,8 @@ internal sealed class NodeDrain : IController
             return true;
         }
 
-        DateTimeOffset start = context.Time.GetStart(DrainDeadline.FindStart(node.Spec) ?? DateTimeOffset.UnixEpoch);
-        DateTimeOffset deadline = start.After(DrainDeadline.Find(node.Spec) ?? TimeSpan.Zero);
+        DateTimeOffset start = context.Time.GetStart(DrainRules.FindStart(node.Spec) ?? DateTimeOffset.UnixEpoch);
+        DateTimeOffset deadline = start.After(DrainRules.FindDeadline(node.Spec) ?? TimeSpan.Zero);
         if (deadline > context.Now && node.HasMovingTasks(context.Head))
         {
             context.SetTimer(id, deadline);
@@ -119,7 +119,7 @@ internal sealed class NodeDrain : IController
         }
 
         context.CancelTimer(id);
-        return context.TryUpdateOrSkip(node, tx => tx.Update(node.WithSpec(DrainDeadline.With(node.Spec, null, null))));
+        return context.TryUpdateOrSkip(node, tx => tx.Update(node.WithSpec(DrainRules.WithDeadline(node.Spec, null, null))));
     }
 
     private void Track(string id, Node? node)

@@ -300,7 +300,7 @@ internal sealed class LoadTable
 
         bool declaresService =
             !node.IsReservedWorker()
-            && spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
+            && spec.Annotations.Labels.ContainsKey(ScaledReplicas.DeclarationLabel)
             && node.Description?.Engine?.Labels.ContainsKey(ApplicationLabels.ServicePrefix + spec.Annotations.Name) == true;
         return declaresService || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running);
     }

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// <summary>Autoscales services based on load. Configured through the labels that <see cref="ScalingSettings"/> reads.</summary>
 internal sealed class ScalingFeature : BuiltInFeature
 {
-    public override IReadOnlyList<string> ResourceKinds => [ScalingRecords.Kind];
+    public override IReadOnlyList<string> ResourceKinds => [ManagerRecords.ScalingKind];
 
     public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
         [static () => new ScalingRecordRemoval()];
@@ -32,8 +32,8 @@ internal sealed class ScalingFeature : BuiltInFeature
 
         ServiceSpec requested = change.Cause switch
         {
-            SpecCause.Create => DeployedReplicas.Deploy(change.Spec, stored: null),
-            SpecCause.Update => DeployedReplicas.Update(change.Spec, change.Service.Spec, GetEarlierSpecs),
+            SpecCause.Create => ScaledReplicas.Deploy(change.Spec, stored: null),
+            SpecCause.Update => ScaledReplicas.Update(change.Spec, change.Service.Spec, GetEarlierSpecs),
             _ => WithoutManualReplicaCount(change.Spec),
         };
         SpecRequest resolved = change with { Spec = ScaledReplicas.Resolve(requested, change.StoredSpec) };

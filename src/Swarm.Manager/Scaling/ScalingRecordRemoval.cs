@@ -12,7 +12,7 @@ internal sealed class ScalingRecordRemoval : IController
 
     public string Name => "scaling-history";
 
-    public void Initialize(IControllerInitContext context) => context.ForEachResource(ScalingRecords.Kind, Enqueue);
+    public void Initialize(IControllerInitContext context) => context.ForEachResource(ManagerRecords.ScalingKind, Enqueue);
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
@@ -30,7 +30,7 @@ internal sealed class ScalingRecordRemoval : IController
 
     private static bool TryRemove(IControllerContext context, string serviceId)
     {
-        Resource? record = context.Head.GetByName<Resource>(ScalingRecords.GetName(serviceId));
+        Resource? record = context.Head.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScalingKind, serviceId));
         if (record is null || context.Head.Get<Service>(serviceId) is not null)
         {
             return true;
@@ -41,7 +41,7 @@ internal sealed class ScalingRecordRemoval : IController
 
     private void Enqueue(Resource resource)
     {
-        if (ScalingRecords.GetServiceId(resource) is { } serviceId)
+        if (ManagerRecords.GetKey(ManagerRecords.ScalingKind, resource) is { } serviceId)
         {
             _services.Add(serviceId);
         }

@@ -19,7 +19,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
 
     /// <summary>Gets a service's scaling status and history.</summary>
     public static ScalingStatus ReadStatus(IStoreReader state, string serviceId) =>
-        ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(serviceId)));
+        ManagerRecords.ReadScaling(state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScalingKind, serviceId)));
 
     /// <summary>
     /// Determines whether autoscaling made every change to a service since a given version. Such changes must not cause a version conflict
@@ -53,7 +53,7 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
             status.BusySlots.Clear();
             status.BusySlots.Add(BusySlots);
             status.Decisions.Add(Decision.WithDecidedAt(tx.Now));
-            if (status.Decisions.Count > ScalingRecords.MaxDecisions)
+            if (status.Decisions.Count > ManagerRecords.MaxScalingDecisions)
             {
                 status.Decisions.RemoveAt(0);
             }
@@ -71,20 +71,20 @@ internal sealed record ScalingWrite(Service Service, ScalingDecision? Decision, 
             return false;
         }
 
-        string name = ScalingRecords.GetName(stored.Id);
+        string name = ManagerRecords.GetName(ManagerRecords.ScalingKind, stored.Id);
         if (tx.GetByName<Resource>(name) is { } resource)
         {
             tx.Update(resource.WithPayload(Payloads.Pack(status)));
             return true;
         }
 
-        ManagedKinds.EnsureExists(tx, ScalingRecords.Kind, "Autoscaling decisions. Maintained by the managers.");
+        ManagedKinds.EnsureExists(tx, ManagerRecords.ScalingKind, "Autoscaling decisions. Maintained by the managers.");
         tx.Create(
             new Resource
             {
                 Id = tx.Ids.NewId(),
                 Annotations = new Annotations { Name = name },
-                Kind = ScalingRecords.Kind,
+                Kind = ManagerRecords.ScalingKind,
                 Payload = Payloads.Pack(status),
             }
         );

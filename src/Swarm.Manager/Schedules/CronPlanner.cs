@@ -109,7 +109,7 @@ public abstract class CronPlanner
             context.CountEvent(entry.Outcome == Outcome.Running ? "run" : entry.Outcome.ToString().ToLowerInvariant());
             if (entry.Outcome is Outcome.Failed or Outcome.Skipped or Outcome.Missed)
             {
-                warnings.Add(ScheduleRecords.Describe(entry));
+                warnings.Add(BatchJobSchedule.Describe(entry));
             }
         }
 
@@ -301,10 +301,10 @@ public abstract class CronPlanner
     {
         if (schedule.GetNext(_now) is { } coming && history.FindHandledUntil(coming) is { } until && until > _now + MaxClockSkew)
         {
-            return $"the occurrences up to {ScheduleRecords.Format(until.ToTimestamp())} have already run and will not run again. "
+            return $"the occurrences up to {BatchJobSchedule.Format(until.ToTimestamp())} have already run and will not run again. "
                 + "The leader's clock is behind, or a clock was previously ahead";
         }
 
-        return !IsPaused && history.FindProblem() is { } entry ? ScheduleRecords.Describe(entry) : null;
+        return !IsPaused && history.FindProblem() is { } entry ? BatchJobSchedule.Describe(entry) : null;
     }
 }

@@ -5,6 +5,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -37,7 +38,7 @@ internal static class SharedObjects
             return new SharedDataCopy { Version = "missing" };
         }
 
-        if (LabelValues.Find(latest.Spec.Annotations, SharedConfigs.Label) != "true")
+        if (LabelValues.Find(latest.Spec.Annotations, DataVersion.SharedLabel) != "true")
         {
             return new SharedDataCopy { Version = "private", IsPrivate = true };
         }

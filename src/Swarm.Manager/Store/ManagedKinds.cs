@@ -30,22 +30,6 @@ internal static class ManagedKinds
         }
     }
 
-    /// <summary>
-    /// Reads a resource's payload. Returns null if it is missing or invalid, since a different manager implementation may have modified it.
-    /// </summary>
-    public static T? ReadPayload<T>(Resource? resource)
-        where T : class, IMessage, new()
-    {
-        try
-        {
-            return resource?.Payload?.TryRead(out T? payload) == true ? payload : null;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return null;
-        }
-    }
-
     /// <summary>Creates a resource or replaces its payload. See <see cref="EnsureExists"/> for the shared parameters.</summary>
     public static void Write(IStoreTransaction tx, string kind, string description, string name, IMessage payload, string? id = null)
     {

@@ -86,7 +86,7 @@ internal static class Receipts
             );
         }
 
-        return key.Number == applied ? ManagedKinds.ReadPayload<T>(receipt) : null;
+        return key.Number == applied ? ManagerRecords.ReadPayload<T>(receipt) : null;
     }
 
     /// <summary>Stores the result of a call, if the call has an idempotency key.</summary>

@@ -86,13 +86,13 @@ internal static class RevisionHistory
     /// <summary>Copies authors from a service's change records to its stored revisions, which are retained longer.</summary>
     public static void StoreAuthors(IStoreTransaction tx, string serviceId)
     {
-        var records = ChangeRecords.Read(tx.ByNamePrefix<Resource>(ChangeRecords.GetNamePrefix(serviceId))).ToList();
+        var records = ManagerRecords.ReadChanges(tx.ByNamePrefix<Resource>(ManagerRecords.GetChangePrefix(serviceId))).ToList();
         foreach (Resource stored in tx.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId)).ToList())
         {
             if (
                 stored.Kind == ServiceRevisions.Kind
                 && ServiceRevisions.Read(stored) is { } revision
-                && ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) is { } author
+                && ManagerRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) is { } author
                 && author != revision.Author
             )
             {

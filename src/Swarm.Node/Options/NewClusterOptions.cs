@@ -23,18 +23,18 @@ public sealed class NewClusterOptions
     /// unused elsewhere on your network.
     /// </summary>
     /// <value>The default is <c>10.0.0.0/8</c>.</value>
-    public IReadOnlyList<string> AddressPools { get; set; } = [AddressPoolRules.Default];
+    public IReadOnlyList<string> AddressPools { get; set; } = [ClusterNetworkRules.DefaultPool];
 
     /// <summary>
     /// Gets or sets the prefix length of the IPv4 subnets that a new cluster allocates from <see cref="AddressPools"/>. A /24 subnet has
     /// room for about 250 tasks.
     /// </summary>
     /// <value>From 8 to 29. The default is 24.</value>
-    public int SubnetSize { get; set; } = AddressPoolRules.DefaultSubnetSize;
+    public int SubnetSize { get; set; } = ClusterNetworkRules.DefaultSubnetSize;
 
     /// <summary>Gets or sets the UDP port that a new cluster uses for traffic between tasks on different nodes.</summary>
     /// <value>From 1024 to 49151. The default is 4789.</value>
-    public int DataPathPort { get; set; } = (int)DataPath.DefaultPort;
+    public int DataPathPort { get; set; } = (int)ClusterNetworkRules.DefaultTunnelPort;
 
     internal NewClusterOptions Copy()
     {

@@ -18,13 +18,13 @@ internal sealed class ServiceDeclaration
     /// The label that holds the declaration's version and spec digest, so that a changed declaration is detected even after an operator has
     /// edited the service.
     /// </summary>
-    public const string Label = DeployedReplicas.DeclarationLabel;
+    public const string Label = ScaledReplicas.DeclarationLabel;
 
     /// <summary>
     /// The label that holds the start time of the process that wrote the service, in Unix milliseconds. Set only when precedence is not
     /// decided by version.
     /// </summary>
-    public const string StartLabel = DeployedReplicas.DeclarationStartLabel;
+    public const string StartLabel = ScaledReplicas.DeclarationStartLabel;
 
     // The SDK gives this version to projects that do not set one.
     private const string DefaultVersion = "1.0.0";
@@ -149,7 +149,7 @@ internal sealed class ServiceDeclaration
     {
         // Preserve a batch job's force-update counter, because changing it would trigger a run.
         TaskSpec task = BatchJobRuns.IsBatchJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
-        ServiceSpec deployed = BatchJobSchedule.PreservePausedState(DeployedReplicas.Deploy(CreateSpec(start), stored), stored);
+        ServiceSpec deployed = BatchJobSchedule.PreservePausedState(ScaledReplicas.Deploy(CreateSpec(start), stored), stored);
         stored.Annotations = deployed.Annotations;
         stored.Task = task;
         stored.Endpoint = Spec.Endpoint;

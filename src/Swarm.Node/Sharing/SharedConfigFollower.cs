@@ -2,6 +2,7 @@
 using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
@@ -26,7 +27,8 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         if (copy.IsPrivate)
         {
             return (
-                $"{Subject} lacks the label {SharedConfigs.Label}=true, so this host keeps its current values. Recreate it with this label",
+                $"{Subject} lacks the label {DataVersion.SharedLabel}=true, so this host keeps its current values. "
+                    + "Recreate it with this label",
                 null
             );
         }

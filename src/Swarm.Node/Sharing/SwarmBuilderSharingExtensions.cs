@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
 using Swarm.Hosting.Internal;
@@ -47,7 +48,8 @@ public static class SwarmBuilderSharingExtensions
 
     /// <summary>
     /// Adds a cluster config as a configuration source that reloads on change. The config must contain JSON and have the
-    /// <see cref="SharedConfigs.Label"/> label. A missing config is treated as empty, and invalid JSON leaves the previous values in place.
+    /// <see cref="DataVersion.SharedLabel"/> label. A missing config is treated as empty, and invalid JSON leaves the previous values in
+    /// place.
     /// </summary>
     /// <param name="name">The name of the config.</param>
     /// <param name="configuration">The application's configuration. The shared config overrides sources added earlier.</param>
@@ -58,10 +60,11 @@ public static class SwarmBuilderSharingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(name);
         ArgumentNullException.ThrowIfNull(configuration);
-        if (!SwarmNames.IsSecretName(name))
+        if (!ObjectNaming.IsSecretName(name))
         {
             throw new ArgumentException(
-                $"'{name}' is not a valid config name. Use 1 to {SwarmNames.MaxSecretName} letters, digits, dots, hyphens or underscores.",
+                $"'{name}' is not a valid config name. Use 1 to {ObjectNaming.MaxSecretName} letters, digits, dots, "
+                    + "hyphens or underscores.",
                 nameof(name)
             );
         }

@@ -46,7 +46,7 @@ internal sealed class MachineNetwork
     {
         try
         {
-            return string.Join(',', PublicAddresses.Filter(GetAddresses()).Take(PublicAddresses.MaxReported));
+            return string.Join(',', IpRanges.SelectPublic(GetAddresses()).Take(ReportedAddress.MaxPublicAddresses));
         }
         catch (NetworkInformationException)
         {

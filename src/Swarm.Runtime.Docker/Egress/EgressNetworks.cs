@@ -273,7 +273,7 @@ internal sealed class EgressNetworks(
         _nodeAddresses
             ?.Select(static address => new IPNetwork(address, address.GetAddressBytes().Length * 8))
             .Concat(all.OrderBy(static n => n.ID, StringComparer.Ordinal).SelectMany(static n => EngineNetworkPlanner.GetSubnets(n.IPAM)))
-            .Where(static range => !PublicAddresses.Excluded.Any(excluded => IpRanges.Contains(excluded, range)))
+            .Where(static range => !IpRanges.NonPublic.Any(excluded => IpRanges.Contains(excluded, range)))
             .ToArray();
 
     private async Task TrySyncAsync(string nodeId, Func<string, bool> isNeeded, CancellationToken stop)

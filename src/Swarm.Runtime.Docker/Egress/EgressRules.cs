@@ -104,7 +104,7 @@ internal sealed record EgressRules(
         yield return $"-A {Prefix}-internet -m addrtype --dst-type LOCAL -g {Prefix}-deny";
         yield return $"-A {Prefix}-internet -m addrtype --dst-type {(isIPv6 ? "ANYCAST" : "BROADCAST")} -g {Prefix}-deny";
         yield return $"-A {Prefix}-internet -m conntrack --ctstate DNAT -g {Prefix}-deny";
-        foreach (IPNetwork range in InFamily(PublicAddresses.Excluded, isIPv6))
+        foreach (IPNetwork range in InFamily(IpRanges.NonPublic, isIPv6))
         {
             yield return $"-A {Prefix}-internet -d {range} -g {Prefix}-deny";
         }

@@ -60,7 +60,7 @@ internal static class EngineDescriptions
         // The engine lists the overlay driver, but can use it only in Docker's built-in swarm mode. A node with networking enabled
         // advertises that driver separately.
         Add(
-            NetworkDrivers.PluginType,
+            NetworkObjects.DriverPluginType,
             info.Plugins?.Network?.Where(static name =>
                 name != NetworkObjects.Overlay && !name.StartsWith(ContainerNetwork.DriverPrefix, StringComparison.Ordinal)
             )

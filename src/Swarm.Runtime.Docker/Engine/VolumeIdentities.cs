@@ -17,16 +17,16 @@ internal static class VolumeIdentities
 
     public static string Of(VolumeResponse volume, Version engine)
     {
-        if (volume.Labels is { } labels && labels.TryGetValue(VolumeIdentity.Label, out string? task))
+        if (volume.Labels is { } labels && labels.TryGetValue(EngineVolumes.CreatorLabel, out string? task))
         {
-            return VolumeIdentity.FromLabel(task);
+            return EngineVolumes.IdentityFromLabel(task);
         }
 
         // Normalize to UTC, because the engine's time zone can change.
         return
             engine >= KeepsCreationTime
             && DateTimeOffset.TryParse(volume.CreatedAt, CultureInfo.InvariantCulture, out DateTimeOffset created)
-            ? VolumeIdentity.FromCreation(created.UtcDateTime.ToString("O"))
-            : VolumeIdentity.Foreign;
+            ? EngineVolumes.IdentityFromCreation(created.UtcDateTime.ToString("O"))
+            : EngineVolumes.ForeignIdentity;
     }
 }

@@ -37,7 +37,7 @@ internal static class ContainerVolumes
                 // The engine ignores the labels if the volume exists.
                 mount.VolumeOptions ??= new VolumeOptions();
                 mount.VolumeOptions.Labels ??= new Dictionary<string, string>(StringComparer.Ordinal);
-                mount.VolumeOptions.Labels[VolumeIdentity.Label] = task.Id;
+                mount.VolumeOptions.Labels[EngineVolumes.CreatorLabel] = task.Id;
             }
         }
 
@@ -66,7 +66,7 @@ internal static class ContainerVolumes
         foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
         {
             string? identity = await FindIdentityAsync(volume, access, stop);
-            if (identity is null || VolumeIdentity.Differ(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
+            if (identity is null || EngineVolumes.IdentitiesDiffer(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
             {
                 string next = identity is null
                     ? "It was removed or pruned, or the Docker Engine's disk was replaced"
@@ -85,7 +85,7 @@ internal static class ContainerVolumes
     public static async Task RemoveAsync(string volume, string identity, EngineAccess access, CancellationToken stop)
     {
         long started = access.Time.GetTimestamp();
-        while (await FindIdentityAsync(volume, access, stop) is { } found && !VolumeIdentity.Differ(found, identity))
+        while (await FindIdentityAsync(volume, access, stop) is { } found && !EngineVolumes.IdentitiesDiffer(found, identity))
         {
             try
             {
@@ -132,7 +132,7 @@ internal static class ContainerVolumes
             return null;
         }
 
-        return MountedVolumes.Format(
+        return EngineVolumes.FormatMounted(
             named.Order(),
             GetAnonymous(container).Select(static m => m.Destination).Order(StringComparer.Ordinal)
         );

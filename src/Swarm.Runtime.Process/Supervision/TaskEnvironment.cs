@@ -77,8 +77,8 @@ internal static class VolumeVariables
     // A volume requested by group is named after the group, because the task cannot know which one it will get.
     private static string NameOf(VolumeAttachment volume)
     {
-        string source = volume.Source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal)
-            ? volume.Source[TaskVolumes.GroupPrefix.Length..]
+        string source = volume.Source.StartsWith(ClusterVolumes.GroupPrefix, StringComparison.Ordinal)
+            ? volume.Source[ClusterVolumes.GroupPrefix.Length..]
             : volume.Source;
         return string.Concat(source.Select(static c => char.IsAsciiLetterOrDigit(c) ? char.ToUpperInvariant(c) : '_'));
     }

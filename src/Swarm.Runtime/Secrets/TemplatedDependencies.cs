@@ -54,7 +54,7 @@ public sealed class TemplatedDependencies(
     /// <summary>Creates the template context for the task's environment variables, which can reference secrets and configs.</summary>
     /// <returns>The context. Expansion throws a temporary error if the node has not yet received a referenced secret or config.</returns>
     public TaskTemplate CreateVariableTemplate() =>
-        PayloadTemplate.ForVariables(
+        TaskTemplate.ForVariables(
             task,
             node,
             id => GetSecret(id) ?? throw Missing("secret", id),
@@ -72,13 +72,15 @@ public sealed class TemplatedDependencies(
 
         try
         {
-            return new PayloadTemplate(
-                task,
-                environment,
-                node,
-                id => source.GetSecret(id) ?? throw Missing("secret", id),
-                id => source.GetConfig(id) ?? throw Missing("config", id)
-            ).Expand(data);
+            return TaskTemplate
+                .ForPayloads(
+                    task,
+                    environment,
+                    node,
+                    id => source.GetSecret(id) ?? throw Missing("secret", id),
+                    id => source.GetConfig(id) ?? throw Missing("config", id)
+                )
+                .Expand(data);
         }
         catch (FormatException e)
         {

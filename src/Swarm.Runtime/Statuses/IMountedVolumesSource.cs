@@ -8,7 +8,7 @@ namespace Swarm.Runtime.Internal;
 public interface IMountedVolumesSource
 {
     /// <summary>
-    /// Gets the mounted volumes, formatted by <see cref="Swarm.Core.Internal.MountedVolumes.Format"/>, as of the last
+    /// Gets the mounted volumes, formatted by <see cref="Swarm.Core.Internal.EngineVolumes.FormatMounted"/>, as of the last
     /// <see cref="IContainerStatusSource.GetContainerStatusAsync"/> call, or null if unknown.
     /// </summary>
     string? Volumes { get; }

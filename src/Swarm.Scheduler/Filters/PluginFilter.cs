@@ -63,10 +63,10 @@ internal sealed class RequiredDrivers
             // Skip duplicates, since most networks use the same driver.
             if (
                 attachment.Network?.DriverState?.Name is { Length: > 0 } network
-                && !_drivers.Contains((NetworkDrivers.PluginType, network))
+                && !_drivers.Contains((NetworkObjects.DriverPluginType, network))
             )
             {
-                _drivers.Add((NetworkDrivers.PluginType, network));
+                _drivers.Add((NetworkObjects.DriverPluginType, network));
             }
         }
     }
@@ -127,12 +127,12 @@ internal sealed class RequiredDrivers
 
         foreach ((string type, string name) in _drivers.Where(d => !Lists(engine.Plugins, d.Type, d.Name)))
         {
-            if (type != NetworkDrivers.PluginType || name != NetworkObjects.Overlay)
+            if (type != NetworkObjects.DriverPluginType || name != NetworkObjects.Overlay)
             {
                 return DescribePlugin(type, name);
             }
 
-            string cause = engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? problem)
+            string cause = engine.Labels.TryGetValue(NodeProblems.NetworkLabel, out string? problem)
                 ? problem.TrimEnd('.')
                 : "call UseNetworks() and run as root on Linux";
             return $"no cluster networking, which Publish and overlay networks need ({cause}). "

@@ -13,7 +13,7 @@ internal sealed class TaskRequirements(ClusterTask task)
     private RequiredDrivers? _drivers;
     private (PortConfig.Types.Protocol Protocol, uint Port)[]? _hostPorts;
     private (string Id, string Name)[]? _networks;
-    private VolumeRequest[]? _volumes;
+    private Mount[]? _volumes;
     private ConstraintExpression[]? _constraints;
     private bool _hasInvalidConstraint;
 
@@ -28,7 +28,7 @@ internal sealed class TaskRequirements(ClusterTask task)
     public (string Id, string Name)[] Networks => _networks ??= task.Networks.Count == 0 ? [] : [.. NetworkTaskCounts.NetworksOf(task)];
 
     /// <summary>The cluster volumes that the task needs.</summary>
-    public VolumeRequest[] Volumes => _volumes ??= [.. TaskVolumes.GetRequests(task.Spec)];
+    public Mount[] Volumes => _volumes ??= [.. ClusterVolumes.GetRequests(task.Spec)];
 
     /// <summary>Gets the placement constraints, or null if any is invalid.</summary>
     public ConstraintExpression[]? Constraints

@@ -82,7 +82,7 @@ internal sealed class VolumeSelection(Node node, Func<string, IReadOnlyList<Volu
             return $"no volume plugin {plugin}";
         }
 
-        if (!VolumeObjects.IsAccessible(volume.VolumeInfo.AccessibleTopology, info.AccessibleTopology))
+        if (!ClusterVolumes.IsAccessible(volume.VolumeInfo.AccessibleTopology, info.AccessibleTopology))
         {
             return $"volume {name} is not accessible";
         }

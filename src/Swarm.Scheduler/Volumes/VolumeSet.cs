@@ -64,12 +64,12 @@ internal sealed class VolumeSet
             return;
         }
 
-        IReadOnlyList<VolumeRequest> requests = TaskVolumes.GetRequests(task.Spec);
+        IReadOnlyList<Mount> requests = ClusterVolumes.GetRequests(task.Spec);
         foreach (VolumeAttachment volume in volumes)
         {
             if (sign > 0)
             {
-                bool isReader = requests.Any(r => r.Target == volume.Target && r.IsReadOnly);
+                bool isReader = requests.Any(r => r.Target == volume.Target && r.Readonly);
                 if (!_users.TryGetValue(volume.Id, out List<VolumeUser>? users))
                 {
                     users = [];
@@ -106,7 +106,7 @@ internal sealed class VolumeSet
     /// Requests for a specific volume are resolved first, then writers, so that a more flexible request does not take the only volume that
     /// another can use.
     /// </remarks>
-    public IReadOnlyList<VolumeAttachment> Select(VolumeRequest[] requests, Node node, out string? reason)
+    public IReadOnlyList<VolumeAttachment> Select(Mount[] requests, Node node, out string? reason)
     {
         reason = null;
         if (requests.Length == 0)
@@ -116,15 +116,15 @@ internal sealed class VolumeSet
 
         var selection = new VolumeSelection(node, id => _users.GetValueOrDefault(id) ?? [], () => VolumesOn(node.Id));
         var selected = new VolumeAttachment[requests.Length];
-        foreach (int i in Enumerable.Range(0, requests.Length).OrderBy(i => IsGroup(requests[i])).ThenBy(i => requests[i].IsReadOnly))
+        foreach (int i in Enumerable.Range(0, requests.Length).OrderBy(i => IsGroup(requests[i])).ThenBy(i => requests[i].Readonly))
         {
-            VolumeRequest request = requests[i];
+            Mount request = requests[i];
             if (Select(request, selection, out reason) is not { } volume)
             {
                 return [];
             }
 
-            selection.Add(volume, request.IsReadOnly);
+            selection.Add(volume, request.Readonly);
             string source = request.Target.Length == 0 && !IsGroup(request) ? NameOf(volume) : request.Source;
             selected[i] = new VolumeAttachment
             {
@@ -137,22 +137,22 @@ internal sealed class VolumeSet
         return selected;
     }
 
-    private Volume? Select(VolumeRequest request, VolumeSelection selection, out string? reason)
+    private Volume? Select(Mount request, VolumeSelection selection, out string? reason)
     {
         if (!IsGroup(request))
         {
             string id = _volumes.ContainsKey(request.Source) ? request.Source : _byName.GetValueOrDefault(request.Source, "");
             reason = _volumes.TryGetValue(id, out Volume? named)
-                ? selection.FindProblem(named, request.IsReadOnly, isShared: true)
+                ? selection.FindProblem(named, request.Readonly, isShared: true)
                 : $"volume {request.Source} does not exist";
             return reason is null ? named : null;
         }
 
         // Spread the tasks over the volumes of the group. Volumes that the task already uses come last.
-        string group = request.Source[TaskVolumes.GroupPrefix.Length..];
+        string group = request.Source[ClusterVolumes.GroupPrefix.Length..];
         Volume? best = (_byGroup.GetValueOrDefault(group) ?? [])
             .Select(id => _volumes[id])
-            .Where(v => selection.FindProblem(v, request.IsReadOnly, isShared: false) is null)
+            .Where(v => selection.FindProblem(v, request.Readonly, isShared: false) is null)
             .OrderBy(selection.Contains)
             .ThenBy(v => _users.GetValueOrDefault(v.Id)?.Count ?? 0)
             .FirstOrDefault();
@@ -175,7 +175,7 @@ internal sealed class VolumeSet
     private IEnumerable<Volume> VolumesOn(string nodeId) =>
         _users.Where(u => u.Value.Exists(user => user.NodeId == nodeId)).Select(u => _volumes.GetValueOrDefault(u.Key)).OfType<Volume>();
 
-    private static bool IsGroup(VolumeRequest request) => request.Source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal);
+    private static bool IsGroup(Mount request) => request.Source.StartsWith(ClusterVolumes.GroupPrefix, StringComparison.Ordinal);
 
     private static string NameOf(Volume volume) => volume.Spec?.Annotations?.Name ?? "";
 }

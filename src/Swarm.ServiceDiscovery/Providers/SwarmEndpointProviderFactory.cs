@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Jobs;
 
@@ -16,7 +17,7 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
 
     // Service names cannot contain dots, so requests to external hosts never wait for the cluster.
     public static bool CanBeService(string name) =>
-        SwarmNames.IsServiceName(name) && !name.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
+        ObjectNaming.IsServiceName(name) && !name.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
 
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {

@@ -54,7 +54,7 @@ internal static class EndpointEligibility
         && IsUp(before) == IsUp(after)
         && before.HasExited() == after.HasExited()
         && HasOverlays(before) == HasOverlays(after)
-        && AdvertisedAddress.Get(before) == AdvertisedAddress.Get(after);
+        && before.GetAdvertisedAddress() == after.GetAdvertisedAddress();
 
     /// <summary>
     /// Determines whether a node's tasks may be reachable. UNKNOWN counts as up, because nodes can be in that state briefly after a leader

@@ -90,7 +90,7 @@ internal sealed class EndpointSelector(
                 && PortSelection.GetNumber(query) is { } requested
             )
             {
-                Add(task.Id, AdvertisedAddress.Get(node), requested, null);
+                Add(task.Id, node.GetAdvertisedAddress(), requested, null);
             }
 
             return;
@@ -150,5 +150,5 @@ internal sealed class EndpointSelector(
             .FirstOrDefault(static a => a is not null);
 
     private static string GetHost(Node node, PublishOptions options) =>
-        options.HostAddress is { } address && !ReportedAddress.IsForbidden(address) ? address.ToString() : AdvertisedAddress.Get(node);
+        options.HostAddress is { } address && !ReportedAddress.IsForbidden(address) ? address.ToString() : node.GetAdvertisedAddress();
 }

@@ -122,7 +122,7 @@ internal sealed class TableSchema
 
     private static void AddHostname(Node node, List<IndexKey> keys)
     {
-        if (node.Description?.Engine?.Labels.GetValueOrDefault(NodeHostnames.OwnerLabel) is { Length: > 0 } owner)
+        if (node.Description?.Engine?.Labels.GetValueOrDefault(NodeReports.HostnameOwnerLabel) is { Length: > 0 } owner)
         {
             keys.Add(new(owner.Split(' ')[0], "", new IdKey(node.Id).End, node.Id));
         }

@@ -35,15 +35,18 @@ internal sealed class FakeVolumes
         foreach (string name in LocalVolumes.GetFollowedSources(task))
         {
             _wasUsed = true;
-            Identities.TryAdd(name, VolumeIdentity.FromLabel(task.Id));
+            Identities.TryAdd(name, EngineVolumes.IdentityFromLabel(task.Id));
         }
     }
 
     public bool Has(string name, string identity) =>
-        Identities.TryGetValue(name, out string? found) && !VolumeIdentity.Differ(found, identity);
+        Identities.TryGetValue(name, out string? found) && !EngineVolumes.IdentitiesDiffer(found, identity);
 
     public string Describe(ClusterTask task) =>
-        MountedVolumes.Format(LocalVolumes.GetFollowedSources(task).Select(name => (name, Identities.GetValueOrDefault(name, ""))), []);
+        EngineVolumes.FormatMounted(
+            LocalVolumes.GetFollowedSources(task).Select(name => (name, Identities.GetValueOrDefault(name, ""))),
+            []
+        );
 
     public void Describe(EngineDescription engine)
     {

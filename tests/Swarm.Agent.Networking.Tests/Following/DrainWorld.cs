@@ -160,7 +160,7 @@ internal sealed class DrainWorld
                 [
                     Dispatcher.BindService(dispatcher),
                     Departure.BindService(new NodeShutdownService(dispatcher)),
-                    Api.Ext.Peer.BindService(new PeerService("", [NodeShutdown.Feature])),
+                    Api.Ext.Peer.BindService(new PeerService("", [NodeProcesses.DepartureFeature])),
                     sharesStream ? Api.Ext.NodeStream.BindService(new NodeStreamService(requests, networks, services)) : networks.Bind(),
                 ],
                 new NodeCredentialsSource(_ca.IssueCredentials("manager", NodeRole.Manager, "cluster", Validity, _loop.Now)),

@@ -128,7 +128,7 @@ public sealed class HostPartsTests
                     .Range((int)oldest, 3)
                     .Select(static time => new EncryptionKey
                     {
-                        Subsystem = NetworkKeySubsystems.Ipsec,
+                        Subsystem = NetworkObjects.IpsecKeySubsystem,
                         LamportTime = (ulong)time,
                         Key = ByteString.CopyFrom(new byte[16]),
                     }),

@@ -116,7 +116,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         NodeDescription description = await _hosts.First.Networks.DescribeAsync();
         Assert.StartsWith(
             "it is in use by another process",
-            description.Engine.Labels[UnpublishedPorts.LabelOf(30000, "tcp")],
+            description.Engine.Labels[NodeProblems.GetPortLabel(30000, "tcp")],
             StringComparison.Ordinal
         );
     }
@@ -404,7 +404,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
 
         Assert.Contains("another node on this machine", second.Problem, StringComparison.Ordinal);
         Assert.Equal(["bridge", "host"], await DriversAsync(second));
-        Assert.Equal(second.Problem, (await second.DescribeAsync()).Engine.Labels[NetworkDrivers.ProblemLabel]);
+        Assert.Equal(second.Problem, (await second.DescribeAsync()).Engine.Labels[NodeProblems.NetworkLabel]);
         Assert.Equal(["bridge", "host", "overlay"], await DriversAsync(_hosts.First.Networks));
         Assert.Null(await second.CreateNamespaceAsync(TaskObject(1)));
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => second.CreateNamespaceAsync(TaskObject(1, BackNetwork())));
@@ -427,7 +427,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         );
 
         NodeDescription description = await _hosts.First.Networks.DescribeAsync();
-        Assert.Equal($"{_hosts.First.Address}", description.Engine.Labels[DataPath.AddressLabel]);
+        Assert.Equal($"{_hosts.First.Address}", description.Engine.Labels[ReportedAddress.DataPathLabel]);
     }
 
     // A re-created link has a different index.
@@ -448,7 +448,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         [
             .. ((ulong[])[oldest, oldest + 1, oldest + 2]).Select(static time => new EncryptionKey
             {
-                Subsystem = NetworkKeySubsystems.Ipsec,
+                Subsystem = NetworkObjects.IpsecKeySubsystem,
                 LamportTime = time,
                 Key = ByteString.CopyFrom([.. Enumerable.Repeat((byte)time, 16)]),
             }),

@@ -214,7 +214,7 @@ public sealed class AgentVolumeTests
     private static ClusterTask CreateTask(TaskState desired = TaskState.Running)
     {
         ClusterTask task = Samples.Task("t1", desired);
-        task.Annotations = new Annotations { Labels = { [TaskVolumes.Label] = $"{VolumeId}=data" } };
+        task.Annotations = new Annotations { Labels = { [ClusterVolumes.Label] = $"{VolumeId}=data" } };
         return task;
     }
 

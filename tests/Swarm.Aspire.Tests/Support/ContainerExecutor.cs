@@ -23,7 +23,7 @@ internal sealed class ContainerExecutor() : ExecutorBase(RuntimePlugins.Docker),
     public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
         NodeDescription description = await base.DescribeAsync(cancellationToken);
-        description.Engine.Plugins.Add(new PluginDescription { Type = NetworkDrivers.PluginType, Name = NetworkObjects.Overlay });
+        description.Engine.Plugins.Add(new PluginDescription { Type = NetworkObjects.DriverPluginType, Name = NetworkObjects.Overlay });
         return description;
     }
 

@@ -282,10 +282,10 @@ public sealed class ServiceExplanationTests
             plain = CreateNode("n2", GiB);
         old.Description.Engine = new EngineDescription
         {
-            Plugins = { NetworkDrivers.Describe("host") },
-            Labels = { [NetworkDrivers.ProblemLabel] = "the kernel has no VXLAN." },
+            Plugins = { NetworkObjects.DescribeDriver("host") },
+            Labels = { [NodeProblems.NetworkLabel] = "the kernel has no VXLAN." },
         };
-        plain.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("host") } };
+        plain.Description.Engine = new EngineDescription { Plugins = { NetworkObjects.DescribeDriver("host") } };
 
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [waiting], [old, plain], _now).Slots);
 
@@ -305,8 +305,10 @@ public sealed class ServiceExplanationTests
             },
         };
         Node[] nodes = [CreateNode("n1", GiB), CreateNode("n2", GiB)];
-        Array.ForEach(nodes, static n => n.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } });
-        nodes[1].Description.Engine.Labels[UnpublishedPorts.LabelOf(8080, "tcp")] = "another program uses it. Stop that program";
+        Array.ForEach(nodes, static n =>
+            n.Description.Engine = new EngineDescription { Plugins = { NetworkObjects.DescribeDriver("overlay") } }
+        );
+        nodes[1].Description.Engine.Labels[NodeProblems.GetPortLabel(8080, "tcp")] = "another program uses it. Stop that program";
 
         ServiceExplanation story = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], nodes, _now);
 
@@ -322,8 +324,10 @@ public sealed class ServiceExplanationTests
     {
         Service service = TestObjects.Service(replicas: 2);
         Node[] nodes = [CreateNode("n1", GiB), CreateNode("n2", GiB), CreateNode("n3", GiB)];
-        Array.ForEach(nodes, static n => n.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } });
-        nodes[1].Description.Engine.Labels[NetworkDrivers.ProblemLabel] = "this kernel does not support ESP";
+        Array.ForEach(nodes, static n =>
+            n.Description.Engine = new EngineDescription { Plugins = { NetworkObjects.DescribeDriver("overlay") } }
+        );
+        nodes[1].Description.Engine.Labels[NodeProblems.NetworkLabel] = "this kernel does not support ESP";
         nodes[2].Description.Engine.Labels[NodeProblems.Label] = "the disk is full";
 
         ServiceExplanation story = ServiceExplanation.Of(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 
 namespace Swarm.Client.Tests;
@@ -246,10 +247,10 @@ public sealed class ServiceProgressTests
         ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Ready);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = "database" } };
-        Assert.Equal("starts after database", TaskReasons.Describe(task));
+        Assert.Equal("starts after database", task.GetProblem());
 
         task.DesiredState = TaskState.Running;
-        Assert.Equal("", TaskReasons.Describe(task));
+        Assert.Equal("", task.GetProblem());
     }
 
     [Theory]
@@ -260,6 +261,6 @@ public sealed class ServiceProgressTests
         ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Pending);
         task.Status.Message = message;
 
-        Assert.Equal(reason, TaskReasons.Describe(task));
+        Assert.Equal(reason, task.GetProblem());
     }
 }

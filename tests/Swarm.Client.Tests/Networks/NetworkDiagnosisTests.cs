@@ -251,7 +251,7 @@ public sealed class NetworkDiagnosisTests
         state.Services[0].Spec.Annotations.Labels[PublishOptions.LabelOf(port)] = "address=198.51.100.9";
         foreach (Api.Objects.Node node in state.Nodes.Take(withoutAddress))
         {
-            node.Description.Engine.Labels[UnpublishedPorts.LabelOf(port.PublishedPort, "tcp")] = UnpublishedPorts.NoAddress;
+            node.Description.Engine.Labels[NodeProblems.GetPortLabel(port.PublishedPort, "tcp")] = NodeProblems.NoPortAddress;
         }
 
         PublishedPortTarget target = Assert.Single(NetworkCheckPlan.GetPorts(state));
@@ -318,7 +318,7 @@ public sealed class NetworkDiagnosisTests
         state.Tasks[1].DesiredState = TaskState.Shutdown;
         EngineDescription engine = state.Nodes[1].Description.Engine;
         engine.Plugins.Clear();
-        engine.Labels[NetworkDrivers.ProblemLabel] = "another node on this machine already connects tasks. One node is sufficient.";
+        engine.Labels[NodeProblems.NetworkLabel] = "another node on this machine already connects tasks. One node is sufficient.";
 
         NetworkReport report = NetworkDiagnosis.Create(state, [Front], [Results(state, 1, Lost(BalancerAddress(2)))], []);
 
@@ -367,7 +367,7 @@ public sealed class NetworkDiagnosisTests
         state.Services[0].Spec.Annotations.Labels["swarm.ext.v1.publish.80-tcp"] = options;
         state.Nodes[1].Description.Engine.Labels.Clear();
         state.Nodes[2].Description.Engine.Labels[ClientAddresses.Label] = "needs nftables";
-        state.Nodes[3].Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe(NetworkObjects.Overlay) } };
+        state.Nodes[3].Description.Engine = new EngineDescription { Plugins = { NetworkObjects.DescribeDriver(NetworkObjects.Overlay) } };
 
         NetworkReport report = NetworkDiagnosis.Create(state, [Front], [], []);
 

@@ -69,10 +69,10 @@ public sealed class SwarmIdTests
     [Fact]
     public void Base36_PadsToTheWidth()
     {
-        Assert.Equal("00000", Base36.Format([], 5));
-        Assert.Equal("0000z", Base36.Format([35], 5));
-        Assert.Equal("00010", Base36.Format([36], 5));
-        Assert.Equal("1ekv", Base36.Format([1, 0, 0x0f], 2));
+        Assert.Equal("00000", SwarmId.FormatBase36([], 5));
+        Assert.Equal("0000z", SwarmId.FormatBase36([35], 5));
+        Assert.Equal("00010", SwarmId.FormatBase36([36], 5));
+        Assert.Equal("1ekv", SwarmId.FormatBase36([1, 0, 0x0f], 2));
     }
 
     [Fact]
@@ -83,8 +83,8 @@ public sealed class SwarmIdTests
         {
             byte[] bytes = new byte[length];
             random.NextBytes(bytes);
-            BigInteger read = Base36
-                .Format(bytes, 1)
+            BigInteger read = SwarmId
+                .FormatBase36(bytes, 1)
                 .Aggregate(BigInteger.Zero, static (n, c) => (n * 36) + (char.IsAsciiDigit(c) ? c - '0' : c - 'a' + 10));
             Assert.Equal(new BigInteger(bytes, isUnsigned: true, isBigEndian: true), read);
         }

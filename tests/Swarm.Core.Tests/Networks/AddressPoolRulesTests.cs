@@ -10,8 +10,8 @@ public sealed class AddressPoolRulesTests
     [Fact]
     public void Validate_SeparatePools_AreAccepted()
     {
-        AddressPoolRules.Validate([AddressPoolRules.Default], AddressPoolRules.DefaultSubnetSize);
-        AddressPoolRules.Validate(["10.20.0.0/16", "10.21.0.0/16", "192.168.7.0/29"], AddressPoolRules.MaxSubnetSize);
+        ClusterNetworkRules.ValidatePools([ClusterNetworkRules.DefaultPool], ClusterNetworkRules.DefaultSubnetSize);
+        ClusterNetworkRules.ValidatePools(["10.20.0.0/16", "10.21.0.0/16", "192.168.7.0/29"], ClusterNetworkRules.MaxSubnetSize);
     }
 
     [Theory]
@@ -28,7 +28,7 @@ public sealed class AddressPoolRulesTests
     {
         string[] all = pools.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
-        SwarmException error = Assert.Throws<SwarmException>(() => AddressPoolRules.Validate(all, subnetSize));
+        SwarmException error = Assert.Throws<SwarmException>(() => ClusterNetworkRules.ValidatePools(all, subnetSize));
 
         Assert.Equal(SwarmErrorCode.InvalidArgument, error.Code);
         Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
@@ -56,17 +56,17 @@ public sealed class AddressPoolRulesTests
     [InlineData("::/64", true)]
     [InlineData("10.0.0.0/26", false)]
     public void IsSizeOnly_SubnetThatStartsWithZero_IsTrue(string subnet, bool isSizeOnly) =>
-        Assert.Equal(isSizeOnly, AddressPoolRules.IsSizeOnly(IPNetwork.Parse(subnet)));
+        Assert.Equal(isSizeOnly, ClusterNetworkRules.IsSizeOnly(IPNetwork.Parse(subnet)));
 
     [Theory]
     [InlineData(1023)]
     [InlineData(49152)]
     public void ValidatePort_OutOfRange_IsRejected(int port)
     {
-        DataPath.ValidatePort(1024);
-        DataPath.ValidatePort(49151);
+        ClusterNetworkRules.ValidateTunnelPort(1024);
+        ClusterNetworkRules.ValidateTunnelPort(49151);
 
-        SwarmException error = Assert.Throws<SwarmException>(() => DataPath.ValidatePort(port));
+        SwarmException error = Assert.Throws<SwarmException>(() => ClusterNetworkRules.ValidateTunnelPort(port));
         Assert.Contains($"but is {port}", error.Message, StringComparison.Ordinal);
     }
 }

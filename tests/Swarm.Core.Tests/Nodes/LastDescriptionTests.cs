@@ -26,9 +26,9 @@ public sealed class LastDescriptionTests
             {
                 ["zone"] = "a",
                 [NodeProblems.Label] = "disk full",
-                [DataPath.AddressLabel] = "10.0.0.1",
+                [ReportedAddress.DataPathLabel] = "10.0.0.1",
             },
-            Plugins = { Docker, Process, NetworkDrivers.Describe("overlay"), NetworkDrivers.Describe("macvlan") },
+            Plugins = { Docker, Process, NetworkObjects.DescribeDriver("overlay"), NetworkObjects.DescribeDriver("macvlan") },
         },
     };
 
@@ -39,7 +39,7 @@ public sealed class LastDescriptionTests
         {
             Hostname = "new",
             Resources = new Resources { Generic = { Count("gpu", 1) } },
-            Engine = new EngineDescription { Labels = { ["zone"] = "b" }, Plugins = { Docker, NetworkDrivers.Describe("overlay") } },
+            Engine = new EngineDescription { Labels = { ["zone"] = "b" }, Plugins = { Docker, NetworkObjects.DescribeDriver("overlay") } },
         };
         NodeDescription copy = now.Clone();
 
@@ -56,7 +56,7 @@ public sealed class LastDescriptionTests
             ["swarm.ext.v1.data-path-address=10.0.0.1", "zone=b"],
             result.Engine.Labels.Select(static l => $"{l.Key}={l.Value}").Order()
         );
-        Assert.Equal([Docker, NetworkDrivers.Describe("overlay"), NetworkDrivers.Describe("macvlan")], result.Engine.Plugins);
+        Assert.Equal([Docker, NetworkObjects.DescribeDriver("overlay"), NetworkObjects.DescribeDriver("macvlan")], result.Engine.Plugins);
     }
 
     [Fact]

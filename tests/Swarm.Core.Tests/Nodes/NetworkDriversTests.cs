@@ -30,11 +30,11 @@ public sealed class NetworkDriversTests
     [Fact]
     public void IsDockerEngine_NodeThatListsRuntimes_IsFalse()
     {
-        PluginDescription overlay = NetworkDrivers.Describe(NetworkObjects.Overlay);
+        PluginDescription overlay = NetworkObjects.DescribeDriver(NetworkObjects.Overlay);
 
         Assert.True(DockerWorkers.IsDockerEngine(NodeWith(overlay)));
         Assert.False(DockerWorkers.IsDockerEngine(NodeWith(overlay, new PluginDescription { Type = "Runtime", Name = "process" })));
-        Assert.False(DockerWorkers.IsDockerEngine(NodeWith(NetworkDrivers.Describe(NetworkObjects.Host))));
+        Assert.False(DockerWorkers.IsDockerEngine(NodeWith(NetworkObjects.DescribeDriver(NetworkObjects.Host))));
     }
 
     private static Node NodeWith(params PluginDescription[] plugins) =>

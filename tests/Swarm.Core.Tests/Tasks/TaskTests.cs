@@ -109,7 +109,7 @@ public sealed class TaskTests
     [InlineData("12345678901234567890123456789012345678901234567890123456789012345", false, false)]
     public void Names_OfServicesAndSecrets(string name, bool service, bool secret)
     {
-        Assert.Equal(service, SwarmNames.IsServiceName(name));
-        Assert.Equal(secret, SwarmNames.IsSecretName(name));
+        Assert.Equal(service, ObjectNaming.IsServiceName(name));
+        Assert.Equal(secret, ObjectNaming.IsSecretName(name));
     }
 }

@@ -133,7 +133,7 @@ public sealed class ScalingCommandTests : IDisposable
         string path = Path.Combine(_directory, "compose.yml");
         await DeployAsync("nginx:1", 3, label);
         ServiceSpec sent = Web(manager).Spec.Clone();
-        sent.Annotations.Labels.Remove(DeployedReplicas.Label);
+        sent.Annotations.Labels.Remove(ScaledReplicas.DeployedLabel);
         sent.Annotations.Labels.Remove(ScaledReplicas.ChosenLabel);
         foreach (string value in entered.Split(' '))
         {
@@ -155,7 +155,7 @@ public sealed class ScalingCommandTests : IDisposable
 
         await DeployAsync("nginx:3", 4, "");
         Assert.Equal(("nginx:3", 4, (string?)null), Read());
-        Assert.DoesNotContain(DeployedReplicas.Label, Web(manager).Spec.Annotations.Labels.Keys);
+        Assert.DoesNotContain(ScaledReplicas.DeployedLabel, Web(manager).Spec.Annotations.Labels.Keys);
 
         (string, int, string?) Read() =>
             (

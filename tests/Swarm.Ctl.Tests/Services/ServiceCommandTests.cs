@@ -182,8 +182,8 @@ public sealed class ServiceCommandTests
         Node node = TestObjects.Node("n1", "node-1");
         node.Description.Engine = new EngineDescription
         {
-            Plugins = { NetworkDrivers.Describe("overlay") },
-            Labels = { [UnpublishedPorts.LabelOf(8080, "tcp")] = "another program uses it" },
+            Plugins = { NetworkObjects.DescribeDriver("overlay") },
+            Labels = { [NodeProblems.GetPortLabel(8080, "tcp")] = "another program uses it" },
         };
         await manager.PutAsync(node);
 

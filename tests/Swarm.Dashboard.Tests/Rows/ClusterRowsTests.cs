@@ -119,7 +119,7 @@ public sealed class ClusterRowsTests
 
         // This node used to have a different name, so the name still belongs to the former node.
         Node renamed = next.Clone();
-        renamed.Description.Engine = new EngineDescription { Labels = { [NodeHostnames.OwnerLabel] = "n1 renamed" } };
+        renamed.Description.Engine = new EngineDescription { Labels = { [NodeReports.HostnameOwnerLabel] = "n1 renamed" } };
         _rows.Put(renamed);
         Assert.Equal("heartbeat failure", _rows.Read(_rows.TakeChanges(), null).Nodes[0].Problem);
 

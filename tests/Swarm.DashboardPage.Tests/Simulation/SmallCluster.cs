@@ -170,7 +170,7 @@ internal sealed class EarlierDay(string serviceId) : Interceptor
         AsyncUnaryCallContinuation<TRequest, TResponse> continuation
     )
     {
-        if (request is not ListResourcesRequest { Filters.Kind: (ScalingRecords.Kind or HostRecords.Kind) and var kind })
+        if (request is not ListResourcesRequest { Filters.Kind: (ManagerRecords.ScalingKind or ManagerRecords.HostKind) and var kind })
         {
             return continuation(request, context);
         }
@@ -197,7 +197,7 @@ internal sealed class EarlierDay(string serviceId) : Interceptor
             Kind = kind,
             Annotations = new Annotations { Name = $"{kind}.{serviceId}" },
             Payload =
-                kind == ScalingRecords.Kind
+                kind == ManagerRecords.ScalingKind
                     ? Any.Pack(new ScalingStatus { Decisions = { decisions } })
                     : Any.Pack(
                         new HostStatus

@@ -171,7 +171,7 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
     {
         string id = Assert.Single(await _client.Nodes.ListAsync(cancellationToken: Cancel)).Id;
         string addresses = OtherNode.Replace(' ', ',');
-        await _client.Nodes.UpdateAsync(id, spec => (spec.Annotations ??= new()).Labels[PublicAddresses.Label] = addresses, Cancel);
+        await _client.Nodes.UpdateAsync(id, spec => (spec.Annotations ??= new()).Labels[ReportedAddress.PublicLabel] = addresses, Cancel);
     }
 
     private Task UntilReachableAsync(string container, string tried, string expected) =>

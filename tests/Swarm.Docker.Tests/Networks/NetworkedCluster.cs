@@ -223,7 +223,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 }
 
                 o.Tasks.StopOnShutdown = false;
-                o.Placement.EngineLabels[DataPath.AddressLabel] = AddressOf(node);
+                o.Placement.EngineLabels[ReportedAddress.DataPathLabel] = AddressOf(node);
             })
             .UseDockerExecutor(o =>
             {

@@ -122,7 +122,7 @@ public sealed class ReturningNode : IAsyncLifetime
                 o.Cluster.JoinAddress = _cluster!.Address;
                 o.Cluster.JoinToken = _cluster.WorkerToken;
                 o.Tasks.StopOnShutdown = false;
-                o.Placement.EngineLabels[DataPath.AddressLabel] = Address;
+                o.Placement.EngineLabels[ReportedAddress.DataPathLabel] = Address;
             })
             .UseDockerExecutor(o =>
             {

@@ -54,7 +54,7 @@ public sealed class ObjectMappingTests
                 Engine = new EngineDescription
                 {
                     EngineVersion = "28.5.2",
-                    Labels = { ["engine.zone"] = "b", [DataPath.AddressLabel] = "10.99.0.2" },
+                    Labels = { ["engine.zone"] = "b", [ReportedAddress.DataPathLabel] = "10.99.0.2" },
                     Plugins =
                     {
                         new PluginDescription { Type = "Log", Name = "awslogs" },

@@ -4,6 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
@@ -78,7 +79,7 @@ public sealed class ServiceMappingTests
     {
         string[] names = [.. Enumerable.Range(0, 20).Select(static _ => Convert("""{"TaskTemplate":T,"Labels":{}}""").Annotations.Name)];
 
-        Assert.All(names, static name => Assert.True(SwarmNames.IsServiceName(name), name));
+        Assert.All(names, static name => Assert.True(ObjectNaming.IsServiceName(name), name));
         Assert.NotEqual(1, names.Distinct().Count());
     }
 

@@ -10,6 +10,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;

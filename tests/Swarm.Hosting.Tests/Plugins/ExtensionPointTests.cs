@@ -158,7 +158,7 @@ public sealed class ExtensionPointTests : IDisposable
     {
         await foreach (ObjectChange<ClusterTask> change in client.Tasks.WatchAsync("work", cancellationToken: cancellationToken))
         {
-            if (TaskReasons.Describe(change.Value).Contains(reason, StringComparison.Ordinal))
+            if (change.Value.GetProblem().Contains(reason, StringComparison.Ordinal))
             {
                 return;
             }

@@ -223,7 +223,7 @@ public sealed class AddReplicatedTests : IDisposable
     private static Task TasksWaitForTheirVersionAsync(SwarmClient client) =>
         Eventually.TrueAsync("a task waits for a node with its version", async () =>
             (await client.Tasks.ListAsync(cancellationToken: TestContext.Current.CancellationToken)).Any(static t =>
-                TaskReasons.Describe(t).Contains("constraints not satisfied", StringComparison.Ordinal)
+                t.GetProblem().Contains("constraints not satisfied", StringComparison.Ordinal)
             )
         );
 

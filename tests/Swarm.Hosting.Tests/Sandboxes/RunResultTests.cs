@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager;
 using Swarm.Testing;
 using static Swarm.Hosting.Tests.Sandboxes.SandboxWorld;
 

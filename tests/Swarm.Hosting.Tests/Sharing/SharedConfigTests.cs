@@ -7,6 +7,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Testing;
 
@@ -141,7 +142,7 @@ public sealed class SharedConfigTests
         await cluster.SettleAsync();
 
         AssertAll(cluster, "local", HealthStatus.Degraded);
-        Assert.Contains(SharedConfigs.Label, cluster.Nodes[^1].GetHealth().Description, StringComparison.Ordinal);
+        Assert.Contains(DataVersion.SharedLabel, cluster.Nodes[^1].GetHealth().Description, StringComparison.Ordinal);
         Assert.Empty(Swarm.Manager.SharedObjects.GetConfig(cluster.State, "flags").Items);
     }
 

@@ -179,7 +179,7 @@ public sealed class SharedKeysTests
         Secret key = Assert.Single(cluster.GetKeys());
         var own = new SecretSpec
         {
-            Annotations = new() { Name = "data-protection", Labels = { [SharedConfigs.Label] = "true" } },
+            Annotations = new() { Name = "data-protection", Labels = { [DataVersion.SharedLabel] = "true" } },
             Data = Element(0),
         };
         await cluster.Client.Secrets.CreateAsync(own);

@@ -99,7 +99,7 @@ internal sealed class CrashWorld(ulong seed, bool hasVolumes = true)
                 }
 
                 options.Storage.IsEphemeral = !hasVolumes;
-                options.Placement.EngineLabels[NodeVersions.BuildLabel] = Build;
+                options.Placement.EngineLabels[NodeProcesses.BuildLabel] = Build;
             });
         node.AddJob<Mail, Handler>()
             .AddKeyedWork<Key>("tenant")

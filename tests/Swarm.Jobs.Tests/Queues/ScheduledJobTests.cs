@@ -34,7 +34,7 @@ public sealed class ScheduledJobTests : IDisposable
 
         Assert.Equal(["00:01"], Started);
         Assert.Equal("invoices:2026-01-01T00:01Z", _world.Mails[0].Attempt.JobId);
-        Assert.Equal("2026-01-01 00:01 UTC: ran (run 1)", ScheduleRecords.Describe(Assert.Single(Schedule.History)));
+        Assert.Equal("2026-01-01 00:01 UTC: ran (run 1)", BatchJobSchedule.Describe(Assert.Single(Schedule.History)));
     }
 
     // Hangfire#728, #1373 and #178; meteor-synced-cron#72

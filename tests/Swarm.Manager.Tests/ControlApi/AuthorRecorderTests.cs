@@ -88,9 +88,9 @@ public sealed class AuthorRecorderTests
         harness.Context.SetCaller(new CallerIdentity(CallerRole.Manager, "n1"));
         web = (await harness.UpdateServiceAsync(web, static spec => spec.Replicated.Replicas = 2)).Service;
 
-        await Task.WhenAll(Enumerable.Range(0, ChangeRecords.MaxRecords).Select(i => harness.CreateSecretAsync($"s{i}")));
+        await Task.WhenAll(Enumerable.Range(0, ManagerRecords.MaxChanges).Select(i => harness.CreateSecretAsync($"s{i}")));
 
-        Assert.Equal(Enumerable.Repeat("secret", ChangeRecords.MaxRecords), Read(harness).Select(static r => r.Kind));
+        Assert.Equal(Enumerable.Repeat("secret", ManagerRecords.MaxChanges), Read(harness).Select(static r => r.Kind));
         Assert.Equal(["client ci", "manager one"], RevisionHistory.Read(harness.State, web).Select(static r => r.Author));
     }
 
@@ -99,11 +99,11 @@ public sealed class AuthorRecorderTests
     {
         using ControlHarness harness = await StartAsync(CallerRole.Client, "c1");
         Service web = await harness.CreateServiceAsync(ServiceBuilder.Replicated("web").Image("web:1"));
-        Resource stored = Assert.Single(harness.State.ResourcesByKind(ChangeRecords.Kind));
+        Resource stored = Assert.Single(harness.State.ResourcesByKind(ManagerRecords.ChangeKind));
         var forged = new CreateResourceRequest
         {
-            Annotations = new Annotations { Name = ChangeRecords.GetNamePrefix(web.Id) + "forged" },
-            Kind = ChangeRecords.Kind,
+            Annotations = new Annotations { Name = ManagerRecords.GetChangePrefix(web.Id) + "forged" },
+            Kind = ManagerRecords.ChangeKind,
             Payload = Any.Pack(
                 new ChangeRecord
                 {
@@ -127,7 +127,7 @@ public sealed class AuthorRecorderTests
     }
 
     private static IEnumerable<ChangeRecord> Read(ControlHarness harness) =>
-        ChangeRecords.Read(harness.State.All<Resource>()).Select(static r => r.Record);
+        ManagerRecords.ReadChanges(harness.State.All<Resource>()).Select(static r => r.Record);
 
     private static async Task<ControlHarness> StartAsync(CallerRole role, string id)
     {

@@ -86,15 +86,15 @@ public sealed class GatewayRuleTests
             new Api.Objects.Extension
             {
                 Id = "kind",
-                Annotations = new Annotations { Name = HostRecords.Kind },
+                Annotations = new Annotations { Name = ManagerRecords.HostKind },
             }
         );
         await harness.PutAsync(
             new Resource
             {
                 Id = "record",
-                Annotations = new Annotations { Name = HostRecords.GetName("shop.example") },
-                Kind = HostRecords.Kind,
+                Annotations = new Annotations { Name = ManagerRecords.GetName(ManagerRecords.HostKind, "shop.example") },
+                Kind = ManagerRecords.HostKind,
                 Payload = Any.Pack(new HostStatus { SecretId = own.Id }),
             }
         );

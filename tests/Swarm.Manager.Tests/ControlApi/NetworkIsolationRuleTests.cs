@@ -53,8 +53,8 @@ public sealed class NetworkIsolationRuleTests
         {
             Status = new() { Addr = "::ffff:11.0.0.1" },
             ManagerStatus = new() { Addr = "[2a00::1]:4242" },
-            Spec = new() { Annotations = new() { Labels = { [PublicAddresses.Label] = "11.0.0.2" } } },
-            Description = new() { Engine = new() { Labels = { [PublicAddresses.Label] = "10.0.0.1, 2a00::2,11.0.0.1,-j ACCEPT" } } },
+            Spec = new() { Annotations = new() { Labels = { [ReportedAddress.PublicLabel] = "11.0.0.2" } } },
+            Description = new() { Engine = new() { Labels = { [ReportedAddress.PublicLabel] = "10.0.0.1, 2a00::2,11.0.0.1,-j ACCEPT" } } },
         };
 
         Assert.Equal(["11.0.0.1", "11.0.0.2", "2a00::1", "2a00::2"], ClusterAddressesService.Collect([node, new Node()]));

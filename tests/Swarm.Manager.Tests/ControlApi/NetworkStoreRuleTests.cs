@@ -385,7 +385,7 @@ public sealed class NetworkStoreRuleTests
                 Description = new NodeDescription
                 {
                     Hostname = "machine-7",
-                    Engine = new EngineDescription { Labels = { [DataPath.AddressLabel] = "10.5.0.7" } },
+                    Engine = new EngineDescription { Labels = { [ReportedAddress.DataPathLabel] = "10.5.0.7" } },
                 },
             }
         );

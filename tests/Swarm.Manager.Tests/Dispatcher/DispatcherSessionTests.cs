@@ -375,7 +375,11 @@ public sealed class DispatcherSessionTests
     [InlineData(true, 1)]
     public void Session_ReservedNode_GetsNoGossipKey_AndIpsecKeysOnlyForAnEncryptedNetwork(bool isEncrypted, int keys)
     {
-        EncryptionKey[] all = [new() { Subsystem = NetworkKeySubsystems.Ipsec }, new() { Subsystem = NetworkKeySubsystems.Gossip }];
+        EncryptionKey[] all =
+        [
+            new() { Subsystem = NetworkObjects.IpsecKeySubsystem },
+            new() { Subsystem = NetworkObjects.GossipKeySubsystem },
+        ];
         NetworkBuilder network = isEncrypted ? NetworkBuilder.Overlay("net").Encrypted() : NetworkBuilder.Overlay("net");
         _h.State.Put(TestObjects.Cluster().WithNetworkBootstrapKeys(all));
         _h.State.Put(

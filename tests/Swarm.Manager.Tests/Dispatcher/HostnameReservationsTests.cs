@@ -28,7 +28,7 @@ public sealed class HostnameReservationsTests
         Assert.Equal(["first"], Matching());
 
         // The node can neither remove the managers' label nor evade it by reporting a description without labels.
-        Report("worker", "db", new EngineDescription { Labels = { [NodeHostnames.OwnerLabel] = "" } });
+        Report("worker", "db", new EngineDescription { Labels = { [NodeReports.HostnameOwnerLabel] = "" } });
         Report("worker", "db", engine: null);
         Report("worker", "");
         Report("worker", "db");
@@ -80,7 +80,7 @@ public sealed class HostnameReservationsTests
 
         Report("worker", "db");
         Node node = _state.Get<Node>("worker")!.Clone();
-        node.Spec.Annotations.Labels[NodeHostnames.ConfirmedLabel] = "db";
+        node.Spec.Annotations.Labels[NodeReports.ConfirmedHostnameLabel] = "db";
         _state.Put(node);
         Assert.Equal(["first", "worker"], Matching());
     }

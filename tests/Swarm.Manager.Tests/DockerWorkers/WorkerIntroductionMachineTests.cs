@@ -135,7 +135,7 @@ public sealed class WorkerIntroductionMachineTests
         // A manager connects to itself, so it advertises its address for other nodes in its description.
         Node node = WorkerNodes.Node("native", "127.0.0.1", WorkerNodes.Native.Clone());
         node.Description.Engine.Labels[DockerWorkers.GossipLabel] = "true";
-        node.Description.Engine.Labels[DataPath.AddressLabel] = "10.0.0.3";
+        node.Description.Engine.Labels[ReportedAddress.DataPathLabel] = "10.0.0.3";
 
         WorkerIntroduction core = Create(WorkerNodes.Node("worker2", "::ffff:10.0.0.2"), node);
         Assert.True(core.MustListen);

@@ -86,17 +86,17 @@ public sealed class SuspectReplicaTests
         FakeNode idle = world.AddNode();
         world.Do(idle.Mailbox, () => idle.JoinAsync(world.Bootstrap.WorkerToken.Text));
 
-        MakeManagerReady(PeerNodes.Ephemeral);
+        MakeManagerReady(NodeProcesses.EphemeralPeer);
         world.Until(() => world.State.Get<ClusterTask>(id)!.NodeId == world.Bootstrap.Node.NodeId);
         AssertHeld(world, id, seconds: 3);
 
-        MakeManagerReady(PeerNodes.Persistent);
+        MakeManagerReady(NodeProcesses.PersistentPeer);
         world.Until(() => GetPhase(world, id) == SuspectPhase.Probation, seconds: 2);
 
         void MakeManagerReady(string kind) => Write(world, tx =>
             {
                 Node node = tx.Get<Node>(world.Bootstrap.Node.NodeId)!.Clone();
-                node.Description = new() { Engine = new() { Labels = { [PeerNodes.Label] = kind } } };
+                node.Description = new() { Engine = new() { Labels = { [NodeProcesses.PeerLabel] = kind } } };
                 node.Status = new() { State = NodeStatus.Types.State.Ready };
                 tx.Update(node);
             });

@@ -50,11 +50,11 @@ public sealed class GatewayServiceTests
 
         ListSecretsResponse secrets = World.Ask(async () => await control.ListSecretsAsync(new()));
         ListResourcesResponse resources = World.Ask(async () =>
-            await control.ListResourcesAsync(new() { Filters = new() { Kind = HostRecords.Kind } })
+            await control.ListResourcesAsync(new() { Filters = new() { Kind = ManagerRecords.HostKind } })
         );
 
         AssertDenied(() => Next(Follow(client)));
-        Assert.Equal(secrets.Secrets.Single().Id, HostRecords.Read(resources.Resources.Single())!.SecretId);
+        Assert.Equal(secrets.Secrets.Single().Id, ManagerRecords.ReadHost(resources.Resources.Single())!.SecretId);
         Assert.All<IMessage>([secrets, resources], static m =>
             Assert.DoesNotContain("PRIVATE", m.ToByteString().ToStringUtf8(), StringComparison.Ordinal)
         );
@@ -70,7 +70,7 @@ public sealed class GatewayServiceTests
         World.Ask(async () => await World.Control.RemoveServiceAsync(new() { ServiceId = World.State.All<Service>().Single().Id }));
 
         Assert.Equal([Host], Next(call).Removed);
-        Assert.Empty(World.State.ResourcesByKind(HostRecords.Kind));
+        Assert.Empty(World.State.ResourcesByKind(ManagerRecords.HostKind));
     }
 
     [Theory]
@@ -130,7 +130,7 @@ public sealed class GatewayServiceTests
         );
         World.CreateService("shop", 0);
         Change(static spec => spec.Annotations.Labels[GatewayLabels.Host] = Host);
-        World.Until(() => World.State.ResourcesByKind(HostRecords.Kind).Any());
+        World.Until(() => World.State.ResourcesByKind(ManagerRecords.HostKind).Any());
         return pem;
     }
 

@@ -256,13 +256,13 @@ public sealed class HostCertificatePlannerTests
 
     private HostStatus Store(HostStatus status)
     {
-        _state.Apply(static tx => ManagedKinds.EnsureExists(tx, HostRecords.Kind, ""));
+        _state.Apply(static tx => ManagedKinds.EnsureExists(tx, ManagerRecords.HostKind, ""));
         _state.Put(
             new Resource
             {
                 Id = "record",
-                Annotations = new Annotations { Name = HostRecords.GetName(Host) },
-                Kind = HostRecords.Kind,
+                Annotations = new Annotations { Name = ManagerRecords.GetName(ManagerRecords.HostKind, Host) },
+                Kind = ManagerRecords.HostKind,
                 Payload = Any.Pack(status),
             }
         );

@@ -72,7 +72,7 @@ public sealed class HostCertificateReactorTests
     }
 
     private static HostStatus? Find(ControlHarness harness) =>
-        HostRecords.Read(harness.State.GetByName<Resource>(HostRecords.GetName(Host)));
+        ManagerRecords.ReadHost(harness.State.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.HostKind, Host)));
 
     private static async Task<ControlHarness> StartAsync()
     {

@@ -446,7 +446,7 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         AddNode("n1", "e1", "");
         _world.CreateService(Database());
         _world.RunAgents();
-        SetStatus(TaskState.Running, "started" + MountedVolumes.Format([("rows", "l1")], []), "");
+        SetStatus(TaskState.Running, "started" + EngineVolumes.FormatMounted([("rows", "l1")], []), "");
         ReportIdentity("l2");
         _world.OnRun = static _ => TaskState.Assigned;
         _world.Scale(Db, 0);

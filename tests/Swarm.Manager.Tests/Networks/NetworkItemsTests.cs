@@ -214,7 +214,7 @@ public sealed class NetworkItemsTests
     {
         Node node = NetworkSamples.Node("n1", "a");
         Assert.Equal("address-of-n1", Read(NetworkItems.Create(node))!.Host.Address);
-        var engine = new EngineDescription { Labels = { [DataPath.AddressLabel] = "10.9.0.1" } };
+        var engine = new EngineDescription { Labels = { [ReportedAddress.DataPathLabel] = "10.9.0.1" } };
 
         Assert.Equal("10.9.0.1", Read(NetworkItems.Create(node.WithDescription(new NodeDescription { Engine = engine })))!.Host.Address);
         Assert.Null(NetworkItems.Create(NetworkSamples.Node("n1")));

@@ -121,7 +121,7 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
         Assert.Equal(20, History(_world).Length);
         Assert.Equal(("", Midnight.AddMinutes(270)), (Status(_world).Problem, Status(_world).Next.ToDateTimeOffset()));
         _world.RemoveService(Id);
-        Assert.Empty(_world.View.ResourcesByKind(ScheduleRecords.Kind));
+        Assert.Empty(_world.View.ResourcesByKind(ManagerRecords.ScheduleKind));
     }
 
     [Fact]
@@ -233,9 +233,9 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
         );
 
     private static Api.Ext.ScheduleStatus Status(World world) =>
-        ScheduleRecords.Read(world.View.GetByName<Resource>(ScheduleRecords.GetName(Id)));
+        ManagerRecords.ReadSchedule(world.View.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScheduleKind, Id)));
 
-    private static string[] History(World world) => [.. Status(world).History.Select(ScheduleRecords.Describe)];
+    private static string[] History(World world) => [.. Status(world).History.Select(BatchJobSchedule.Describe)];
 
     private void ChangeLabels(Action<Annotations> change) =>
         _world.Do(tx =>

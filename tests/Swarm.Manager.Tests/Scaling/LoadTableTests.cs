@@ -60,7 +60,7 @@ public sealed class LoadTableTests : IAsyncDisposable
 
         if (isDeclared)
         {
-            _spec.Annotations.Labels[DeployedReplicas.DeclarationLabel] = "1.0.0 digest";
+            _spec.Annotations.Labels[ScaledReplicas.DeclarationLabel] = "1.0.0 digest";
         }
 
         var load = new ServiceLoad

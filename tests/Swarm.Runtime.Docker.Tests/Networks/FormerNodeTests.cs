@@ -180,12 +180,12 @@ public class FormerNodeTests
 
         // Other tasks can still run on the node.
         IDictionary<string, string> labels = (await executor.DescribeAsync(Cancel)).Engine.Labels;
-        Assert.Contains("cannot create the network back: Pool overlaps", labels[NetworkDrivers.ProblemLabel], StringComparison.Ordinal);
+        Assert.Contains("cannot create the network back: Pool overlaps", labels[NodeProblems.NetworkLabel], StringComparison.Ordinal);
         Assert.DoesNotContain(NodeProblems.Label, labels.Keys);
 
         rejects = false;
         await controller.PrepareAsync(Cancel);
-        Assert.DoesNotContain(NetworkDrivers.ProblemLabel, (await executor.DescribeAsync(Cancel)).Engine.Labels.Keys);
+        Assert.DoesNotContain(NodeProblems.NetworkLabel, (await executor.DescribeAsync(Cancel)).Engine.Labels.Keys);
     }
 
     [Fact]

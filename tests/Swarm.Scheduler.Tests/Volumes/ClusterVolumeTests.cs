@@ -210,7 +210,7 @@ public sealed class ClusterVolumeTests
         ClusterTask placed = new TaskPlacer(nodes).Place([task], Make.Now)[0].Apply(new Timestamp());
 
         Assert.Empty(placed.Volumes);
-        Assert.Equal("id-data=data", placed.Annotations.Labels[TaskVolumes.Label]);
+        Assert.Equal("id-data=data", placed.Annotations.Labels[ClusterVolumes.Label]);
         Assert.Equal(new VolumeAttachment { Id = "id-data", Source = "data" }, Assert.Single(placed.GetVolumes()));
     }
 

@@ -61,7 +61,7 @@ public sealed class ClusterTablesTests
         _tables.Put(Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]));
         _tables.TakeChanges();
         Node node = Make.Node("n1", source);
-        node.Description.Engine.Labels[AdvertisedAddress.Label] = advertised;
+        node.Description.Engine.Labels[ReportedAddress.AdvertisedLabel] = advertised;
 
         _tables.Put(node);
 

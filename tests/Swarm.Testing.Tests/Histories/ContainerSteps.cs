@@ -112,7 +112,7 @@ internal static class ContainerSteps
         bool replaces = isFree && isKnown && disk.Volumes.Contains(Rows);
         if (replaces)
         {
-            disk.Identities[Rows] = VolumeIdentity.FromLabel(history.NewName("script"));
+            disk.Identities[Rows] = EngineVolumes.IdentityFromLabel(history.NewName("script"));
             history.Rules.SetGone(Rows, isGone: true);
             history.LostVolumes.Add(Rows);
         }

@@ -18,7 +18,7 @@ internal sealed record EngineDisk(string Id)
     /// <summary>Gets the IDs of the tasks that have a container.</summary>
     public HashSet<string> Created { get; } = new(StringComparer.Ordinal);
 
-    public string GetIdentity(string volume) => Identities.GetValueOrDefault(volume, VolumeIdentity.Foreign);
+    public string GetIdentity(string volume) => Identities.GetValueOrDefault(volume, EngineVolumes.ForeignIdentity);
 
     /// <summary>Gets the running containers, by task ID.</summary>
     public SortedDictionary<string, SimulatedEngine.Container> Running { get; } = new(StringComparer.Ordinal);
@@ -83,7 +83,7 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
             {
                 if (
                     !disk.Volumes.Contains(volume)
-                    || VolumeIdentity.Differ(disk.GetIdentity(volume), DataLocationRecords.GetExpectedIdentity(task, volume))
+                    || EngineVolumes.IdentitiesDiffer(disk.GetIdentity(volume), DataLocationRecords.GetExpectedIdentity(task, volume))
                 )
                 {
                     throw new TaskControllerException($"the volume {volume} is gone") { Reason = StatusReason.DataGone };
@@ -92,10 +92,10 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
 
             foreach (string volume in GetVolumes(task).Concat(GetVolumes(task, isReadOnly: true)).Where(disk.Volumes.Add))
             {
-                disk.Identities[volume] = VolumeIdentity.FromLabel(task.Id);
+                disk.Identities[volume] = EngineVolumes.IdentityFromLabel(task.Id);
             }
 
-            Volumes = MountedVolumes.Format(
+            Volumes = EngineVolumes.FormatMounted(
                 GetVolumes(task).Select(name => (name, disk.GetIdentity(name))),
                 task.Spec.Container.Image == ImageWithVolume ? ["/cache"] : []
             );

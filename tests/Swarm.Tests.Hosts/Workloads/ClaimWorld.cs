@@ -6,6 +6,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Jobs;
+using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Store;
 using Swarm.Testing;

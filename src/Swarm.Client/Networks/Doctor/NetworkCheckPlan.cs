@@ -139,7 +139,7 @@ internal static class NetworkCheckPlan
 
     /// <summary>Determines whether a probe task has finished, or is stuck waiting for an address or other allocation.</summary>
     public static bool HasFinished(ClusterTask task) =>
-        task.ObservedState().IsTerminal() || (task.ObservedState() == TaskState.New && TaskReasons.Describe(task).Length > 0);
+        task.ObservedState().IsTerminal() || (task.ObservedState() == TaskState.New && task.GetProblem().Length > 0);
 
     /// <summary>Gets a service's network-qualified DNS name, such as <c>web.front</c>.</summary>
     public static string NameIn(Service service, Network network) => $"{NameOf(service)}.{network.Spec?.Annotations?.Name}";

@@ -75,8 +75,8 @@ internal static class NetworkDiagnosis
     // start, so ignore them.
     private static IEnumerable<NetworkProblem> FindWaitingTasks(NetworkSnapshot state) =>
         from task in state.Tasks
-        where task.DesiredState <= TaskState.Complete && task.ObservedState() == TaskState.New && TaskReasons.Describe(task).Length > 0
-        group task by (task.ServiceId, Reason: TaskReasons.Describe(task)) into waiting
+        where task.DesiredState <= TaskState.Complete && task.ObservedState() == TaskState.New && task.GetProblem().Length > 0
+        group task by (task.ServiceId, Reason: task.GetProblem()) into waiting
         let service = state.Services.FirstOrDefault(s => s.Id == waiting.Key.ServiceId)
         where service is not null || waiting.Key.ServiceId.Length == 0
         select new NetworkProblem(
@@ -223,7 +223,7 @@ internal static class NetworkDiagnosis
 
     // The label's first sentence explains why the node cannot join networks.
     private static string GetMissingPart(Node node) =>
-        node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? problem) == true
+        node.Description?.Engine?.Labels.TryGetValue(NodeProblems.NetworkLabel, out string? problem) == true
             ? problem.Split(". ")[0].TrimEnd('.')
             : "networks are not enabled there";
 
@@ -246,7 +246,7 @@ internal static class NetworkDiagnosis
         IEnumerable<string> ofRanges =
             from range in state.RunningTasks.Where(ClientAddresses.IsInIngress).SelectMany(ClientAddresses.GetOtherRanges).Distinct()
             let node = state.ReadyNodes.FirstOrDefault(n =>
-                IPAddress.TryParse(DataPath.GetAddress(n), out IPAddress? at) && range.Contains(at)
+                IPAddress.TryParse(ReportedAddress.GetDataPath(n), out IPAddress? at) && range.Contains(at)
             )
             where node is not null
             select $"client addresses in {range} are translated because a cluster network uses this range. {NameText.Of(node)} is also in "

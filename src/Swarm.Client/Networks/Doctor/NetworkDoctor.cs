@@ -88,7 +88,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             await client.Networks.ListAsync(cancellationToken: cancellationToken),
             await client.Services.ListAsync(cancellationToken: cancellationToken),
             await client.Tasks.ListAsync(cancellationToken: cancellationToken),
-            DataPath.GetPort(clusters.Count > 0 ? clusters[0] : null)
+            ClusterNetworkRules.GetTunnelPort(clusters.Count > 0 ? clusters[0] : null)
         );
     }
 
@@ -119,7 +119,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
                     tasks.TryGetValue(node.Id, out ClusterTask? task)
                         ? new NodeCheckResults(node, GetError(task, timeout), [.. results[task.Id]])
                         {
-                            IsWaiting = task.ObservedState() < TaskState.Assigned && TaskReasons.Describe(task).Length > 0,
+                            IsWaiting = task.ObservedState() < TaskState.Assigned && task.GetProblem().Length > 0,
                             Missing = PendingReason.GetSubject(task) is { Length: > 0 } id ? (id, task.Status.Message) : null,
                         }
                         : new NodeCheckResults(node, "the managers created no task for it", [])
@@ -202,8 +202,8 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         task.ObservedState() switch
         {
             TaskState.Complete => "",
-            var state when state.IsTerminal() => TaskReasons.Describe(task) is { Length: > 0 } reason ? reason : "its task was stopped",
-            _ when TaskReasons.Describe(task) is { Length: > 0 } reason => reason,
+            var state when state.IsTerminal() => task.GetProblem() is { Length: > 0 } reason ? reason : "its task was stopped",
+            _ when task.GetProblem() is { Length: > 0 } reason => reason,
             _ => $"its checks did not finish within {timeout.TotalSeconds.ToString("0", CultureInfo.InvariantCulture)} s",
         };
 }

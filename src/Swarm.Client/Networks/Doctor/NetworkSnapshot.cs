@@ -23,7 +23,7 @@ internal sealed record NetworkSnapshot(
     IReadOnlyList<Network> Networks,
     IReadOnlyList<Service> Services,
     IReadOnlyList<ClusterTask> Tasks,
-    uint TunnelPort = DataPath.DefaultPort
+    uint TunnelPort = ClusterNetworkRules.DefaultTunnelPort
 )
 {
     /// <summary>Gets the ready nodes, ordered by name.</summary>

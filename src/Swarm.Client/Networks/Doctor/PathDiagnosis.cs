@@ -96,7 +96,7 @@ internal static class PathDiagnosis
                     ? $"tasks on {first} and {second} cannot reach each other{suffix}"
                     : $"tasks on {first} cannot reach tasks on {second}{suffix}",
                 $"the administrator of the firewalls between {first} and {second}",
-                $"allow {traffic} between {DataPath.GetAddress(one)} and {DataPath.GetAddress(other)}, in both directions"
+                $"allow {traffic} between {ReportedAddress.GetDataPath(one)} and {ReportedAddress.GetDataPath(other)}, in both directions"
             );
         }
     }

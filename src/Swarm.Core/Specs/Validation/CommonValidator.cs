@@ -31,8 +31,8 @@ internal static class CommonValidator
     {
         string name = annotations?.Name ?? "";
         SpecRules.NamePresent.Require(name.Length > 0);
-        SpecRules.NameLength.Require(name.Length <= SwarmNames.MaxServiceName);
-        SpecRules.NameForm.Require(SwarmNames.IsServiceName(name));
+        SpecRules.NameLength.Require(name.Length <= ObjectNaming.MaxServiceName);
+        SpecRules.NameForm.Require(ObjectNaming.IsServiceName(name));
     }
 
     /// <summary>Validates a secret or config name.</summary>
@@ -40,7 +40,7 @@ internal static class CommonValidator
     {
         string name = annotations?.Name ?? "";
         SpecRules.NamePresent.Require(name.Length > 0);
-        SpecRules.SecretNameForm.Require(SwarmNames.IsSecretName(name));
+        SpecRules.SecretNameForm.Require(ObjectNaming.IsSecretName(name));
     }
 
     /// <summary>Rejects a driver without a name.</summary>

@@ -42,7 +42,7 @@ internal static class ContainerSpecValidator
             SpecRules.MountSource.Require(!needsSource || mount.Source.Length > 0, type, mount.Target);
             SpecRules.MountSize.Require(mount.TmpfsOptions is not { SizeBytes: < 0 }, mount.Target);
             SpecRules.MountClusterVolume.Require(
-                mount.Type == Mount.Types.Type.Cluster || !mount.Source.StartsWith(TaskVolumes.GroupPrefix, StringComparison.Ordinal),
+                mount.Type == Mount.Types.Type.Cluster || !mount.Source.StartsWith(ClusterVolumes.GroupPrefix, StringComparison.Ordinal),
                 mount.Source,
                 type
             );

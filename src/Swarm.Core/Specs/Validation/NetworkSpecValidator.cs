@@ -70,14 +70,14 @@ internal static class NetworkSpecValidator
             bool isRange = IPNetwork.TryParse(config.Subnet, out IPNetwork subnet);
             SpecRules.NetworkSubnet.Require(isRange, config.Subnet);
             SpecRules.NetworkSubnetRoutable.Require(
-                AddressPoolRules.IsSizeOnly(subnet) || AddressPoolRules.IsRoutable(subnet),
+                ClusterNetworkRules.IsSizeOnly(subnet) || ClusterNetworkRules.IsRoutable(subnet),
                 config.Subnet
             );
             bool isIpv6 = subnet.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6;
-            int size = isIpv6 ? MaxIpv6SubnetSize : AddressPoolRules.MaxSubnetSize;
+            int size = isIpv6 ? MaxIpv6SubnetSize : ClusterNetworkRules.MaxSubnetSize;
             SpecRules.NetworkSubnetSize.Require(!isOverlay || subnet.PrefixLength <= size, config.Subnet, size);
             Addresses(config, subnet);
-            if (!AddressPoolRules.IsSizeOnly(subnet))
+            if (!ClusterNetworkRules.IsSizeOnly(subnet))
             {
                 foreach (IPNetwork other in subnets)
                 {

@@ -80,7 +80,7 @@ public static class SpecValidator
         CommonValidator.Known(spec.AccessMode.Scope, "volume scope");
         CommonValidator.Known(spec.AccessMode.Sharing, "volume sharing");
         CommonValidator.Known(spec.Availability, "volume availability");
-        SpecRules.VolumeGroup.Require(spec.Group.Length == 0 || SwarmNames.IsSecretName(spec.Group), spec.Group);
+        SpecRules.VolumeGroup.Require(spec.Group.Length == 0 || ObjectNaming.IsSecretName(spec.Group), spec.Group);
         CapacityRange size = spec.CapacityRange ?? new CapacityRange();
         bool isRange = size.RequiredBytes >= 0 && (size.LimitBytes == 0 || size.LimitBytes >= size.RequiredBytes);
         SpecRules.VolumeCapacity.Require(isRange, size.RequiredBytes, size.LimitBytes);

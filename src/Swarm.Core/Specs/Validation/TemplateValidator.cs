@@ -63,14 +63,14 @@ internal static class TemplateValidator
         }
 
         SpecRules.TemplatingLanguage.Require(templating.Name == SwarmDefaults.TemplateDriver, kind, templating.Name);
-        Check(() => PayloadTemplate.Validate(data), $"the {kind}");
+        Check(() => TaskTemplate.ValidatePayload(data), $"the {kind}");
     }
 
     /// <summary>Rejects a service whose environment variable, secret or config templates refer to missing values.</summary>
     public static void Data(ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs)
     {
-        Variables(spec, PayloadTemplate.ForVariables(Sample(spec), node: null, id => secrets[id], id => configs[id]));
-        var template = new PayloadTemplate(Sample(spec), Environment(spec.Task), node: null, id => secrets[id], id => configs[id]);
+        Variables(spec, TaskTemplate.ForVariables(Sample(spec), node: null, id => secrets[id], id => configs[id]));
+        var template = TaskTemplate.ForPayloads(Sample(spec), Environment(spec.Task), node: null, id => secrets[id], id => configs[id]);
         foreach (Secret secret in secrets.Values.Where(static secret => secret.Spec.Templating?.Name == SwarmDefaults.TemplateDriver))
         {
             Check(() => template.Expand(secret.Spec.Data), $"secret {secret.Spec.Annotations?.Name}");

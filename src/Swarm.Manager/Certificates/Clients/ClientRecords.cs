@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -159,7 +160,7 @@ internal static class ClientRecords
     // Another application may have modified the resource, in which case we fall back to its ID and name.
     private static ClientInfo Read(Resource stored)
     {
-        if (ManagedKinds.ReadPayload<ClientInfo>(stored) is { } client && client.Id == stored.Id)
+        if (ManagerRecords.ReadPayload<ClientInfo>(stored) is { } client && client.Id == stored.Id)
         {
             return client;
         }

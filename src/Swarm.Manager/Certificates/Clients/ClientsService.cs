@@ -215,11 +215,11 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
 
     private TimeSpan CheckRequest(CreateClientRequest request)
     {
-        if (!SwarmNames.IsSecretName(request.Name))
+        if (!ObjectNaming.IsSecretName(request.Name))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"'{request.Name}' is not a valid client name. Use 1 to {SwarmNames.MaxSecretName} letters, digits, '-', '_' or '.', "
+                $"'{request.Name}' is not a valid client name. Use 1 to {ObjectNaming.MaxSecretName} letters, digits, '-', '_' or '.', "
                     + "starting and ending with a letter or digit"
             );
         }

@@ -4,6 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -28,7 +29,7 @@ internal static class FormerRoots
     /// <summary>Reads the cross certificates.</summary>
     /// <returns>The PEM-encoded certificates, newest first, or an empty value if all nodes trust the current root.</returns>
     public static ByteString Read(IStoreReader state) =>
-        ManagedKinds.ReadPayload<BytesValue>(state.GetByName<Resource>(Name))?.Value ?? ByteString.Empty;
+        ManagerRecords.ReadPayload<BytesValue>(state.GetByName<Resource>(Name))?.Value ?? ByteString.Empty;
 
     /// <summary>Adds the cross certificate of the newest root.</summary>
     public static void Add(IStoreTransaction tx, ByteString crossCertificate)

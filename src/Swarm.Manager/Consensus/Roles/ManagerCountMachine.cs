@@ -266,7 +266,7 @@ internal sealed class ManagerCountMachine(int wanted, string ownNodeId) : ILeade
         // A member that is not a manager means that a demotion is in progress.
         ManagerMember[] leaving = [.. _members.Where(m => !managers.Any(n => n.Id == m.NodeId))];
         Node[] stopping = Array.FindAll(managers, n => _stoppingSince.ContainsKey(n.Id));
-        bool isUrgent = leaving.Length > 0 || stopping.Any(PeerNodes.IsEphemeral);
+        bool isUrgent = leaving.Length > 0 || stopping.Any(NodeProcesses.IsEphemeral);
         Node[] lost = Array.FindAll(managers, n => FindSuccessor(n) is not null || GetDowntime(n, now) >= GetMaxDowntime(n, isUrgent));
         if (leaving.Length > 0)
         {

@@ -323,7 +323,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         // The gossip keys would let it read and forge the records of every network. A Docker Engine cannot use the other keys alone.
         bool hasEncryptedNetwork = node.Attachments.Any(static a => a.Network?.GetOption(NetworkObjects.EncryptedOption) is not null);
         return hasEncryptedNetwork && !DockerWorkers.IsDockerEngine(described)
-            ? cluster.NetworkBootstrapKeys.Where(static key => key.Subsystem == NetworkKeySubsystems.Ipsec)
+            ? cluster.NetworkBootstrapKeys.Where(static key => key.Subsystem == NetworkObjects.IpsecKeySubsystem)
             : [];
     }
 }

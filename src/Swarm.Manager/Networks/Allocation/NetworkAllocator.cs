@@ -212,7 +212,7 @@ internal sealed class NetworkAllocator : IController
         task.Status.State = TaskState.Pending;
         task.Status.Message = SwarmKitTexts.TaskPending;
         task = WithHostPorts(task);
-        task.Endpoint = GatewayPort.AddTo(task.Endpoint, task);
+        task.Endpoint = PublishedService.AddGatewayPort(task.Endpoint, task);
         return task;
     }
 

@@ -75,7 +75,7 @@ internal sealed class NodeAddressPlanner(NetworkIndex networks, AddressPlanner a
         );
     }
 
-    private static uint OrDefault(uint port) => port == 0 ? DataPath.DefaultPort : port;
+    private static uint OrDefault(uint port) => port == 0 ? ClusterNetworkRules.DefaultTunnelPort : port;
 
     // A node keeps its ingress address while it is not ready, so that published ports work as soon as it returns. Docker Engines get theirs
     // on joining, as in SwarmKit, because they set up ingress reliably only before gossip starts.

@@ -86,7 +86,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
                         Timestamp = tx.Now,
                     }
                 );
-            next.Endpoint = GatewayPort.AddTo(endpoint, task);
+            next.Endpoint = PublishedService.AddGatewayPort(endpoint, task);
             tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
         });
 

@@ -16,7 +16,7 @@ internal static class NetworkKeyRing
     /// <summary>The number of keys for each subsystem.</summary>
     public const int KeysPerSubsystem = 3;
 
-    private static readonly string[] _subsystems = [NetworkKeySubsystems.Gossip, NetworkKeySubsystems.Ipsec];
+    private static readonly string[] _subsystems = [NetworkObjects.GossipKeySubsystem, NetworkObjects.IpsecKeySubsystem];
 
     /// <summary>Checks whether a cluster has a full set of keys.</summary>
     /// <returns>True if no key is missing.</returns>

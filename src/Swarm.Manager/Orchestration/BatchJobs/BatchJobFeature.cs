@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
@@ -10,7 +11,7 @@ namespace Swarm.Manager;
 /// <summary>Adds support for scheduled batch job runs.</summary>
 internal sealed class BatchJobFeature : BuiltInFeature
 {
-    public override IReadOnlyList<string> ResourceKinds => [ScheduleRecords.Kind];
+    public override IReadOnlyList<string> ResourceKinds => [ManagerRecords.ScheduleKind];
 
     // The task is the only record that its slot has run.
     public override void CheckRequest(IStoreReader state, ICallerIdentity? caller, IStoreObject stored, IStoreObject? changed)

@@ -2,6 +2,7 @@
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -26,7 +27,7 @@ internal sealed class BatchJobScheduler : IController
     public void Initialize(IControllerInitContext context)
     {
         context.ForEach<Service>(Enqueue);
-        context.ForEachResource(ScheduleRecords.Kind, Enqueue);
+        context.ForEachResource(ManagerRecords.ScheduleKind, Enqueue);
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -84,7 +85,9 @@ internal sealed class BatchJobScheduler : IController
             return RemoveStatus(context, id);
         }
 
-        ScheduleStatus stored = ScheduleRecords.Read(context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)));
+        ScheduleStatus stored = ManagerRecords.ReadSchedule(
+            context.Head.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScheduleKind, id))
+        );
         var plan = new ScheduledService(batchJob, context.Head);
         plan.Plan(stored, context.Now);
         if (plan.HasChanged && !Store(context, batchJob, plan))
@@ -111,9 +114,9 @@ internal sealed class BatchJobScheduler : IController
         {
             ManagedKinds.Write(
                 tx,
-                ScheduleRecords.Kind,
+                ManagerRecords.ScheduleKind,
                 "The outcome of each scheduled batch job occurrence. Maintained by the managers.",
-                ScheduleRecords.GetName(batchJob.Id),
+                ManagerRecords.GetName(ManagerRecords.ScheduleKind, batchJob.Id),
                 plan.Status
             );
             if (plan.Starting is not null)
@@ -133,12 +136,12 @@ internal sealed class BatchJobScheduler : IController
     }
 
     private static bool RemoveStatus(IControllerContext context, string id) =>
-        context.Head.GetByName<Resource>(ScheduleRecords.GetName(id)) is not { } old
+        context.Head.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScheduleKind, id)) is not { } old
         || context.TryUpdateOrSkip(old, tx => tx.Remove<Resource>(old.Id));
 
     private void Enqueue(Resource resource)
     {
-        if (ScheduleRecords.GetServiceId(resource) is { } id)
+        if (ManagerRecords.GetKey(ManagerRecords.ScheduleKind, resource) is { } id)
         {
             _work.Add(id);
         }

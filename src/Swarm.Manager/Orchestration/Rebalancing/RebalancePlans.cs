@@ -157,6 +157,6 @@ internal static class RebalancePlans
     // On another node, the new task would be missing its files or block on a cluster volume held by the old task. Anonymous volumes hold
     // only temporary files.
     private static bool UsesFiles(TaskSpec? task) =>
-        TaskVolumes.GetRequests(task).Count > 0
+        ClusterVolumes.GetRequests(task).Count > 0
         || task?.Container?.Mounts.Any(static m => m.Source.Length > 0 && m.Type is not (MountType.Tmpfs or MountType.Npipe)) == true;
 }

@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Store;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
@@ -97,7 +98,7 @@ internal static class RebalanceRequests
 
     /// <summary>Unpacks a resource's payload, or returns an empty message if there is no matching payload.</summary>
     internal static T Unpack<T>(Resource? resource)
-        where T : class, IMessage, new() => ManagedKinds.ReadPayload<T>(resource) ?? new T();
+        where T : class, IMessage, new() => ManagerRecords.ReadPayload<T>(resource) ?? new T();
 
     /// <summary>Stores the status, setting the end time once the last move has finished.</summary>
     internal static void WriteStatus(IStoreTransaction tx, RebalanceStatus status)

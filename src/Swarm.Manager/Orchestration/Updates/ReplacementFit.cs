@@ -85,7 +85,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     {
         _lastCheck = now;
         _placer.Objects = new ObjectReader(head);
-        if (TaskVolumes.GetRequests(service.Spec?.Task).Count > 0)
+        if (ClusterVolumes.GetRequests(service.Spec?.Task).Count > 0)
         {
             LoadAll(head, now); // Tasks on other nodes can use the same volumes.
         }

@@ -78,7 +78,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
             ? HandoverRules.GetTarget(wanted, list.DnsName is null ? context.Options.Peers.Count : context.Options.Cluster.MinPeers)
             : 0;
 
-    public override string Label => IsEphemeral ? PeerNodes.Ephemeral : PeerNodes.Persistent;
+    public override string Label => IsEphemeral ? NodeProcesses.EphemeralPeer : NodeProcesses.PersistentPeer;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 

@@ -159,7 +159,7 @@ internal sealed class AgentRunner(
 
         SwarmErrorCode code = error.Code;
         string reason = error.Message;
-        if (error.Reason == NodeInstances.CloneReason)
+        if (error.Reason == NodeProcesses.CloneReason)
         {
             Post(() => report(new NodeLifecycleInput.RejectedAsCopy()));
         }
@@ -272,7 +272,7 @@ internal sealed class AgentRunner(
         options.ShouldKeepIrreplaceableTasks = () => context.State.KeepsIrreplaceableTasks && !options.IsFinalShutdown();
 
         // The node may have used a different address in its previous cluster.
-        options.EngineLabels.Remove(DataPath.AddressLabel);
+        options.EngineLabels.Remove(ReportedAddress.DataPathLabel);
         if (
             isManager
             && options.Networks is not null
@@ -280,7 +280,7 @@ internal sealed class AgentRunner(
         )
         {
             // A manager's agent often connects over loopback, an address that other nodes can't use for task traffic.
-            options.EngineLabels[DataPath.AddressLabel] = own;
+            options.EngineLabels[ReportedAddress.DataPathLabel] = own;
         }
 
         options.EngineLabels.Remove(ManagerSite.Label);
@@ -292,14 +292,14 @@ internal sealed class AgentRunner(
             );
         }
 
-        options.EngineLabels.Remove(PeerNodes.Label);
+        options.EngineLabels.Remove(NodeProcesses.PeerLabel);
         if (context.Membership.Label is { } peer)
         {
-            options.EngineLabels[PeerNodes.Label] = peer;
+            options.EngineLabels[NodeProcesses.PeerLabel] = peer;
         }
 
         // In a peer cluster, the node's peer entry is in either Advertise or Listen.
-        options.EngineLabels.Remove(AdvertisedAddress.Label);
+        options.EngineLabels.Remove(ReportedAddress.AdvertisedLabel);
         string configured =
             context.Addresses.Advertise.Length > 0 || !context.Membership.SelectsAddresses
                 ? context.Addresses.Advertise
@@ -309,14 +309,14 @@ internal sealed class AgentRunner(
         configured = context.Options.Cluster.CanVote ? configured : (context.Configured.Addresses.Advertise ?? "");
         if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
         {
-            options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();
+            options.EngineLabels[ReportedAddress.AdvertisedLabel] = advertised.Address.ToString();
         }
 
         // Egress policies on other nodes block these addresses, even if the cluster itself communicates over a private network.
-        options.EngineLabels.Remove(PublicAddresses.Label);
+        options.EngineLabels.Remove(ReportedAddress.PublicLabel);
         if (context.Dependencies.Transport is KestrelNodeTransport && context.Dependencies.Network.ListPublic() is { Length: > 0 } exposed)
         {
-            options.EngineLabels[PublicAddresses.Label] = exposed;
+            options.EngineLabels[ReportedAddress.PublicLabel] = exposed;
         }
 
         options.Hostname = context.Options.NodeName;
@@ -348,7 +348,7 @@ internal sealed class AgentRunner(
 
         if (context.Addresses.DataPath.Length > 0)
         {
-            options.EngineLabels[DataPath.AddressLabel] = NodeAddresses.FindDataPathAddress(context.Addresses.DataPath);
+            options.EngineLabels[ReportedAddress.DataPathLabel] = NodeAddresses.FindDataPathAddress(context.Addresses.DataPath);
         }
 
         if (MemoryBudget.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
@@ -356,9 +356,10 @@ internal sealed class AgentRunner(
             options.EngineLabels[MemoryBudget.Label] = memory.ToString(CultureInfo.InvariantCulture);
         }
 
-        options.EngineLabels.TryAdd(NodeVersions.BuildLabel, ApplicationBuild.Id);
-        options.EngineLabels[NodeVersions.Label] = NodeVersions.Current;
-        options.EngineLabels[NodeInstances.Label] = $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
+        options.EngineLabels.TryAdd(NodeProcesses.BuildLabel, ApplicationBuild.Id);
+        options.EngineLabels[NodeProcesses.VersionLabel] = NodeProcesses.CurrentVersion;
+        options.EngineLabels[NodeProcesses.InstanceLabel] =
+            $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
         PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
 
         return options;

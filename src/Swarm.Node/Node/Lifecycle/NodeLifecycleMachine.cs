@@ -377,11 +377,11 @@ internal sealed class NodeLifecycleMachine(TimeSpan startTimeout)
     {
         if (_enter.RejoinsAutomatically)
         {
-            Rejoin(NodeInstances.CloneMessage);
+            Rejoin(NodeProcesses.CloneMessage);
         }
         else if (_manager is not null && _shutdown is null && !IsLeaving)
         {
-            string advice = $"{NodeInstances.CloneMessage}. Stop this process, empty its state directory, and join it as a new node";
+            string advice = $"{NodeProcesses.CloneMessage}. Stop this process, empty its state directory, and join it as a new node";
             _outputs.Add(new NodeLifecycleOutput.Interrupted(advice));
             BeginShutdown(new SwarmException(SwarmErrorCode.FailedPrecondition, advice), stopsTasks: true);
         }

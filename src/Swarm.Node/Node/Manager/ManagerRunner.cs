@@ -143,7 +143,7 @@ internal sealed class ManagerRunner(
             if (await IsRunningElsewhereAsync(part, cancellationToken))
             {
                 foundCopy();
-                throw new OperationCanceledException(NodeInstances.CloneMessage);
+                throw new OperationCanceledException(NodeProcesses.CloneMessage);
             }
 
             part.Server = await ServeAsync(part.Manager, cancellationToken);

@@ -141,7 +141,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             yield break;
         }
 
-        foreach (HostStatus? host in leader.Writer.Committed.ResourcesByKind(HostRecords.Kind).Select(HostRecords.Read))
+        foreach (HostStatus? host in leader.Writer.Committed.ResourcesByKind(ManagerRecords.HostKind).Select(ManagerRecords.ReadHost))
         {
             if (host?.ExpiresAt.ToTime() is { } end)
             {

@@ -42,21 +42,28 @@ internal static class ClusterProblems
             .Concat(
                 state
                     .All<Service>()
-                    .Where(s => ScalingRecords.Read(state.GetByName<Resource>(ScalingRecords.GetName(s.Id))).Problem.Length > 0)
+                    .Where(s =>
+                        ManagerRecords
+                            .ReadScaling(state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScalingKind, s.Id)))
+                            .Problem.Length > 0
+                    )
                     .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name))
             )
             .Concat(
                 state
                     .All<Service>()
                     .Where(s =>
-                        s.IsBatchJob() && ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(s.Id))).Problem.Length > 0
+                        s.IsBatchJob()
+                        && ManagerRecords
+                            .ReadSchedule(state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScheduleKind, s.Id)))
+                            .Problem.Length > 0
                     )
                     .Select(static s => new ClusterProblem("schedule", "", s.Spec.Annotations.Name))
             )
             .Concat(
                 state
-                    .ResourcesByKind(HostRecords.Kind)
-                    .Select(HostRecords.Read)
+                    .ResourcesByKind(ManagerRecords.HostKind)
+                    .Select(ManagerRecords.ReadHost)
                     .Where(static h => h is { Problem.Length: > 0, Services.Count: > 0 })
                     .Select(static h => new ClusterProblem("host-certificate", "", h!.Services[0]))
             )

@@ -51,7 +51,7 @@ public sealed class JoinToken
         }
 
         string digest = DigestOf(rootPem);
-        return new JoinToken($"SWMTKN-1-{digest}-{Base36.Format(secret, SecretLength)}", digest);
+        return new JoinToken($"SWMTKN-1-{digest}-{SwarmId.FormatBase36(secret, SecretLength)}", digest);
     }
 
     /// <summary>Parses a token.</summary>
@@ -118,7 +118,7 @@ public sealed class JoinToken
         }
 
         byte[] secret = HMACSHA256.HashData(Encoding.UTF8.GetBytes(Text), Encoding.UTF8.GetBytes($"{ReservedNodes.Label}={name}"));
-        return new JoinToken(Text[..^SecretLength] + Base36.Format(secret.AsSpan(0, SecretBytes), SecretLength), RootDigest);
+        return new JoinToken(Text[..^SecretLength] + SwarmId.FormatBase36(secret.AsSpan(0, SecretBytes), SecretLength), RootDigest);
     }
 
     /// <summary>Checks whether the token matches a root certificate.</summary>
@@ -140,7 +140,7 @@ public sealed class JoinToken
     /// <summary>Computes a root certificate's digest in the format used in tokens.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>
     /// <returns>The digest as 50 base-36 characters.</returns>
-    internal static string DigestOf(ByteString rootPem) => Base36.Format(SHA256.HashData(rootPem.Span), DigestLength);
+    internal static string DigestOf(ByteString rootPem) => SwarmId.FormatBase36(SHA256.HashData(rootPem.Span), DigestLength);
 
     /// <summary>Compares a received token with a stored token in constant time to prevent timing attacks.</summary>
     /// <param name="stored">The stored token. An empty token never matches.</param>

@@ -109,7 +109,7 @@ internal sealed class DomainProxy(ProxyHost host)
         }
 
         IReadOnlyList<IPNetwork> cluster = await host.GetClusterRangesAsync(stop);
-        IPAddress[] internet = [.. resolved.Where(address => !Contains(PublicAddresses.Excluded.Concat(cluster), address))];
+        IPAddress[] internet = [.. resolved.Where(address => !Contains(IpRanges.NonPublic.Concat(cluster), address))];
         IPAddress[] listed = [.. resolved.Except(internet).Where(_allowed.Allows)];
         if (internet.Length + listed.Length < (isDelegated ? resolved.Length : 1))
         {

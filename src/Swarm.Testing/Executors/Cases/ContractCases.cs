@@ -91,7 +91,7 @@ internal static class ContractCases
             Id = bench.Target.NodeId,
             Spec = new NodeSpec { Annotations = new Annotations { Labels = { ["a"] = "b" } } },
         };
-        EncryptionKey[] keys = [new EncryptionKey { Subsystem = NetworkKeySubsystems.Gossip, LamportTime = 1 }];
+        EncryptionKey[] keys = [new EncryptionKey { Subsystem = NetworkObjects.GossipKeySubsystem, LamportTime = 1 }];
         for (int times = 0; times < 2; times++)
         {
             await bench.ExpectSuccessAsync("ConfigureAsync", bench.Executor.ConfigureAsync(node, bench.Cancellation));

@@ -9,6 +9,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
+using Swarm.Manager;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting.Tests;
@@ -127,7 +128,7 @@ public sealed class PeersTests : IDisposable
             await _world.WaitUntilAsync(() => Stored().Description is not null);
 
             Assert.NotEqual("10.0.0.2", Stored().Status.Addr);
-            Assert.Equal("10.0.0.2", AdvertisedAddress.Get(Stored()));
+            Assert.Equal("10.0.0.2", Stored().GetAdvertisedAddress());
         });
 
     [Fact]

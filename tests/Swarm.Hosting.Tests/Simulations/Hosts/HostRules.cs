@@ -157,8 +157,9 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
 
         _observed = state;
         string serviceId = state.GetByName<Service>(SimulatedApplication.Job)?.Id ?? "";
-        return _service.Observe(ScheduleRecords.Read(state.GetByName<Resource>(ScheduleRecords.GetName(serviceId))))
-            ?? _queue.Observe(ClaimRecords.FindSchedule(state, "invoices")?.Status ?? new ScheduleStatus());
+        return _service.Observe(
+            ManagerRecords.ReadSchedule(state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.ScheduleKind, serviceId)))
+        ) ?? _queue.Observe(ClaimRecords.FindSchedule(state, "invoices")?.Status ?? new ScheduleStatus());
     }
 
     private string? FindWrongNodes(SwarmManager leader)
@@ -175,7 +176,7 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
             Node? stored = leader.Writer.Committed.Get<Node>(machine.Node.NodeId);
             if (
                 stored?.Status?.State != NodeStatus.Types.State.Ready
-                || stored.Description?.Engine.Labels.GetValueOrDefault(AdvertisedAddress.Label) != advertised
+                || stored.Description?.Engine.Labels.GetValueOrDefault(ReportedAddress.AdvertisedLabel) != advertised
             )
             {
                 return $"{machine.Name} is not a ready node with the address {machine.Address}: {stored}";
@@ -273,7 +274,10 @@ internal sealed class HostRules(SimulatedHosts hosts, int managers)
         }
 
         if (
-            HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(SimulatedApplication.HostName))) is var host
+            ManagerRecords.ReadHost(
+                state.GetByName<Resource>(ManagerRecords.GetName(ManagerRecords.HostKind, SimulatedApplication.HostName))
+            )
+                is var host
             && host?.ExpiresAt.ToTime() > Now
             && host!.Problem.Length == 0
         )

@@ -221,7 +221,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         base.OnBoot(machine);
         machine.Networks = new SimulatedNetworks(machine.Host.Time, TimeSpan.FromMilliseconds(Pick(1, 200)))
         {
-            Description = new NodeDescription { Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } } },
+            Description = new NodeDescription { Engine = new EngineDescription { Plugins = { NetworkObjects.DescribeDriver("overlay") } } },
         };
     }
 

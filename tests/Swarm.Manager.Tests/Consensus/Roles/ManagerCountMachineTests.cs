@@ -39,7 +39,7 @@ public sealed class ManagerCountMachineTests
         {
             world.Change(id, n =>
             {
-                n.Description.Engine.Labels[PeerNodes.Label] = PeerNodes.Ephemeral;
+                n.Description.Engine.Labels[NodeProcesses.PeerLabel] = NodeProcesses.EphemeralPeer;
                 n.Status.State = id == "c" ? NodeStatus.Types.State.Ready : NodeStatus.Types.State.Disconnected;
                 n.Status.Message = id == "c" ? "" : StatusText.Create("any words", StatusReason.NodeStopping);
             });

@@ -35,7 +35,7 @@ public sealed class NetworkKeyRingTests
         {
             Cluster next = Renew(cluster, replaceOldest: true);
 
-            foreach (string subsystem in (string[])[NetworkKeySubsystems.Gossip, NetworkKeySubsystems.Ipsec])
+            foreach (string subsystem in (string[])[NetworkObjects.GossipKeySubsystem, NetworkObjects.IpsecKeySubsystem])
             {
                 EncryptionKey[] before = KeysOf(cluster, subsystem);
                 EncryptionKey[] after = KeysOf(next, subsystem);
@@ -53,7 +53,7 @@ public sealed class NetworkKeyRingTests
     {
         var existing = new EncryptionKey
         {
-            Subsystem = NetworkKeySubsystems.Ipsec,
+            Subsystem = NetworkObjects.IpsecKeySubsystem,
             Key = ByteString.CopyFromUtf8("0123456789abcdef"),
             LamportTime = 41,
         };
@@ -63,7 +63,7 @@ public sealed class NetworkKeyRingTests
         Cluster after = Renew(before);
 
         Assert.True(NetworkKeyRing.IsComplete(after));
-        Assert.Equal(existing, KeysOf(after, NetworkKeySubsystems.Ipsec)[0]);
+        Assert.Equal(existing, KeysOf(after, NetworkObjects.IpsecKeySubsystem)[0]);
         Assert.Equal<ulong>([41, 42, 43, 44, 45, 46], [.. after.NetworkBootstrapKeys.Select(static k => k.LamportTime).Order()]);
     }
 

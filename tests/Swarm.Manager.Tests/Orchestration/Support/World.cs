@@ -217,7 +217,7 @@ internal sealed class World : IAsyncDisposable
         Do(tx =>
         {
             Node node = tx.Get<Node>(id)!;
-            NodeSpec spec = DrainDeadline.With(node.Spec, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value), null);
+            NodeSpec spec = DrainRules.WithDeadline(node.Spec, seconds is null ? null : TimeSpan.FromSeconds(seconds.Value), null);
             tx.Update(NodeCommands.ApplySpec(tx, node, spec.WithAvailability(Availability.Drain)));
         });
 

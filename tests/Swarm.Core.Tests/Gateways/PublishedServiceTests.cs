@@ -5,7 +5,7 @@ using Swarm.Core.Internal;
 
 namespace Swarm.Core.Tests.Gateways;
 
-public sealed class LabelReaderTests
+public sealed class PublishedServiceTests
 {
     [Fact]
     public void TryRead_AllLabels_AreUsed()
@@ -19,7 +19,7 @@ public sealed class LabelReaderTests
             (GatewayLabels.Sticky, "true")
         );
 
-        Assert.True(LabelReader.TryRead(service, out PublishedService? published, out _));
+        Assert.True(PublishedService.TryRead(service, out PublishedService? published, out _));
 
         Assert.Equal(new PublishedService("s1", "web", "shop.example,*.shop.example", "/api", "http", "h2c", true, true), published);
     }
@@ -38,16 +38,16 @@ public sealed class LabelReaderTests
         ServiceSpec container = process.Clone();
         container.Task = new TaskSpec { Container = new ContainerSpec() };
 
-        Assert.Equal((80u, null), (GatewayPort.Of(container), GatewayLabels.FindWarning(container)));
+        Assert.Equal((80u, null), (PublishedService.GetGatewayPort(container), GatewayLabels.FindWarning(container)));
         Assert.Contains("only through the routing mesh", GatewayLabels.FindWarning(process), StringComparison.Ordinal);
     }
 
     [Fact]
     public void TryRead_OtherLabels_AreNoProblem()
     {
-        Assert.False(LabelReader.TryRead(With(("owner", "me")), out _, out string? problem));
+        Assert.False(PublishedService.TryRead(With(("owner", "me")), out _, out string? problem));
         Assert.Null(problem);
-        Assert.False(LabelReader.TryRead(new Service(), out _, out problem));
+        Assert.False(PublishedService.TryRead(new Service(), out _, out problem));
         Assert.Null(problem);
     }
 
@@ -57,7 +57,7 @@ public sealed class LabelReaderTests
     [InlineData("//", "")]
     public void TryRead_PathWithEmptySegments_RemovesThem(string path, string expected)
     {
-        Assert.True(LabelReader.TryRead(With((GatewayLabels.Path, path)), out PublishedService? published, out _));
+        Assert.True(PublishedService.TryRead(With((GatewayLabels.Path, path)), out PublishedService? published, out _));
         Assert.Equal(expected, published.Path);
     }
 
@@ -66,7 +66,7 @@ public sealed class LabelReaderTests
     [InlineData("XN--mnchen-3ya.example.")]
     public void TryRead_AnotherSpelling_IsTheSameName(string host)
     {
-        Assert.True(LabelReader.TryRead(With((GatewayLabels.Host, host)), out PublishedService? published, out _));
+        Assert.True(PublishedService.TryRead(With((GatewayLabels.Host, host)), out PublishedService? published, out _));
 
         Assert.Equal("xn--mnchen-3ya.example", published.Hosts);
     }
@@ -86,7 +86,7 @@ public sealed class LabelReaderTests
     [InlineData("swarm.gateway.hosts", "a.example", "there is no such label. The supported labels are: swarm.gateway.host,")]
     public void TryRead_InvalidLabel_SaysWhatIsValid(string label, string value, string text)
     {
-        Assert.False(LabelReader.TryRead(With((label, value)), out _, out string? problem));
+        Assert.False(PublishedService.TryRead(With((label, value)), out _, out string? problem));
 
         Assert.StartsWith($"invalid value \"{value}\" for label {label}: ", problem, StringComparison.Ordinal);
         Assert.Contains(text, problem, StringComparison.Ordinal);
@@ -95,7 +95,7 @@ public sealed class LabelReaderTests
     [Fact]
     public void TryRead_NeitherHostNorPath_IsAProblem()
     {
-        Assert.False(LabelReader.TryRead(With((GatewayLabels.Port, "80")), out _, out string? problem));
+        Assert.False(PublishedService.TryRead(With((GatewayLabels.Port, "80")), out _, out string? problem));
 
         Assert.Contains("neither swarm.gateway.host nor swarm.gateway.path", problem, StringComparison.Ordinal);
     }

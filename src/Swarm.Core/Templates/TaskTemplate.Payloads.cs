@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
@@ -7,56 +6,35 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>
-/// Expands templated secrets and configs. Extends the <see cref="TaskTemplate"/> syntax with {{secret "target"}}, {{config "target"}} and
-/// {{env "NAME"}}, which read from the same task.
-/// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PayloadTemplate
+// Templates that read a task's secrets and configs.
+public sealed partial class TaskTemplate
 {
-    private readonly TaskTemplate _template;
-
-    /// <summary>Creates a template context for a task.</summary>
+    /// <summary>
+    /// Creates a template context for secrets and configs. It adds {{secret "target"}}, {{config "target"}} and {{env "NAME"}}, which read
+    /// from the same task.
+    /// </summary>
     /// <param name="environment">The spec's environment variables, as NAME=VALUE.</param>
     /// <param name="node">The node's host name and platform, or null if unknown.</param>
     /// <param name="getSecret">Looks up one of the task's secrets by ID.</param>
     /// <param name="getConfig">Looks up one of the task's configs by ID.</param>
-    public PayloadTemplate(
+    public static TaskTemplate ForPayloads(
         ClusterTask task,
         IEnumerable<string> environment,
         NodeDescription? node,
         Func<string, Secret> getSecret,
         Func<string, Config> getConfig
-    )
-        : this(
+    ) =>
+        ForPayloads(
             task,
             node,
             target => SecretAt(task, target, getSecret),
             target => ConfigAt(task, target, getConfig),
             name => Variable(environment, name)
-        ) { }
-
-    private PayloadTemplate(
-        ClusterTask? task,
-        NodeDescription? node,
-        Func<string, ByteString> secret,
-        Func<string, ByteString> config,
-        Func<string, string> variable
-    ) =>
-        _template = new TaskTemplate(task, node)
-        {
-            Encode = static value => FromBytes(ByteString.CopyFromUtf8(value)),
-            Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
-            {
-                ["secret"] = target => FromBytes(secret(ToText(target))),
-                ["config"] = target => FromBytes(config(ToText(target))),
-                ["env"] = name => FromBytes(ByteString.CopyFromUtf8(variable(ToText(name)))),
-            },
-        };
+        );
 
     /// <summary>
-    /// Creates a template context for environment variables. It extends the <see cref="TaskTemplate"/> syntax with {{secret "target"}} and
-    /// {{config "target"}}, which keeps secret data out of the spec. Trailing newlines are trimmed, as in shell command substitution.
+    /// Creates a template context for environment variables. It adds {{secret "target"}} and {{config "target"}}, which keeps secret data
+    /// out of the spec. Trailing newlines are trimmed, as in shell command substitution.
     /// </summary>
     /// <param name="node">The node's host name and platform, or null if unknown.</param>
     /// <param name="getSecret">Looks up one of the task's secrets by ID.</param>
@@ -79,8 +57,8 @@ public sealed class PayloadTemplate
 
     /// <summary>Validates a secret or config template before any task uses it.</summary>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
-    internal static void Validate(ByteString data) =>
-        new PayloadTemplate(null, null, static _ => ByteString.Empty, static _ => ByteString.Empty, static _ => "").Expand(data);
+    internal static void ValidatePayload(ByteString data) =>
+        ForPayloads(null, null, static _ => ByteString.Empty, static _ => ByteString.Empty, static _ => "").Expand(data);
 
     /// <summary>Expands a templated secret or config.</summary>
     /// <param name="data">The template. Binary data outside {{…}} is preserved.</param>
@@ -89,8 +67,26 @@ public sealed class PayloadTemplate
     public ByteString Expand(ByteString data)
     {
         // Latin-1 maps each byte to one character, so binary data round-trips unchanged.
-        return ByteString.CopyFrom(_template.Expand(FromBytes(data)), Encoding.Latin1);
+        return ByteString.CopyFrom(Expand(FromBytes(data)), Encoding.Latin1);
     }
+
+    private static TaskTemplate ForPayloads(
+        ClusterTask? task,
+        NodeDescription? node,
+        Func<string, ByteString> secret,
+        Func<string, ByteString> config,
+        Func<string, string> variable
+    ) =>
+        new(task, node)
+        {
+            Encode = static value => FromBytes(ByteString.CopyFromUtf8(value)),
+            Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
+            {
+                ["secret"] = target => FromBytes(secret(ToText(target))),
+                ["config"] = target => FromBytes(config(ToText(target))),
+                ["env"] = name => FromBytes(ByteString.CopyFromUtf8(variable(ToText(name)))),
+            },
+        };
 
     private static string FromBytes(ByteString data) => Encoding.Latin1.GetString(data.Span);
 

@@ -2,15 +2,19 @@
 using System.ComponentModel;
 using System.Net;
 using System.Net.Sockets;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Defaults and validation for address pools, which supply subnets to networks that do not specify one. Thread-safe.</summary>
+/// <summary>
+/// Defaults and validation for the network settings that are fixed when a cluster is created: the address pools, which supply subnets to
+/// networks that do not specify one, and the tunnel port. Thread-safe.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public static class AddressPoolRules
+public static class ClusterNetworkRules
 {
     /// <summary>The default address pool.</summary>
-    public const string Default = "10.0.0.0/8";
+    public const string DefaultPool = "10.0.0.0/8";
 
     /// <summary>The default subnet prefix length.</summary>
     public const int DefaultSubnetSize = 24;
@@ -20,6 +24,15 @@ public static class AddressPoolRules
 
     /// <summary>The maximum number of pools.</summary>
     internal const int MaxPools = 64;
+
+    /// <summary>The default UDP port for tunnels between nodes.</summary>
+    public const uint DefaultTunnelPort = 4789;
+
+    /// <summary>The lowest allowed tunnel port.</summary>
+    public const int MinTunnelPort = 1024;
+
+    /// <summary>The highest allowed tunnel port. Higher ports are in the ephemeral range.</summary>
+    public const int MaxTunnelPort = 49151;
 
     private const int MinSubnetSize = 8;
 
@@ -49,7 +62,7 @@ public static class AddressPoolRules
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: a pool is not an IPv4 range, is too small, or overlaps with another pool.
     /// </exception>
-    public static void Validate(IReadOnlyList<string> pools, int subnetSize)
+    public static void ValidatePools(IReadOnlyList<string> pools, int subnetSize)
     {
         Require(pools.Count is > 0 and <= MaxPools, $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set");
         Require(
@@ -80,6 +93,25 @@ public static class AddressPoolRules
             ranges.Add(range);
         }
     }
+
+    /// <summary>Validates the tunnel port for a new cluster.</summary>
+    /// <param name="port">The UDP port.</param>
+    /// <exception cref="SwarmException"><see cref="SwarmErrorCode.InvalidArgument"/>: the port is out of range.</exception>
+    public static void ValidateTunnelPort(int port)
+    {
+        if (port is < MinTunnelPort or > MaxTunnelPort)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"the data path port must be from {MinTunnelPort} to {MaxTunnelPort}, but is {port}"
+            );
+        }
+    }
+
+    /// <summary>Gets the UDP port for tunnels between nodes.</summary>
+    /// <param name="cluster">The cluster, or null if it does not exist yet.</param>
+    /// <returns>The configured port, or <see cref="DefaultTunnelPort"/>.</returns>
+    public static uint GetTunnelPort(Cluster? cluster) => cluster is { VXLANUDPPort: > 0 } ? cluster.VXLANUDPPort : DefaultTunnelPort;
 
     private static void Require(bool holds, string message)
     {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
@@ -9,9 +8,8 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>Reads the <see cref="GatewayLabels"/> of services.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class LabelReader
+// Reads the gateway labels of services.
+public sealed partial record PublishedService
 {
     private const string Wildcard = "*.";
 

@@ -1,18 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Api;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>
-/// Fills gaps in a node's description from the previous one until all of its components have reported. Otherwise, a node that starts while
-/// its container engine is unresponsive would appear to have no CPUs or memory and would lose its tasks. Thread-safe.
-/// </summary>
+/// <summary>Decides how far the description that a node reports can be relied on. Thread-safe.</summary>
+/// <remarks>
+/// <para>Gaps are filled from the previous description until all of the node's components have reported. Otherwise, a node that starts
+/// while its container engine is unresponsive would appear to have no CPUs or memory and would lose its tasks.</para>
+/// <para>Managers flag a duplicate host name with <see cref="HostnameOwnerLabel"/>, so that a node cannot claim another node's name and
+/// receive its tasks and secrets. An operator can override this with <see cref="ConfirmedHostnameLabel"/>, which nodes cannot
+/// change.</para>
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public static class LastDescription
+public static class NodeReports
 {
     // Capabilities must outlast an engine outage, or the tasks that require them would be evicted.
     internal const string CapabilityPrefix = "swarm.ext.v1.can.";
+
+    /// <summary>The engine label that marks a host name as belonging to another node. Its value starts with that node's ID.</summary>
+    public const string HostnameOwnerLabel = "swarm.ext.v1.hostname-owner";
+
+    /// <summary>The node label that an operator sets to the host name to confirm it.</summary>
+    internal const string ConfirmedHostnameLabel = "swarm.ext.v1.hostname";
 
     /// <summary>Gets whether a node's resources, engine labels and plugins are known.</summary>
     /// <param name="description">The description, or null.</param>
@@ -56,6 +67,19 @@ public static class LastDescription
         return result;
     }
 
+    /// <summary>Gets the host name that placement constraints use.</summary>
+    /// <returns>The host name, or an empty string if it is missing or belongs to another node.</returns>
+    public static string GetConfirmedHostname(this Node node) => GetHostnameOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
+
+    /// <summary>Explains why the <c>node.hostname</c> constraint ignores a node's host name.</summary>
+    /// <returns>A human-readable reason, or an empty string if the name is accepted.</returns>
+    public static string GetHostnameProblem(this Node node) =>
+        GetHostnameOwner(node) is { Length: > 0 } owner
+            ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "
+                + "remove that node. Otherwise, rename this machine, or confirm the name with "
+                + $"\"swarmctl node update {node.Id} --label-add {ConfirmedHostnameLabel}={node.Description.Hostname}\""
+            : "";
+
     private static void Complete(Resources result, Resources last)
     {
         result.NanoCpus = result.NanoCpus != 0 ? result.NanoCpus : last.NanoCpus;
@@ -78,11 +102,22 @@ public static class LastDescription
         !label.StartsWith("swarm.ext.v1.", StringComparison.Ordinal)
         || label.StartsWith(CapabilityPrefix, StringComparison.Ordinal)
         || label
-            is DataPath.AddressLabel
+            is ReportedAddress.DataPathLabel
                 or DockerWorkers.GossipLabel
                 or EngineVolumes.Label
                 or EngineVolumes.IdentitiesLabel
                 or EngineVolumes.EngineIdLabel;
 
     private static string KindOf(GenericResource resource) => resource.NamedResourceSpec?.Kind ?? resource.DiscreteResourceSpec?.Kind ?? "";
+
+    private static string GetHostnameOwner(Node node)
+    {
+        string name = node.Description?.Hostname ?? "";
+        bool isConfirmed =
+            node.Spec?.Annotations?.Labels.TryGetValue(ConfirmedHostnameLabel, out string? confirmed) == true
+            && string.Equals(confirmed, name, StringComparison.OrdinalIgnoreCase);
+        return !isConfirmed && node.Description?.Engine?.Labels.TryGetValue(HostnameOwnerLabel, out string? owner) == true
+            ? owner.Split(' ')[0]
+            : "";
+    }
 }

@@ -1,27 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>
-/// Defines the port that gateways use to reach a container whose port is not published. This host-mode port is added only to tasks, leaving
-/// the user's service spec unchanged. Thread-safe.
-/// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class GatewayPort
+// The port that gateways use to reach a container whose port is not published. This host-mode port is added only to tasks, leaving the
+// user's service spec unchanged.
+public sealed partial record PublishedService
 {
     /// <summary>Gets the container port that a service's tasks must expose to gateways, or 0 if none is needed.</summary>
-    public static uint Of(ServiceSpec? spec) => Find(spec?.Annotations, spec?.Task, spec?.Endpoint);
+    public static uint GetGatewayPort(ServiceSpec? spec) => FindGatewayPort(spec?.Annotations, spec?.Task, spec?.Endpoint);
 
     /// <summary>Gets the container port that a task must expose to gateways, or 0 if none is needed.</summary>
-    public static uint Of(ClusterTask task) => Find(task.ServiceAnnotations, task.Spec, task.Endpoint?.Spec);
+    public static uint GetGatewayPort(ClusterTask task) => FindGatewayPort(task.ServiceAnnotations, task.Spec, task.Endpoint?.Spec);
 
     /// <summary>Adds the gateway port to a new task's endpoint, if needed. The node picks the host port number.</summary>
     /// <returns>A copy with the port added, or the original endpoint if no port is needed.</returns>
-    public static Endpoint? AddTo(Endpoint? endpoint, ClusterTask task) =>
-        Of(task) is > 0 and var port
+    public static Endpoint? AddGatewayPort(Endpoint? endpoint, ClusterTask task) =>
+        GetGatewayPort(task) is > 0 and var port
             ? (endpoint ?? new Endpoint()).WithPorts([
                 .. endpoint?.Ports ?? [],
                 new PortConfig
@@ -37,7 +33,7 @@ public static class GatewayPort
     internal static bool IsStickyBehindMesh(ServiceSpec spec) =>
         spec.Task?.Container is null && FindStickyMeshPort(spec.Annotations, spec.Endpoint) is not null;
 
-    private static uint Find(Annotations? service, TaskSpec? task, EndpointSpec? endpoint)
+    private static uint FindGatewayPort(Annotations? service, TaskSpec? task, EndpointSpec? endpoint)
     {
         if (
             task?.Container is null
@@ -81,14 +77,14 @@ public static class GatewayPort
             return null;
         }
 
-        PortConfig? port = Select(GetTcpPorts(endpoint), LabelValues.Find(service, GatewayLabels.Port));
+        PortConfig? port = SelectPort(GetTcpPorts(endpoint), LabelValues.Find(service, GatewayLabels.Port));
         return port?.PublishMode == PortConfig.Types.PublishMode.Ingress ? port : null;
     }
 
     private static IEnumerable<PortConfig> GetTcpPorts(EndpointSpec? endpoint) =>
         (endpoint?.Ports ?? []).Where(static p => p.Protocol == PortConfig.Types.Protocol.Tcp);
 
-    private static PortConfig? Select(IEnumerable<PortConfig> ports, string? label)
+    private static PortConfig? SelectPort(IEnumerable<PortConfig> ports, string? label)
     {
         int? number = label is null ? null : LabelValues.ParseNumber(label, ushort.MaxValue);
         return ports.FirstOrDefault(p =>

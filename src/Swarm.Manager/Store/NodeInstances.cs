@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
-namespace Swarm.Core.Internal;
+namespace Swarm.Manager;
 
 /// <summary>Detects two processes running with the same node identity, for example on machines cloned from one disk image.</summary>
 /// <remarks>
@@ -11,23 +11,12 @@ namespace Swarm.Core.Internal;
 /// the older instance reclaims the session, both must be running, and managers reject the newer one as a copy. An instance that volume
 /// plugins identify as a different machine is rejected immediately, to avoid attaching the node's volumes to the wrong machine.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class NodeInstances
+internal static class NodeInstances
 {
-    /// <summary>The engine label that identifies the instance holding the session.</summary>
-    public const string Label = "swarm.ext.v1.instance";
-
     /// <summary>
     /// The engine label listing the instances that may still be running, oldest first. Managers set it only when there is more than one.
     /// </summary>
     internal const string OrderLabel = "swarm.ext.v1.instances";
-
-    /// <summary>The <see cref="SwarmException.Reason"/> used when a manager rejects a copy.</summary>
-    public const string CloneReason = "node-is-copy";
-
-    /// <summary>The error message used when a manager rejects a copy.</summary>
-    public const string CloneMessage =
-        "another machine is running with this node's identity, so this state directory is a copy. Do not include it in disk images";
 
     private const int MaxInstances = 8;
 
@@ -42,18 +31,19 @@ public static class NodeInstances
 
         string[] order = GetOrder(stored.Description);
         return stored.Status?.State != NodeStatus.Types.State.Down
-            && Array.IndexOf(order, Get(stored.Description, Label)) is >= 0 and int current
-            && Array.IndexOf(order, Get(sent, Label)) > current;
+            && Array.IndexOf(order, Get(stored.Description, NodeProcesses.InstanceLabel)) is >= 0 and int current
+            && Array.IndexOf(order, Get(sent, NodeProcesses.InstanceLabel)) > current;
     }
 
     /// <summary>Determines whether a node update shows an older instance reclaiming the session.</summary>
     public static bool HasDetectedClone(Node before, Node after) =>
-        Get(before.Description, Label) != Get(after.Description, Label) && IsClone(after, before.Description);
+        Get(before.Description, NodeProcesses.InstanceLabel) != Get(after.Description, NodeProcesses.InstanceLabel)
+        && IsClone(after, before.Description);
 
     /// <summary>Returns the reported description with an up-to-date instance order label.</summary>
     public static NodeDescription Complete(Node stored, NodeDescription next)
     {
-        string[] order = AddToOrder(stored, Get(next, Label));
+        string[] order = AddToOrder(stored, Get(next, NodeProcesses.InstanceLabel));
         string label = order.Length > 1 ? string.Join(' ', order.TakeLast(MaxInstances)) : "";
         if (label == Get(next, OrderLabel))
         {
@@ -73,7 +63,7 @@ public static class NodeInstances
     private static bool IsOtherMachine(NodeDescription? stored, NodeDescription? sent) =>
         stored is not null
         && sent is not null
-        && Get(stored, Label) != Get(sent, Label)
+        && Get(stored, NodeProcesses.InstanceLabel) != Get(sent, NodeProcesses.InstanceLabel)
         && stored.CsiInfo.Any(a =>
             a.NodeId.Length > 0 && sent.CsiInfo.Any(b => b.PluginName == a.PluginName && b.NodeId.Length > 0 && b.NodeId != a.NodeId)
         );
@@ -98,12 +88,12 @@ public static class NodeInstances
         }
 
         // The previous process has exited, so the restarted one takes its place in the order.
-        string former = Get(stored.Description, Label);
+        string former = Get(stored.Description, NodeProcesses.InstanceLabel);
         return [.. order.Select(id => id == former ? instance : id)];
     }
 
     private static string[] GetOrder(NodeDescription? description) =>
-        (Get(description, OrderLabel) is { Length: > 0 } order ? order : Get(description, Label)).Split(
+        (Get(description, OrderLabel) is { Length: > 0 } order ? order : Get(description, NodeProcesses.InstanceLabel)).Split(
             ' ',
             StringSplitOptions.RemoveEmptyEntries
         );

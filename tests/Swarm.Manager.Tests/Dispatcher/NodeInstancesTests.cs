@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using State = Swarm.Api.NodeStatus.Types.State;
 
-namespace Swarm.Core.Tests;
+namespace Swarm.Manager.Tests.Dispatching;
 
 public sealed class NodeInstancesTests
 {
@@ -62,5 +62,5 @@ public sealed class NodeInstancesTests
     }
 
     private static NodeDescription Describe(string instance) =>
-        new() { Engine = new EngineDescription { Labels = { [NodeInstances.Label] = instance } } };
+        new() { Engine = new EngineDescription { Labels = { [NodeProcesses.InstanceLabel] = instance } } };
 }

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
 
-namespace Swarm.Core;
+namespace Swarm.Manager;
 
 /// <summary>Defines the cluster setting that lets applications on worker nodes use the control API.</summary>
 /// <remarks>
 /// The setting is stored as a cluster label, which all managers preserve. If it is not set, only managers and their peers can use the API.
 /// </remarks>
-public static class WorkerClients
+internal static class WorkerClients
 {
     /// <summary>The cluster label that holds the setting.</summary>
     public const string Label = "swarm.ext.v1.worker-clients";
