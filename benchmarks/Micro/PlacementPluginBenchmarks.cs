@@ -27,7 +27,7 @@ public class PlacementPluginBenchmarks
     public void Setup()
     {
         _load = new SchedulingLoad(Services);
-        _binPackedLoad = new SchedulingLoad(Services, new Annotations { Labels = { [PlacementLabels.Strategy] = "binpack" } });
+        _binPackedLoad = new SchedulingLoad(Services, new Annotations { Labels = { [TaskSettings.BinPackLabel.Name] = "binpack" } });
     }
 
     /// <summary>Schedules the tasks without custom plugins.</summary>

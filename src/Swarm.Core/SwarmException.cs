@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Core;
 
 /// <summary>Represents an operational error, with a machine-readable code and a single-line message.</summary>
@@ -44,4 +47,15 @@ public class SwarmException : Exception
     /// plain, actionable ones, and returns other messages unchanged.
     /// </summary>
     public string Explain() => SpecErrors.Explain(this);
+
+    /// <summary>Throws an <see cref="SwarmErrorCode.InvalidArgument"/> error if the condition is false.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void Require([DoesNotReturnIf(false)] bool condition, string message)
+    {
+        if (!condition)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, message);
+        }
+    }
 }

@@ -69,19 +69,19 @@ public sealed class SwarmGatewayOptions
         ParseAddress(Http, nameof(Http));
         ParseAddress(Https, nameof(Https));
         ParseTrustedProxies();
-        LabelValues.Require(
+        SwarmException.Require(
             MaxConnections >= 1,
             $"--gateway-max-connections must be at least 1 (in C#: SwarmGatewayOptions.{nameof(MaxConnections)})"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             MaxHeaderSize is >= MinHeaderSize and <= MaxAllowedHeaderSize,
             $"--gateway-max-header-size must be from 1KiB to 1MiB (in C#: SwarmGatewayOptions.{nameof(MaxHeaderSize)})"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             IdleTimeout >= TimeSpan.FromSeconds(1) && IdleTimeout <= TimeSpan.FromDays(1),
             $"--gateway-idle-timeout must be from 1s to 24h (in C#: SwarmGatewayOptions.{nameof(IdleTimeout)})"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             StopTimeout >= TimeSpan.Zero && StopTimeout <= TimeSpan.FromDays(1),
             $"--gateway-stop-timeout must be from 0s to 24h (in C#: SwarmGatewayOptions.{nameof(StopTimeout)})"
         );
@@ -89,7 +89,7 @@ public sealed class SwarmGatewayOptions
 
     private static IPEndPoint ParseAddress(string text, string name)
     {
-        LabelValues.Require(
+        SwarmException.Require(
             IPEndPoint.TryParse(text, out IPEndPoint? address) && address.Port != 0,
             $"SwarmGatewayOptions.{name} '{text}' must be IP:PORT, for example 0.0.0.0:8080"
         );

@@ -153,7 +153,7 @@ public sealed class PlacementQueue
     }
 
     /// <summary>
-    /// Schedules the tasks that are due, highest <see cref="PlacementLabels.Priority"/> first. Within a priority, preassigned tasks go
+    /// Schedules the tasks that are due, highest <see cref="TaskSettings.PriorityLabel"/> first. Within a priority, preassigned tasks go
     /// first, followed by the oldest. A task that is waiting for others to finish holds capacity on one node, so that lower-priority tasks
     /// cannot take it.
     /// </summary>

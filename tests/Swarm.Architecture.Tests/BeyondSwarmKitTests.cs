@@ -32,7 +32,7 @@ public sealed partial class BeyondSwarmKitTests
     }
 
     // A name that ends with a dot is a prefix, which the README follows with an uppercase placeholder.
-    [GeneratedRegex(@"const string \w+ = ""(swarm\.ext\.v1\.[a-z.-]+)""")]
+    [GeneratedRegex(@"(?:const string \w+ = |TypedLabel<\w+> \w+ = [\w.]+\(\s*)""(swarm\.ext\.v1\.[a-z.-]+)""")]
     private static partial Regex Constant();
 
     [GeneratedRegex(@"`(swarm\.ext\.v1\.[a-z.-]+)[A-Z=`]")]

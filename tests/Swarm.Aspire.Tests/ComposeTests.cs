@@ -66,7 +66,7 @@ public sealed class ComposeTests : IDisposable
 
         ServiceSpec web = Find(stack, "web");
         Assert.Equal((3UL, UpdateConfig.Types.UpdateOrder.StartFirst), (web.Replicated.Replicas, web.Update.Order));
-        Assert.Equal("2", web.Annotations.Labels[StopDelay.Label]);
+        Assert.Equal("2", web.Annotations.Labels[TaskSettings.StopDelayLabel.Name]);
         PortConfig port = Assert.Single(web.Endpoint.Ports);
         Assert.Equal((80U, 8080U), (port.PublishedPort, port.TargetPort));
         Assert.Contains("HTTP_PORTS=8080", web.Task.Container.Env);

@@ -36,7 +36,7 @@ public sealed class DataOnEngineTests
             );
             if (isCache)
             {
-                task.ServiceAnnotations.Labels[LocalVolumes.StayLabel] = "false";
+                task.ServiceAnnotations.Labels[LocalVolumes.StayLabel.Name] = "false";
             }
 
             ITaskController controller = await on.RunAsync(task);

@@ -299,7 +299,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
     private static ClusterTask Run(string script)
     {
         ClusterTask task = Sandbox(script);
-        task.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel] = $"{MaxOutput}";
+        task.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel.Name] = $"{MaxOutput}";
         return task;
     }
 

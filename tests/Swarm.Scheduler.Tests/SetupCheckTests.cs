@@ -141,7 +141,10 @@ public sealed class SetupCheckTests
         var rejected = new ClusterTask
         {
             Slot = 1,
-            Annotations = new Annotations { Labels = { [RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts) } },
+            Annotations = new Annotations
+            {
+                Labels = { [TaskReplacement.RestartsLabel.Name] = TaskReplacement.RestartsLabel.Format(restarts) },
+            },
             DesiredState = TaskState.Shutdown,
             Status = new() { State = TaskState.Rejected, Message = StatusText.Create("rejected", StatusReason.ImageNotFound) },
         };

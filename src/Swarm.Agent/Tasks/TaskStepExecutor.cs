@@ -251,7 +251,7 @@ internal sealed class TaskStepExecutor(
     {
         bool isDelayed = !_hasStopBegun && machine.Status.State == Api.TaskState.Running;
         _hasStopBegun = true;
-        return isDelayed ? StopDelay.Get(machine.Task) : TimeSpan.Zero;
+        return isDelayed ? TaskSettings.GetStopDelay(machine.Task) : TimeSpan.Zero;
     }
 
     // Runs in the executor mailbox. The delay is canceled if the drain times out.

@@ -198,7 +198,7 @@ internal sealed class ServiceWriter(
         };
         if (services.GetEndpoints(resource).Count > 0 && !isExclusive)
         {
-            deployment["labels"] = new JsonObject { [StopDelay.Label] = StopDelay.Format(_stopDelay) };
+            deployment["labels"] = new JsonObject { [TaskSettings.StopDelayLabel.Name] = TaskSettings.StopDelayLabel.Format(_stopDelay) };
         }
 
         return deployment;

@@ -33,7 +33,7 @@ internal static class DataNotes
         group path by task.ServiceAnnotations?.Name into paths
         select $"{paths.Key} has written {NameText.List([.. paths.Distinct()])} to an anonymous volume. Later tasks will not get these "
             + "files, although the node keeps them, except in a crash loop. For data, mount a named volume at this path. For a cache, set "
-            + $"the label {LocalVolumes.StayLabel}=false";
+            + $"the label {LocalVolumes.StayLabel.Name}=false";
 
     /// <summary>Determines whether a spec change stops any tasks.</summary>
     public static bool StopsTasks(ServiceSpec stored, ServiceSpec spec) =>
@@ -45,7 +45,7 @@ internal static class DataNotes
         if (LocalVolumes.GetSources(task.Spec).Count == 0)
         {
             return "This task reads a volume, so it runs on the node where another service writes it. Make that node and its volume "
-                + $"available. To start it elsewhere, with different files or none, set the label {LocalVolumes.StayLabel}=false";
+                + $"available. To start it elsewhere, with different files or none, set the label {LocalVolumes.StayLabel.Name}=false";
         }
 
         string first =
@@ -89,7 +89,7 @@ internal static class DataNotes
                 if (wasUsed && LocalVolumes.IsPinned(stored!, volume.Key))
                 {
                     yield return $"{name} will no longer be pinned to {data}: a task on another node will get an empty volume. The label "
-                        + $"{LocalVolumes.StayLabel}=true keeps each task on its node";
+                        + $"{LocalVolumes.StayLabel.Name}=true keeps each task on its node";
                 }
             }
             else if (volume.FirstOrDefault(l => !nodes.Any(n => CanUse(spec, l, n))) is { } away)

@@ -42,7 +42,7 @@ internal static class ScalingNotes
     public static bool CanHaveScaled(Service service) =>
         ScaledReplicas.HasRequestedScaling(service.Spec)
         || ScaledReplicas.FindRange(service.PreviousSpec) is not null
-        || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
+        || service.Spec.Annotations?.Labels.GetValueOrDefault(ScalingSettings.OnLabel) is not null;
 
     /// <summary>Explains how to re-enable autoscaling for a service.</summary>
     /// <param name="service">A service with no replica range.</param>

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -18,7 +17,7 @@ public static class BatchJobRuns
     /// The label that sets how many runs have their tasks retained, including the current run, from 1 to <see cref="MaxHistory"/>. The
     /// default is the cluster's task history limit.
     /// </summary>
-    internal const string HistoryLabel = "swarm.ext.v1.job-history";
+    internal static readonly TypedLabel<int> HistoryLabel = TypedLabel.Number("swarm.ext.v1.job-history", 1, MaxHistory);
 
     /// <summary>The label that makes batch job updates start a new run only when forced. Its value is ignored.</summary>
     internal const string KeepRunLabel = "swarm.ext.v1.job-keep-run";
@@ -52,7 +51,7 @@ public static class BatchJobRuns
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool KeepsRun(ServiceSpec? spec) =>
         spec is { Task.Restart.Condition: RestartPolicy.Types.RestartCondition.None }
-        && LabelValues.Find(spec.Annotations, KeepRunLabel) is not null
+        && spec.Annotations?.Labels.GetValueOrDefault(KeepRunLabel) is not null
         && IsBatchJob(spec);
 
     /// <summary>Gets a batch job's current run number.</summary>
@@ -132,11 +131,7 @@ public static class BatchJobRuns
     /// <returns>The count, including the current run, or null if the label is missing or invalid.</returns>
     /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static int? GetHistory(Annotations? annotations)
-    {
-        int? runs = LabelValues.Find(annotations, HistoryLabel) is { } text ? LabelValues.ParseNumber(text, MaxHistory) : null;
-        return runs > 0 ? runs : null;
-    }
+    public static int? GetHistory(Annotations? annotations) => HistoryLabel.Get(annotations);
 
     /// <summary>Validates a service's <see cref="HistoryLabel"/> label.</summary>
     /// <param name="spec">The service spec.</param>
@@ -145,24 +140,10 @@ public static class BatchJobRuns
     /// </exception>
     internal static void Validate(ServiceSpec spec)
     {
-        if (LabelValues.Find(spec.Annotations, HistoryLabel) is { } text)
+        if (HistoryLabel.IsSet(spec.Annotations))
         {
-            LabelValues.Require(IsBatchJob(spec), $"the label {HistoryLabel} applies only to batch jobs: remove it");
-            LabelValues.Require(
-                GetHistory(spec.Annotations) is not null,
-                $"invalid value \"{text}\" for label {HistoryLabel}: use an integer from 1 to {MaxHistory}"
-            );
+            SwarmException.Require(IsBatchJob(spec), $"the label {HistoryLabel.Name} applies only to batch jobs: remove it");
+            HistoryLabel.Validate(spec.Annotations.Labels);
         }
-    }
-
-    /// <summary>Formats a value for the <see cref="HistoryLabel"/> label.</summary>
-    /// <param name="runs">The number of runs, from 1 to <see cref="MaxHistory"/>.</param>
-    /// <returns>The label value.</returns>
-    /// <exception cref="ArgumentOutOfRangeException">The number is out of range.</exception>
-    internal static string FormatHistory(int runs)
-    {
-        ArgumentOutOfRangeException.ThrowIfLessThan(runs, 1);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(runs, MaxHistory);
-        return runs.ToString(CultureInfo.InvariantCulture);
     }
 }

@@ -14,6 +14,11 @@ namespace Swarm.Core;
 /// <remarks>The SwarmKit API has no fields for these settings. A SwarmKit manager preserves the labels but does not act on them.</remarks>
 public static class BatchJobSchedule
 {
+    private static readonly TimeSpan MinDeadline = TimeSpan.FromSeconds(1);
+
+    /// <summary>The maximum start deadline, 7 days.</summary>
+    internal static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(7);
+
     /// <summary>
     /// The label that holds the cron expression: minute, hour, day of month, month and day of week. Macros such as <c>@daily</c> are
     /// supported, but a seconds field is not. As in crontab, if neither day field starts with *, only one of them has to match.
@@ -26,27 +31,31 @@ public static class BatchJobSchedule
     /// <summary>
     /// The label that sets what happens if the previous run is still in progress: <c>skip</c> (default), <c>wait</c> or <c>replace</c>.
     /// </summary>
-    internal const string OverlapLabel = "swarm.ext.v1.cron-overlap";
+    internal static readonly TypedLabel<CronOverlap> OverlapLabel = TypedLabel.Choice(
+        "swarm.ext.v1.cron-overlap",
+        ("skip", CronOverlap.Skip),
+        ("wait", CronOverlap.Wait),
+        ("replace", CronOverlap.Replace)
+    );
 
     /// <summary>The label that sets how many seconds late a run may start before it is skipped. Default: 300.</summary>
-    internal const string DeadlineLabel = "swarm.ext.v1.cron-deadline";
+    internal static readonly TypedLabel<TimeSpan> DeadlineLabel = TypedLabel.Seconds(
+        "swarm.ext.v1.cron-deadline",
+        MinDeadline,
+        MaxDeadline
+    );
 
     /// <summary>The label that pauses the schedule: <c>true</c> or <c>false</c> (default).</summary>
-    internal const string PausedLabel = "swarm.ext.v1.cron-paused";
+    internal static readonly TypedLabel<bool> PausedLabel = TypedLabel.Boolean("swarm.ext.v1.cron-paused");
 
-    /// <summary>The maximum start deadline, 7 days.</summary>
-    internal static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(7);
-
-    private static readonly TimeSpan MinDeadline = TimeSpan.FromSeconds(1);
-
-    private static readonly string[] Labels = [ExpressionLabel, TimeZoneLabel, OverlapLabel, DeadlineLabel, PausedLabel];
+    private static readonly string[] Labels = [ExpressionLabel, TimeZoneLabel, OverlapLabel.Name, DeadlineLabel.Name, PausedLabel.Name];
 
     /// <summary>Reads a service's schedule.</summary>
     /// <param name="spec">The service spec, or null.</param>
     /// <returns>The schedule, or null if the service is not a batch job, has no schedule, or has invalid labels.</returns>
     public static CronSchedule? Find(ServiceSpec? spec)
     {
-        if (!BatchJobRuns.IsBatchJob(spec) || LabelValues.Find(spec!.Annotations, ExpressionLabel) is null)
+        if (!BatchJobRuns.IsBatchJob(spec) || spec!.Annotations?.Labels.GetValueOrDefault(ExpressionLabel) is null)
         {
             return null;
         }
@@ -58,7 +67,7 @@ public static class BatchJobSchedule
     /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool Has(ServiceSpec? spec) =>
-        BatchJobRuns.IsBatchJob(spec) && LabelValues.Find(spec!.Annotations, ExpressionLabel) is not null;
+        BatchJobRuns.IsBatchJob(spec) && spec!.Annotations?.Labels.GetValueOrDefault(ExpressionLabel) is not null;
 
     /// <summary>
     /// Formats a batch job's cron expression and time zone for display, even if the time zone is unknown on this machine.
@@ -71,7 +80,7 @@ public static class BatchJobSchedule
     /// <summary>Determines whether a batch job's schedule is paused.</summary>
     /// <param name="annotations">The batch job's annotations, or null.</param>
     /// <returns>True if scheduled runs are suspended.</returns>
-    public static bool IsPaused(Annotations? annotations) => LabelValues.Find(annotations, PausedLabel) == "true";
+    public static bool IsPaused(Annotations? annotations) => PausedLabel.Get(annotations) == true;
 
     /// <summary>
     /// Pauses or resumes a batch job's schedule. A run in progress continues, and occurrences during the pause are skipped. The pause
@@ -84,11 +93,11 @@ public static class BatchJobSchedule
         ArgumentNullException.ThrowIfNull(annotations);
         if (isPaused)
         {
-            annotations.Labels[PausedLabel] = "true";
+            annotations.Labels[PausedLabel.Name] = "true";
         }
         else
         {
-            annotations.Labels.Remove(PausedLabel);
+            annotations.Labels.Remove(PausedLabel.Name);
         }
     }
 
@@ -97,7 +106,7 @@ public static class BatchJobSchedule
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static ServiceSpec PreservePausedState(ServiceSpec requested, ServiceSpec? stored)
     {
-        if (!IsPaused(stored?.Annotations) || !Has(requested) || requested.Annotations.Labels.ContainsKey(PausedLabel))
+        if (!IsPaused(stored?.Annotations) || !Has(requested) || requested.Annotations.Labels.ContainsKey(PausedLabel.Name))
         {
             return requested;
         }
@@ -113,20 +122,17 @@ public static class BatchJobSchedule
     /// <exception cref="SwarmException">A label is invalid (InvalidArgument). The message lists the valid values.</exception>
     internal static void Validate(ServiceSpec spec, bool isClient = false)
     {
-        if (Array.Find(Labels, l => LabelValues.Find(spec.Annotations, l) is not null) is not { } first)
+        if (Array.Find(Labels, l => spec.Annotations?.Labels.GetValueOrDefault(l) is not null) is not { } first)
         {
             return;
         }
 
-        LabelValues.Require(
+        SwarmException.Require(
             BatchJobRuns.IsBatchJob(spec),
             $"the label {first} applies only to batch jobs: use the mode replicated-job or global-job, or remove the label"
         );
-        LabelValues.Require(first == ExpressionLabel, $"the label {first} requires the label {ExpressionLabel} with a cron expression");
-        LabelValues.Require(
-            LabelValues.Find(spec.Annotations, PausedLabel) is null or "true" or "false",
-            $"the label {PausedLabel} must be true or false"
-        );
+        SwarmException.Require(first == ExpressionLabel, $"the label {first} requires the label {ExpressionLabel} with a cron expression");
+        PausedLabel.Validate(spec.Annotations.Labels);
         if (!TryRead(spec.Annotations, out _, out string? error, isClient ? FindSubstitute(spec.Annotations) : null))
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
@@ -148,7 +154,7 @@ public static class BatchJobSchedule
         TimeSpan? deadline = null
     )
     {
-        var labels = new Annotations { Labels = { [ExpressionLabel] = expression, [OverlapLabel] = Format(overlap) } };
+        var labels = new Annotations { Labels = { [ExpressionLabel] = expression, [OverlapLabel.Name] = Format(overlap) } };
         if (timeZone is not null)
         {
             labels.Labels[TimeZoneLabel] = timeZone;
@@ -156,8 +162,8 @@ public static class BatchJobSchedule
 
         if (deadline is { } time)
         {
-            LabelValues.Require(time >= MinDeadline, "the schedule deadline must be at least 1s");
-            labels.Labels[DeadlineLabel] = LabelValues.FormatSeconds(time);
+            SwarmException.Require(time >= MinDeadline, "the schedule deadline must be at least 1s");
+            DeadlineLabel.Set(labels.Labels, time);
         }
 
         if (!TryRead(labels, out _, out string? error, FindSubstitute(labels)))
@@ -203,37 +209,22 @@ public static class BatchJobSchedule
     )
     {
         schedule = null;
-        string expression = LabelValues.Find(annotations, ExpressionLabel) ?? "";
+        string expression = annotations?.Labels.GetValueOrDefault(ExpressionLabel) ?? "";
         if (!CronSchedule.TryCreate(expression, GetTimeZoneName(annotations), out CronSchedule? times, out error, zone))
         {
             return false;
         }
 
-        string word = LabelValues.Find(annotations, OverlapLabel) ?? "skip";
-        CronOverlap? overlap = word switch
+        error = OverlapLabel.FindError(annotations?.Labels) ?? DeadlineLabel.FindError(annotations?.Labels);
+        if (error is not null)
         {
-            "skip" => CronOverlap.Skip,
-            "wait" => CronOverlap.Wait,
-            "replace" => CronOverlap.Replace,
-            _ => null,
-        };
-        if (overlap is null)
-        {
-            error = $"invalid value \"{word}\" for label {OverlapLabel}: use skip, wait or replace";
             return false;
         }
 
-        string? limit = LabelValues.Find(annotations, DeadlineLabel);
-        TimeSpan? deadline = limit is null ? CronSchedule.DefaultDeadline : LabelValues.ParseSeconds(limit, MinDeadline, MaxDeadline);
-        if (deadline is null)
-        {
-            error =
-                $"invalid value \"{limit}\" for label {DeadlineLabel}: use a number of seconds from 1 to "
-                + $"{LabelValues.FormatSeconds(MaxDeadline)}, without a unit";
-            return false;
-        }
-
-        schedule = times.With(overlap.Value, deadline.Value);
+        schedule = times.With(
+            OverlapLabel.Get(annotations) ?? CronOverlap.Skip,
+            DeadlineLabel.Get(annotations) ?? CronSchedule.DefaultDeadline
+        );
         return true;
     }
 
@@ -268,5 +259,5 @@ public static class BatchJobSchedule
 
     private static TimeZoneInfo? FindSubstitute(Annotations annotations) => CronSchedule.FindSubstitute(GetTimeZoneName(annotations));
 
-    private static string GetTimeZoneName(Annotations annotations) => LabelValues.Find(annotations, TimeZoneLabel) ?? "UTC";
+    private static string GetTimeZoneName(Annotations? annotations) => annotations?.Labels.GetValueOrDefault(TimeZoneLabel) ?? "UTC";
 }

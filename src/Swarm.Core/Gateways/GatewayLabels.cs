@@ -95,5 +95,5 @@ public static class GatewayLabels
     /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
     /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
+    public static bool IsAllowedOn(Node? node) => node?.Spec?.Annotations?.Labels.GetValueOrDefault(NodeLabel) == "true";
 }

@@ -15,6 +15,14 @@ public sealed partial record PublishedService
 
     private static readonly string[] _protocols = ["http", "https", "h2c"];
 
+    // Timers support at most 2^31 milliseconds.
+    private static readonly TypedLabel<TimeSpan> TimeoutLabel = TypedLabel.Duration(
+        GatewayLabels.Timeout,
+        TimeSpan.FromSeconds(1),
+        TimeSpan.FromDays(24),
+        "a duration from 1s to 576h, for example 90s or 5m"
+    );
+
     /// <summary>Parses a service's gateway labels.</summary>
     /// <param name="published">The publishing settings, or null if the gateway labels are missing or invalid.</param>
     /// <param name="problem">A message that names the invalid label and how to fix it, or null if there is none.</param>
@@ -36,17 +44,17 @@ public sealed partial record PublishedService
                 service.Id,
                 annotations.Name,
                 string.Join(',', SplitHosts(labels, GatewayLabels.Host).Concat(SplitHosts(labels, GatewayLabels.RedirectFrom))),
-                RemoveEmptySegments(Get(labels, GatewayLabels.Path) ?? ""),
-                Get(labels, GatewayLabels.Port),
-                Get(labels, GatewayLabels.Protocol),
+                RemoveEmptySegments(labels.GetValueOrDefault(GatewayLabels.Path) ?? ""),
+                labels.GetValueOrDefault(GatewayLabels.Port),
+                labels.GetValueOrDefault(GatewayLabels.Protocol),
                 IsTrue(labels, GatewayLabels.StripPath),
                 IsTrue(labels, GatewayLabels.Sticky),
-                Get(labels, GatewayLabels.Certificate)
+                labels.GetValueOrDefault(GatewayLabels.Certificate)
             )
             {
                 RedirectedHosts = string.Join(',', SplitHosts(labels, GatewayLabels.RedirectFrom)),
-                Timeout = ParseTimeout(Get(labels, GatewayLabels.Timeout)),
-                MaxBody = LabelValues.ParseSize(Get(labels, GatewayLabels.MaxBody)),
+                Timeout = TimeoutLabel.Get(labels),
+                MaxBody = TypedLabel.ParseSize(labels.GetValueOrDefault(GatewayLabels.MaxBody)),
             };
         }
 
@@ -80,8 +88,8 @@ public sealed partial record PublishedService
             {
                 GatewayLabels.Host => FindInvalidHost(SplitHosts(labels, name)),
                 GatewayLabels.RedirectFrom => FindInvalidRedirect(labels),
-                GatewayLabels.Timeout => ParseTimeout(value) is null ? "use a duration from 1s to 576h, for example 90s or 5m" : null,
-                GatewayLabels.MaxBody => LabelValues.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
+                GatewayLabels.Timeout => TimeoutLabel.Get(labels) is null ? $"use {TimeoutLabel.Expected}" : null,
+                GatewayLabels.MaxBody => TypedLabel.ParseSize(value) is null ? "use a size, for example 10MiB" : null,
                 GatewayLabels.Path => IsPath(value) ? null : "use a path prefix, for example /api",
                 GatewayLabels.Port => IsPort(value) ? null : "use a port name, or a port number from 1 to 65535",
                 GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
@@ -117,9 +125,8 @@ public sealed partial record PublishedService
             GatewayLabels.OpenPort,
         ];
 
-    private static string? Get(MapField<string, string> labels, string name) => labels.TryGetValue(name, out string? value) ? value : null;
-
-    private static bool IsTrue(MapField<string, string> labels, string name) => bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
+    private static bool IsTrue(MapField<string, string> labels, string name) =>
+        bool.TryParse(labels.GetValueOrDefault(name), out bool isTrue) && isTrue;
 
     private static string? FindInvalidHost(string[] hosts)
     {
@@ -149,12 +156,8 @@ public sealed partial record PublishedService
         return FindInvalidHost(redirected);
     }
 
-    // Timers support at most 2^31 milliseconds.
-    private static TimeSpan? ParseTimeout(string? text) =>
-        LabelValues.ParseDuration(text) is { } time && time >= TimeSpan.FromSeconds(1) && time <= TimeSpan.FromDays(24) ? time : null;
-
     private static string[] SplitHosts(MapField<string, string> labels, string label) =>
-        [.. Get(labels, label)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
+        [.. labels.GetValueOrDefault(label)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
 
     private static string RemoveEmptySegments(string path) =>
         string.Concat(path.Split('/', StringSplitOptions.RemoveEmptyEntries).Select(static segment => "/" + segment));
@@ -199,8 +202,7 @@ public sealed partial record PublishedService
         && Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host)
             != UriHostNameType.Unknown;
 
-    private static bool IsPort(string port) =>
-        !port.TrimStart('-').All(char.IsAsciiDigit) || LabelValues.ParseNumber(port, ushort.MaxValue) > 0;
+    private static bool IsPort(string port) => !port.TrimStart('-').All(char.IsAsciiDigit) || TypedLabel.ParseNumber(port, 0, 65535) > 0;
 
     private static bool IsPath(string path) => path.StartsWith('/') && !path.AsSpan().ContainsAny("?#*{} ;%\\");
 }

@@ -37,8 +37,8 @@ public sealed partial record PublishedService
     {
         if (
             task?.Container is null
-            || (LabelValues.Find(service, GatewayLabels.Host) ?? LabelValues.Find(service, GatewayLabels.Path)) is null
-            || (bool.TryParse(LabelValues.Find(service, GatewayLabels.OpenPort), out bool isOpen) && !isOpen)
+            || (service?.Labels.GetValueOrDefault(GatewayLabels.Host) ?? service?.Labels.GetValueOrDefault(GatewayLabels.Path)) is null
+            || (bool.TryParse(service?.Labels.GetValueOrDefault(GatewayLabels.OpenPort), out bool isOpen) && !isOpen)
         )
         {
             return 0;
@@ -51,14 +51,14 @@ public sealed partial record PublishedService
         }
 
         IEnumerable<PortConfig> ports = GetTcpPorts(endpoint);
-        if (LabelValues.Find(service, GatewayLabels.Port) is not { } label)
+        if (service?.Labels.GetValueOrDefault(GatewayLabels.Port) is not { } label)
         {
             if (ports.Any())
             {
                 return 0;
             }
 
-            if (LabelValues.Find(service, GatewayLabels.Protocol) == Uri.UriSchemeHttps)
+            if (service?.Labels.GetValueOrDefault(GatewayLabels.Protocol) == Uri.UriSchemeHttps)
             {
                 return 443u;
             }
@@ -66,18 +66,18 @@ public sealed partial record PublishedService
             return 80u;
         }
 
-        uint number = (uint)(LabelValues.ParseNumber(label, ushort.MaxValue) ?? 0);
+        uint number = (uint)(TypedLabel.ParseNumber(label, 0, 65535) ?? 0);
         return ports.Any(p => p.TargetPort == number || p.PublishedPort == number) ? 0 : number;
     }
 
     private static PortConfig? FindStickyMeshPort(Annotations? service, EndpointSpec? endpoint)
     {
-        if (!bool.TryParse(LabelValues.Find(service, GatewayLabels.Sticky), out bool isSticky) || !isSticky)
+        if (!bool.TryParse(service?.Labels.GetValueOrDefault(GatewayLabels.Sticky), out bool isSticky) || !isSticky)
         {
             return null;
         }
 
-        PortConfig? port = SelectPort(GetTcpPorts(endpoint), LabelValues.Find(service, GatewayLabels.Port));
+        PortConfig? port = SelectPort(GetTcpPorts(endpoint), service?.Labels.GetValueOrDefault(GatewayLabels.Port));
         return port?.PublishMode == PortConfig.Types.PublishMode.Ingress ? port : null;
     }
 
@@ -86,7 +86,7 @@ public sealed partial record PublishedService
 
     private static PortConfig? SelectPort(IEnumerable<PortConfig> ports, string? label)
     {
-        int? number = label is null ? null : LabelValues.ParseNumber(label, ushort.MaxValue);
+        int? number = label is null ? null : TypedLabel.ParseNumber(label, 0, 65535);
         return ports.FirstOrDefault(p =>
             label is null || p.Name.Equals(label, StringComparison.OrdinalIgnoreCase) || p.TargetPort == number
         ) ?? ports.FirstOrDefault(p => p.PublishedPort == number);

@@ -64,32 +64,38 @@ public static class ClusterNetworkRules
     /// </exception>
     public static void ValidatePools(IReadOnlyList<string> pools, int subnetSize)
     {
-        Require(pools.Count is > 0 and <= MaxPools, $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set");
-        Require(
+        SwarmException.Require(
+            pools.Count is > 0 and <= MaxPools,
+            $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set"
+        );
+        SwarmException.Require(
             subnetSize is >= MinSubnetSize and <= MaxSubnetSize,
             $"subnet size is out of range: {subnetSize}. Use a prefix length from {MinSubnetSize} to {MaxSubnetSize}"
         );
         var ranges = new List<IPNetwork>(pools.Count);
         foreach (string pool in pools)
         {
-            Require(
+            SwarmException.Require(
                 IPNetwork.TryParse(pool, out IPNetwork range),
                 $"'{pool}' is not a valid address pool: use CIDR notation, such as 10.20.0.0/16"
             );
-            Require(
+            SwarmException.Require(
                 range.BaseAddress.AddressFamily == AddressFamily.InterNetwork,
                 $"the address pool {pool} is not an IPv4 range: remove it, since IPv6 subnets are not allocated from a pool"
             );
-            Require(
+            SwarmException.Require(
                 range.PrefixLength <= subnetSize,
                 $"the address pool {pool} is smaller than one subnet (/{subnetSize}): use a larger pool"
             );
-            Require(
+            SwarmException.Require(
                 IsRoutable(range),
                 $"the address pool {pool} contains loopback, multicast or other special addresses: use a private range"
             );
             int other = ranges.FindIndex(r => IpRanges.Overlap(r, range));
-            Require(other < 0, $"the address pools {(other < 0 ? "" : pools[other])} and {pool} overlap: use separate ranges");
+            SwarmException.Require(
+                other < 0,
+                $"the address pools {(other < 0 ? "" : pools[other])} and {pool} overlap: use separate ranges"
+            );
             ranges.Add(range);
         }
     }
@@ -112,12 +118,4 @@ public static class ClusterNetworkRules
     /// <param name="cluster">The cluster, or null if it does not exist yet.</param>
     /// <returns>The configured port, or <see cref="DefaultTunnelPort"/>.</returns>
     public static uint GetTunnelPort(Cluster? cluster) => cluster is { VXLANUDPPort: > 0 } ? cluster.VXLANUDPPort : DefaultTunnelPort;
-
-    private static void Require(bool holds, string message)
-    {
-        if (!holds)
-        {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, message);
-        }
-    }
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
-using System.Globalization;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
@@ -12,11 +12,6 @@ namespace Swarm.Core;
 [Experimental("SWARM001")]
 public sealed class MemoryBudget(long? memory)
 {
-    /// <summary>The engine label that holds <see cref="Memory"/>. A node sets it only when its memory limits the budget.</summary>
-    /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public const string Label = "swarm.ext.v1.memory";
-
     private const long Mebibyte = 1024 * 1024;
     private const long MinBytes = Mebibyte;
     private const long MaxBytes = 1280 * Mebibyte;
@@ -57,7 +52,7 @@ public sealed class MemoryBudget(long? memory)
     public static MemoryBudget Of(IEnumerable<Node> managers)
     {
         ArgumentNullException.ThrowIfNull(managers);
-        return new(managers.Min(ReadMemory));
+        return new(managers.Min(static node => NodeProcesses.MemoryLabel.Get(node.Description?.Engine?.Labels)));
     }
 
     /// <summary>Gets the budget that this process's memory can support.</summary>
@@ -71,14 +66,4 @@ public sealed class MemoryBudget(long? memory)
         long large = (memory - LargeBaseMemory) / LargeMemoryPerByte;
         return Math.Max(MinBytes, Math.Max(small, large));
     }
-
-    private static long? ReadMemory(Node node) =>
-        long.TryParse(
-            node.Description?.Engine?.Labels.GetValueOrDefault(Label),
-            NumberStyles.None,
-            CultureInfo.InvariantCulture,
-            out long bytes
-        )
-            ? bytes
-            : null;
 }

@@ -41,6 +41,9 @@ public static class NodeProcesses
     public const string CloneMessage =
         "another machine is running with this node's identity, so this state directory is a copy. Do not include it in disk images";
 
+    /// <summary>The engine label that holds <see cref="MemoryBudget.Memory"/>. A node sets it only if that limits the budget.</summary>
+    public static readonly TypedLabel<long> MemoryLabel = TypedLabel.Number("swarm.ext.v1.memory", 0, long.MaxValue);
+
     /// <summary>The version of this package, for example <c>1.2.0</c>.</summary>
     public static string CurrentVersion { get; } =
         typeof(NodeProcesses).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]

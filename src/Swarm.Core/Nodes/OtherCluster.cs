@@ -40,7 +40,7 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
 
     /// <summary>Parses the label, returning null if it is missing or invalid.</summary>
     public static OtherCluster? Find(Annotations? annotations) =>
-        LabelValues.Find(annotations, Label)?.Split(' ') is [var result, var id, var priority, var address]
+        annotations?.Labels.GetValueOrDefault(Label)?.Split(' ') is [var result, var id, var priority, var address]
         && result is WinsWord or LosesWord
         && ObjectNaming.IsId(id)
             ? new OtherCluster(id, ParsePriority(priority), UntrustedText.Sanitize(address), result == WinsWord)
@@ -50,7 +50,7 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
     public static bool IsClusterStopped(Node node) => Find(node.Spec?.Annotations) is { Wins: true };
 
     /// <summary>Gets a cluster's priority, which is 0 unless an operator has marked it as preferred.</summary>
-    public static long GetPriority(Annotations? annotations) => ParsePriority(LabelValues.Find(annotations, PriorityLabel));
+    public static long GetPriority(Annotations? annotations) => ParsePriority(annotations?.Labels.GetValueOrDefault(PriorityLabel));
 
     /// <summary>Raises a cluster's priority above that of any known or previously preferred cluster.</summary>
     public static void Prefer(Annotations annotations, DateTimeOffset now)

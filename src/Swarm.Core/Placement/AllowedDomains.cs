@@ -17,7 +17,7 @@ public sealed class AllowedDomains
     public const string Label = TaskSettings.AllowedDomainsLabel;
 
     /// <summary>The service label that counts the changes to the list, so that a node never goes back to an older one.</summary>
-    public const string VersionLabel = "swarm.ext.v1.allowed-domains-version";
+    public static readonly TypedLabel<long> VersionLabel = TypedLabel.Number("swarm.ext.v1.allowed-domains-version", 0, long.MaxValue);
 
     private const int MaxEntries = 256;
     private const int MaxLength = 8 << 10;
@@ -65,10 +65,7 @@ public sealed class AllowedDomains
     }
 
     /// <summary>Gets how often a task's list has changed.</summary>
-    public static long GetVersion(ClusterTask task) =>
-        long.TryParse(LabelValues.Find(task.ServiceAnnotations, VersionLabel), CultureInfo.InvariantCulture, out long version)
-            ? version
-            : 0;
+    public static long GetVersion(ClusterTask task) => VersionLabel.Get(task.ServiceAnnotations) ?? 0;
 
     /// <summary>Returns a host name in lowercase and without a trailing dot, or null if it is not a valid ASCII name.</summary>
     public static string? NormalizeName(string host)
@@ -105,7 +102,7 @@ public sealed class AllowedDomains
     {
         ClusterTask changed = task.WithServiceAnnotations(task.ServiceAnnotations.Clone());
         changed.ServiceAnnotations.Labels[Label] = ToString();
-        changed.ServiceAnnotations.Labels[VersionLabel] = (GetVersion(task) + 1).ToString(CultureInfo.InvariantCulture);
+        VersionLabel.Set(changed.ServiceAnnotations.Labels, GetVersion(task) + 1);
         return changed;
     }
 
@@ -161,7 +158,7 @@ public sealed class AllowedDomains
         }
 
         string[] parts = entry.Split(':', 2);
-        int? port = parts.Length == 2 ? LabelValues.ParseNumber(parts[1], ushort.MaxValue) ?? 0 : null;
+        int? port = parts.Length == 2 ? TypedLabel.ParseNumber(parts[1], 0, 65535) ?? 0 : null;
         if (port == 0 || NormalizePattern(parts[0]) is not { } pattern)
         {
             throw Invalid($"'{entry}' is not a valid domain: use a name such as example.com, *.example.com or example.com:8443");

@@ -13,38 +13,31 @@ public static class ContainerSettings
     public const string InMemoryLabel = "swarm.ext.v1.in-memory";
 
     internal const string RuntimeLabel = "swarm.ext.v1.runtime";
-    internal const string PrivilegedLabel = "swarm.ext.v1.privileged";
+    internal static readonly TypedLabel<bool> PrivilegedLabel = TypedLabel.Boolean("swarm.ext.v1.privileged");
     internal const string DevicesLabel = "swarm.ext.v1.devices";
     internal const string DiskLimitLabel = "swarm.ext.v1.disk-limit";
 
     /// <summary>Gets the directories of <see cref="InMemoryLabel"/>, or null if it is not set.</summary>
-    public static string[]? GetMemoryDirectories(ContainerSpec container) => Find(container, InMemoryLabel)?.Split('\n');
+    public static string[]? GetMemoryDirectories(ContainerSpec container) => container.Labels.GetValueOrDefault(InMemoryLabel)?.Split('\n');
 
     /// <summary>Gets the container runtime, or null for the engine's default.</summary>
     public static string? GetRuntime(ContainerSpec container)
     {
-        string? name = Find(container, RuntimeLabel);
-        LabelValues.Require(name is null || IsName(name), $"invalid container runtime \"{name}\": use a name such as runsc");
+        string? name = container.Labels.GetValueOrDefault(RuntimeLabel);
+        SwarmException.Require(name is null || IsName(name), $"invalid container runtime \"{name}\": use a name such as runsc");
         return name;
     }
 
     /// <summary>Gets whether the container is privileged.</summary>
-    public static bool IsPrivileged(ContainerSpec container)
-    {
-        string? value = Find(container, PrivilegedLabel);
-        LabelValues.Require(
-            value is null or "true" or "false",
-            $"invalid value \"{value}\" for label {PrivilegedLabel}: use true or false"
-        );
-        return value == "true";
-    }
+    public static bool IsPrivileged(ContainerSpec container) => PrivilegedLabel.Validate(container.Labels) == true;
 
     /// <summary>Gets the shared devices.</summary>
     public static IReadOnlyList<SharedDevice> GetDevices(ContainerSpec container) =>
-        Find(container, DevicesLabel) is { } list ? [.. list.Split(',').Select(SharedDevice.Parse)] : [];
+        container.Labels.GetValueOrDefault(DevicesLabel) is { } list ? [.. list.Split(',').Select(SharedDevice.Parse)] : [];
 
     /// <summary>Gets the disk limit in bytes, if any.</summary>
-    public static long? GetDiskLimit(ContainerSpec container) => Find(container, DiskLimitLabel) is { } size ? ParseDiskLimit(size) : null;
+    public static long? GetDiskLimit(ContainerSpec container) =>
+        container.Labels.GetValueOrDefault(DiskLimitLabel) is { } size ? ParseDiskLimit(size) : null;
 
     /// <summary>Checks a runtime name, or one segment of a device path.</summary>
     public static bool IsName(string? name) =>
@@ -56,8 +49,8 @@ public static class ContainerSettings
 
     internal static long ParseDiskLimit(string size)
     {
-        long bytes = LabelValues.ParseSize(size) ?? 0;
-        LabelValues.Require(IsDiskLimit(bytes), $"invalid disk limit \"{size}\": use a size from 1 MiB to 1 PiB, such as 2g");
+        long bytes = TypedLabel.ParseSize(size) ?? 0;
+        SwarmException.Require(IsDiskLimit(bytes), $"invalid disk limit \"{size}\": use a size from 1 MiB to 1 PiB, such as 2g");
         return bytes;
     }
 
@@ -71,7 +64,4 @@ public static class ContainerSettings
             _ = GetDiskLimit(container);
         }
     }
-
-    private static string? Find(ContainerSpec container, string label) =>
-        container.Labels.TryGetValue(label, out string? value) ? value : null;
 }

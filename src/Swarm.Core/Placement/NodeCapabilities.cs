@@ -198,7 +198,7 @@ public static class NodeCapabilities
 
     private static IEnumerable<string> ForService(ServiceSpec spec)
     {
-        if (spec.Annotations?.Labels.ContainsKey(TaskSettings.TimeoutLabel) == true)
+        if (spec.Annotations?.Labels.ContainsKey(TaskSettings.TimeoutLabel.Name) == true)
         {
             yield return Supervision;
         }

@@ -22,7 +22,7 @@ public static class ReservedNodes
 
     /// <summary>Gets a node's reservation, or an empty string.</summary>
     public static string Of(Node node) =>
-        LabelValues.Find(node.Spec?.Annotations, Label) ?? node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
+        node.Spec?.Annotations?.Labels.GetValueOrDefault(Label) ?? node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
     /// <summary>
     /// Gets whether a reserved node excludes a task, because the task requests no reservation or the node is a manager. Reservation names
@@ -46,7 +46,7 @@ public static class ReservedNodes
     /// </summary>
     public static Node Pin(Node node)
     {
-        if (LabelValues.Find(node.Spec?.Annotations, Label) is not null || Of(node) is not { Length: > 0 } name)
+        if (node.Spec?.Annotations?.Labels.GetValueOrDefault(Label) is not null || Of(node) is not { Length: > 0 } name)
         {
             return node;
         }

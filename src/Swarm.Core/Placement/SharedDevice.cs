@@ -24,7 +24,7 @@ public sealed record SharedDevice(string Source, string Target, string Permissio
             [string source, string target, string permissions] => new SharedDevice(source, target, permissions),
             _ => null,
         };
-        LabelValues.Require(
+        SwarmException.Require(
             device is { Permissions.Length: >= 1 and <= 3 }
                 && IsSource(device.Source)
                 && IsPath(device.Target)

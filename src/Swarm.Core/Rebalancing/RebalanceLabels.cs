@@ -31,7 +31,7 @@ public static class RebalanceLabels
     /// <summary>Gets a service's rebalancing setting.</summary>
     /// <param name="annotations">The service's annotations, or null.</param>
     /// <returns>The label value, or null if it is not set.</returns>
-    public static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
+    public static string? Get(Annotations? annotations) => annotations?.Labels.GetValueOrDefault(Service);
 
     /// <summary>Gets the ID of the running task that a task replaces.</summary>
     /// <returns>The ID, or an empty string if the task is not a replacement.</returns>

@@ -42,14 +42,16 @@ public static class ScaledReplicas
     /// <summary>Parses a range, returning null if it is malformed. Does not check that the bounds are in order.</summary>
     internal static (int Min, int Max)? ParseRange(string? text) =>
         text?.Split("..") is [var first, var second]
-        && LabelValues.ParseNumber(first, MaxReplicas) is { } min
-        && LabelValues.ParseNumber(second, MaxReplicas) is { } max
+        && TypedLabel.ParseNumber(first, 0, MaxReplicas) is { } min
+        && TypedLabel.ParseNumber(second, 0, MaxReplicas) is { } max
             ? (min, max)
             : null;
 
     /// <summary>Gets a service's replica range, or null if it is not autoscaled.</summary>
     public static (int Min, int Max)? FindRange(ServiceSpec? spec) =>
-        spec?.Replicated is not null && ParseRange(LabelValues.Find(spec.Annotations, RangeLabel)) is { } range && range.Min <= range.Max
+        spec?.Replicated is not null
+        && ParseRange(spec.Annotations?.Labels.GetValueOrDefault(RangeLabel)) is { } range
+        && range.Min <= range.Max
             ? range
             : null;
 
@@ -58,7 +60,7 @@ public static class ScaledReplicas
     /// <param name="stored">The current spec, or null for a new service.</param>
     public static ServiceSpec Resolve(ServiceSpec requested, ServiceSpec? stored)
     {
-        string? chosen = LabelValues.Find(requested.Annotations, ChosenLabel);
+        string? chosen = requested.Annotations?.Labels.GetValueOrDefault(ChosenLabel);
         if (FindRange(requested) is not { } range)
         {
             return chosen is null ? requested : Without(requested, ChosenLabel);
@@ -105,7 +107,7 @@ public static class ScaledReplicas
         }
 
         string request = Identify(requested);
-        if (stored?.Replicated is null || LabelValues.Find(stored.Annotations, DeployedLabel)?.Split(' ').Contains(request) != true)
+        if (stored?.Replicated is null || stored.Annotations?.Labels.GetValueOrDefault(DeployedLabel)?.Split(' ').Contains(request) != true)
         {
             return FindRange(requested) is null ? requested : WithDeployed(requested, request);
         }
@@ -130,7 +132,7 @@ public static class ScaledReplicas
         if (
             !NeedsDeployedLabel(requested)
             || FindRange(requested) is null
-            || LabelValues.Find(stored.Annotations, DeployedLabel) is not null
+            || stored.Annotations?.Labels.GetValueOrDefault(DeployedLabel) is not null
         )
         {
             return Deploy(requested, stored);
@@ -144,7 +146,7 @@ public static class ScaledReplicas
 
     /// <summary>Gets whether a service's last deployment included autoscaling settings.</summary>
     public static bool HasRequestedScaling(ServiceSpec stored) =>
-        LabelValues.Find(stored.Annotations, DeployedLabel)?.Contains('-', StringComparison.Ordinal) == true;
+        stored.Annotations?.Labels.GetValueOrDefault(DeployedLabel)?.Contains('-', StringComparison.Ordinal) == true;
 
     private static ServiceSpec Without(ServiceSpec spec, string label)
     {

@@ -15,20 +15,20 @@ namespace Swarm.Core.Internal;
 public static class Canaries
 {
     /// <summary>The label that sets the number of canaries. 0 disables them.</summary>
-    internal const string Label = "swarm.update.canary";
+    internal static readonly TypedLabel<int> Label = TypedLabel.Number("swarm.update.canary", 0, 1_000_000, "a number of tasks, such as 1");
 
     /// <summary>
     /// The label that sets how long canaries must run without failing to be promoted. <c>0s</c> disables automatic promotion.
     /// </summary>
-    internal const string PromoteAfterLabel = "swarm.update.promote-after";
-
-    private const int MaxCount = 1_000_000;
-
-    private static readonly TimeSpan MaxPromoteAfter = TimeSpan.FromDays(30);
+    internal static readonly TypedLabel<TimeSpan> PromoteAfterLabel = TypedLabel.Duration(
+        "swarm.update.promote-after",
+        TimeSpan.Zero,
+        TimeSpan.FromDays(30),
+        "a duration of at most 720h, such as 10m"
+    );
 
     /// <summary>Gets the number of canaries per update.</summary>
-    public static int GetCount(ServiceSpec? spec) =>
-        LabelValues.Find(spec?.Annotations, Label) is { } text ? LabelValues.ParseNumber(text, MaxCount) ?? 0 : 0;
+    public static int GetCount(ServiceSpec? spec) => Label.Get(spec?.Annotations) ?? 0;
 
     /// <summary>Gets whether a service's canaries have been promoted.</summary>
     public static bool ArePromoted(Service service) => service.UpdateStatus.GetReason() == StatusReason.CanariesPromoted;
@@ -74,38 +74,28 @@ public static class Canaries
         if (replicas > 0 && (ulong)count > replicas)
         {
             bool onlyScales = stored is not null && spec.HasSameTasks(stored.Spec) && count == GetCount(stored.Spec);
-            LabelValues.Require(
+            SwarmException.Require(
                 onlyScales,
-                $"service {name} cannot have more canaries ({count}) than replicas ({replicas}): lower --update-canary, or the label {Label}"
+                $"service {name} cannot have more canaries ({count}) than replicas ({replicas}): lower --update-canary, "
+                    + $"or the label {Label.Name}"
             );
         }
     }
 
     internal static void Validate(ServiceSpec spec)
     {
-        LabelValues.RequireKnown(spec.Annotations, "swarm.update.", Label, PromoteAfterLabel);
-        if (LabelValues.Find(spec.Annotations, Label) is { } count)
+        TypedLabel.RequireKnown(spec.Annotations, "swarm.update.", Label.Name, PromoteAfterLabel.Name);
+        int? count = Label.Validate(spec.Annotations?.Labels);
+        SwarmException.Require(
+            count is null || !BatchJobRuns.IsBatchJob(spec),
+            "a batch job cannot have canaries because it has no rolling updates: remove the setting"
+        );
+        if (PromoteAfterLabel.Validate(spec.Annotations?.Labels) is { } time)
         {
-            LabelValues.Require(
-                LabelValues.ParseNumber(count, MaxCount) is not null,
-                $"invalid value \"{count}\" for label {Label}: use a number of tasks, such as 1"
-            );
-            LabelValues.Require(
-                !BatchJobRuns.IsBatchJob(spec),
-                "a batch job cannot have canaries because it has no rolling updates: remove the setting"
-            );
-        }
-
-        if (LabelValues.Find(spec.Annotations, PromoteAfterLabel) is { } text)
-        {
-            TimeSpan? time = LabelValues.ParseDuration(text);
-            LabelValues.Require(
-                time >= TimeSpan.Zero && time <= MaxPromoteAfter,
-                $"invalid value \"{text}\" for label {PromoteAfterLabel}: use a duration of at most 720h, such as 10m"
-            );
-            LabelValues.Require(
-                LabelValues.Find(spec.Annotations, Label) is not null,
-                $"there are no canaries to promote after {text}: set the canary count with --update-canary or the label {Label}"
+            SwarmException.Require(
+                count is not null,
+                $"there are no canaries to promote after {PromoteAfterLabel.Format(time)}: set the canary count with --update-canary or "
+                    + $"the label {Label.Name}"
             );
         }
     }

@@ -18,10 +18,18 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class DrainRules
 {
-    private const string DeadlineLabel = "swarm.ext.v1.drain-deadline";
-    internal const string StartLabel = "swarm.ext.v1.drain-started";
-
-    private static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(30);
+    private static readonly TypedLabel<TimeSpan> DeadlineLabel = TypedLabel.Duration(
+        "swarm.ext.v1.drain-deadline",
+        TimeSpan.Zero,
+        TimeSpan.FromDays(30),
+        "a duration from 0s to 720h"
+    );
+    internal static readonly TypedLabel<DateTimeOffset> StartLabel = new(
+        "swarm.ext.v1.drain-started",
+        "a date and time",
+        static text => DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out DateTimeOffset start) ? start : null,
+        static start => start.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)
+    );
 
     /// <summary>Gets the default drain deadline: one hour, as in Nomad.</summary>
     public static TimeSpan DefaultDeadline { get; } = TimeSpan.FromHours(1);
@@ -50,13 +58,10 @@ public static class DrainRules
     }
 
     /// <summary>Gets the time the drain started, or null if it is not set.</summary>
-    public static DateTimeOffset? FindStart(NodeSpec? spec) =>
-        DateTimeOffset.TryParse(LabelValues.Find(spec?.Annotations, StartLabel), CultureInfo.InvariantCulture, out DateTimeOffset start)
-            ? start
-            : null;
+    public static DateTimeOffset? FindStart(NodeSpec? spec) => StartLabel.Get(spec?.Annotations);
 
     /// <summary>Gets the deadline relative to the start of the drain, or null if it is not set.</summary>
-    public static TimeSpan? FindDeadline(NodeSpec? spec) => LabelValues.ParseDuration(LabelValues.Find(spec?.Annotations, DeadlineLabel));
+    public static TimeSpan? FindDeadline(NodeSpec? spec) => DeadlineLabel.Get(spec?.Annotations);
 
     /// <summary>Returns a copy of a spec with the given deadline and start time. Null clears a value.</summary>
     public static NodeSpec WithDeadline(NodeSpec spec, TimeSpan? deadline, DateTimeOffset? start)
@@ -73,34 +78,24 @@ public static class DrainRules
     /// <summary>Sets the drain labels in place. Omit the start time to have the deadline count from now.</summary>
     public static void SetDeadline(NodeSpec spec, TimeSpan? deadline, DateTimeOffset? start)
     {
-        spec.Annotations?.Labels.Remove(DeadlineLabel);
-        spec.Annotations?.Labels.Remove(StartLabel);
+        spec.Annotations?.Labels.Remove(DeadlineLabel.Name);
+        spec.Annotations?.Labels.Remove(StartLabel.Name);
         if (deadline is null)
         {
             return;
         }
 
         spec.Annotations ??= new Annotations();
-        spec.Annotations.Labels[DeadlineLabel] = LabelValues.FormatDuration(deadline.Value);
+        DeadlineLabel.Set(spec.Annotations.Labels, deadline.Value);
         if (start is not null)
         {
-            spec.Annotations.Labels[StartLabel] = start.Value.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
+            StartLabel.Set(spec.Annotations.Labels, start.Value);
         }
     }
 
     /// <summary>Rejects a deadline that is out of range.</summary>
     /// <exception cref="SwarmException">InvalidArgument: the deadline is invalid. The message gives the allowed range.</exception>
-    public static void ValidateDeadline(NodeSpec spec)
-    {
-        if (LabelValues.Find(spec.Annotations, DeadlineLabel) is { } text)
-        {
-            TimeSpan? deadline = FindDeadline(spec);
-            LabelValues.Require(
-                deadline >= TimeSpan.Zero && deadline <= MaxDeadline,
-                $"invalid drain deadline {text}: use a duration from 0s to 720h"
-            );
-        }
-    }
+    public static void ValidateDeadline(NodeSpec spec) => DeadlineLabel.Validate(spec.Annotations?.Labels);
 
     // Even a read-only cluster volume can be limited to one node.
     private static bool WritesFiles(TaskSpec? task) =>

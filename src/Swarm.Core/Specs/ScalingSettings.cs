@@ -49,7 +49,7 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     {
         try
         {
-            return LabelValues.Find(spec?.Annotations, ReplicasLabel) is null ? null : Parse(spec!);
+            return spec?.Annotations?.Labels.GetValueOrDefault(ReplicasLabel) is null ? null : Parse(spec!);
         }
         catch (SwarmException)
         {
@@ -62,20 +62,20 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     /// <exception cref="SwarmException">InvalidArgument: a label is invalid. The message describes the allowed values.</exception>
     internal static ScalingSettings? Parse(ServiceSpec spec)
     {
-        IReadOnlyList<ScalingTarget> targets = ParseTargets(LabelValues.Find(spec.Annotations, OnLabel) ?? "cpu=80%");
-        string time = LabelValues.Find(spec.Annotations, WindowLabel) ?? "5m";
-        LabelValues.Require(
+        IReadOnlyList<ScalingTarget> targets = ParseTargets(spec.Annotations?.Labels.GetValueOrDefault(OnLabel) ?? "cpu=80%");
+        string time = spec.Annotations?.Labels.GetValueOrDefault(WindowLabel) ?? "5m";
+        SwarmException.Require(
             GoDuration.TryParse(time, out TimeSpan window) && window >= TimeSpan.Zero && window <= TimeSpan.FromHours(1),
             $"invalid scaling window \"{time}\": use a duration from 0s to 1h, such as 5m"
         );
-        if (LabelValues.Find(spec.Annotations, ReplicasLabel) is not { } range)
+        if (spec.Annotations?.Labels.GetValueOrDefault(ReplicasLabel) is not { } range)
         {
             return null;
         }
 
         (int min, int max) = ParseRange(range);
-        LabelValues.Require(spec.Replicated is not null, "only a replicated service can autoscale: remove the replica range");
-        return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, EndpointLabel) ?? "");
+        SwarmException.Require(spec.Replicated is not null, "only a replicated service can autoscale: remove the replica range");
+        return new ScalingSettings(min, max, targets, window, spec.Annotations?.Labels.GetValueOrDefault(EndpointLabel) ?? "");
     }
 
     /// <summary>Validates the autoscaling labels and checks that the rest of the spec supports them.</summary>
@@ -89,12 +89,12 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         }
 
         string page = settings.MetricsEndpoint;
-        LabelValues.Require(
+        SwarmException.Require(
             page.Length == 0 || IsValidEndpoint(page, settings.HasEndpointInTasks),
             $"invalid metrics endpoint \"{page}\": use :PORT/PATH for per-task metrics, or a URL without credentials for service-wide "
                 + "totals"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             spec.Task?.Resources is { Reservations.MemoryBytes: > 0 } or { Limits.MemoryBytes: > 0 }
                 || !settings.Targets.Any(static t => t is { Source: ScalingTarget.Memory, IsPercent: true }),
             "a memory percentage requires a memory reservation or limit: add one, or use a size such as memory=512m"
@@ -106,19 +106,19 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
             && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Any(n => isOverlay?.Invoke(n.Target) != false) == true);
         bool hasTotal = !settings.HasEndpointInTasks && settings.Targets.Any(static t => t.Metric is not null);
         bool hasGateway = HasGateway(spec);
-        LabelValues.Require(
+        SwarmException.Require(
             settings.Min > 0 || hasAddress || hasTotal || hasGateway,
             "nothing can start the service after it has scaled to 0: publish a port, add an overlay network with a virtual address, or use a minimum of 1"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
             "nodes cannot count connections to a host-mode port: use ingress mode, or a minimum of 1 and another target"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             hasAddress || hasGateway || !settings.Targets.Any(static t => t.Source == ScalingTarget.Connections),
             "nodes count only connections to a published port or a virtual address: add one without the endpoint mode dnsrr, or use another target"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
             "a port with local=true cannot wake the service because the task may start on another node: remove local=true, or use a "
                 + "minimum of 1"
@@ -148,8 +148,8 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
                 && name is not (ReplicasLabel or OnLabel or WindowLabel or EndpointLabel)
             )
             {
-                LabelValues.Require(
-                    LabelValues.Find(stored?.Annotations, name) == value,
+                SwarmException.Require(
+                    stored?.Annotations?.Labels.GetValueOrDefault(name) == value,
                     $"unknown label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {EndpointLabel}"
                 );
             }
@@ -159,8 +159,8 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
     private static (int Min, int Max) ParseRange(string text)
     {
         (int min, int max) = ScaledReplicas.ParseRange(text) ?? default;
-        LabelValues.Require(min <= max, $"the minimum of {min} replicas is above the maximum of {max}: write the smaller number first");
-        LabelValues.Require(max > 0, $"invalid replica range \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
+        SwarmException.Require(min <= max, $"the minimum of {min} replicas is above the maximum of {max}: write the smaller number first");
+        SwarmException.Require(max > 0, $"invalid replica range \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
         return (min, max);
     }
 
@@ -181,8 +181,8 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
         }
 
         ScalingTarget[] targets = [.. parts.Select(ScalingTarget.Parse)];
-        LabelValues.Require(targets.Length <= MaxTargets, $"the service scales on {targets.Length} targets: use at most {MaxTargets}");
-        LabelValues.Require(
+        SwarmException.Require(targets.Length <= MaxTargets, $"the service scales on {targets.Length} targets: use at most {MaxTargets}");
+        SwarmException.Require(
             targets.DistinctBy(static t => t.Source).Count() == targets.Length,
             $"the targets \"{text}\" contain the same source twice: remove one"
         );

@@ -44,11 +44,11 @@ public sealed record ScalingTarget(string Source, double Value, bool IsPercent)
             (_, false) when isMetric && end > 0 && IsMetric(source[MetricPrefix.Length..]) => ParseNumber(number),
             _ => null,
         };
-        LabelValues.Require(
+        SwarmException.Require(
             value is not null,
             $"cannot scale on \"{text}\": use cpu=70%, memory=80%, memory=512m, connections=100 or metric=NAME:50"
         );
-        LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use a per-task target greater than 0");
+        SwarmException.Require(value > 0, $"the target of \"{text}\" is 0: use a per-task target greater than 0");
         return new ScalingTarget(source, value.GetValueOrDefault(), isPercent);
     }
 

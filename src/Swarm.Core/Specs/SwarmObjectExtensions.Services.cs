@@ -19,7 +19,7 @@ public static partial class SwarmObjectExtensions
 
     /// <summary>Gets how long canaries must run before they are promoted automatically, or null if promotion is manual.</summary>
     public static TimeSpan? GetCanaryPromotionDelay(this ServiceSpec? spec) =>
-        LabelValues.ParseDuration(LabelValues.Find(spec?.Annotations, Canaries.PromoteAfterLabel)) is { Ticks: > 0 } time ? time : null;
+        Canaries.PromoteAfterLabel.Get(spec?.Annotations) is { Ticks: > 0 } time ? time : null;
 
     /// <summary>
     /// Gets whether a rollback was triggered by a failed update rather than by a user. Only meaningful if the update status reports a
@@ -30,6 +30,5 @@ public static partial class SwarmObjectExtensions
 
     /// <summary>Gets whether a drain is in progress, with the node's tasks still waiting for their replacements.</summary>
     public static bool IsDraining(this Node node) =>
-        node.Spec?.Availability == NodeSpec.Types.Availability.Drain
-        && LabelValues.Find(node.Spec.Annotations, DrainRules.StartLabel) is not null;
+        node.Spec?.Availability == NodeSpec.Types.Availability.Drain && DrainRules.StartLabel.IsSet(node.Spec.Annotations);
 }

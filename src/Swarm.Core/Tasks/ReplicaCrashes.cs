@@ -76,7 +76,7 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
 
     /// <summary>Gets a task's crash history, or null if it has none.</summary>
     public static ReplicaCrashes? Of(ClusterTask task) =>
-        LabelValues.Find(task.Annotations, Label)?.Split(' ', 6) is { Length: 6 } parts
+        task.Annotations?.Labels.GetValueOrDefault(Label)?.Split(' ', 6) is { Length: 6 } parts
         && Enum.TryParse(parts[0], out SuspectPhase phase)
         && uint.TryParse(parts[1], CultureInfo.InvariantCulture, out uint count)
         && uint.TryParse(parts[2], CultureInfo.InvariantCulture, out uint doublings)

@@ -28,14 +28,14 @@ public static class StartOrder
 
     /// <inheritdoc cref="SwarmObjectExtensions.GetStartDependencies"/>
     internal static IReadOnlyList<string> GetServices(Annotations? annotations) =>
-        LabelValues.Find(annotations, Label) is { } text ? [.. Split(text).Select(GetName)] : [];
+        annotations?.Labels.GetValueOrDefault(Label) is { } text ? [.. Split(text).Select(GetName)] : [];
 
     /// <summary>Gets whether a dependency must complete rather than just start.</summary>
     /// <param name="annotations">The dependent service's annotations, or null.</param>
     /// <param name="service">A name from <see cref="SwarmObjectExtensions.GetStartDependencies"/>.</param>
     /// <returns>True if the name is listed with <see cref="CompletionSuffix"/>.</returns>
     public static bool MustComplete(Annotations? annotations, string service) =>
-        LabelValues.Find(annotations, Label) is { } text
+        annotations?.Labels.GetValueOrDefault(Label) is { } text
         && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Validates a service's start order label.</summary>
@@ -43,17 +43,17 @@ public static class StartOrder
     /// <exception cref="SwarmException">InvalidArgument: the label is invalid. The message describes the allowed values.</exception>
     internal static void Validate(Annotations? annotations)
     {
-        if (LabelValues.Find(annotations, Label) is not { } text)
+        if (annotations?.Labels.GetValueOrDefault(Label) is not { } text)
         {
             return;
         }
 
         string[] names = [.. Split(text).Select(GetName)];
-        LabelValues.Require(
+        SwarmException.Require(
             names.Length is > 0 and <= MaxServices && Array.TrueForAll(names, static n => ObjectNaming.IsServiceName(n)),
             $"invalid value \"{text}\" for label {Label}: use 1 to {MaxServices} service names, separated by commas"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             !names.Contains(annotations!.Name, StringComparer.OrdinalIgnoreCase),
             $"service {annotations.Name} cannot start after itself: remove its name from the label {Label}"
         );

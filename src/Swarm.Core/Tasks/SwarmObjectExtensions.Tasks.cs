@@ -43,9 +43,7 @@ public static partial class SwarmObjectExtensions
     public static int GetRestarts(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
-        return LabelValues.Find(task.Annotations, RestartBackoff.RestartsLabel) is { } text
-            ? LabelValues.ParseNumber(text, int.MaxValue) ?? 0
-            : 0;
+        return TaskReplacement.RestartsLabel.Get(task.Annotations) ?? 0;
     }
 
     /// <summary>

@@ -5,20 +5,26 @@ using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>
-/// Marks a task that keeps running until its replacement's node has pulled the new image. Managers that do not recognize the label preserve
-/// it but stop the task without waiting.
-/// </summary>
+/// <summary>The labels that the leader sets on a task and its replacement. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskReplacement
 {
-    /// <summary>The name of the label. Its value is empty.</summary>
+    /// <summary>
+    /// The empty label that marks a task that keeps running until its replacement's node has pulled the new image. Managers that do not
+    /// recognize it preserve it but stop the task without waiting.
+    /// </summary>
     internal const string Label = "swarm.ext.v1.until-replacement-ready";
+
+    /// <summary>The task label that holds the consecutive restart count. It is absent on a slot's first task.</summary>
+    public static readonly TypedLabel<int> RestartsLabel = TypedLabel.Number("swarm.ext.v1.restarts", 0, int.MaxValue);
+
+    /// <summary>How long a task must run to reset the restart count: 10 minutes.</summary>
+    public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
     /// <summary>Gets whether a task runs only until its replacement is ready to start.</summary>
     public static bool IsBeingReplaced(this ClusterTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
 
-    /// <summary>Adds or removes the label.</summary>
+    /// <summary>Adds or removes the label that <see cref="IsBeingReplaced"/> checks.</summary>
     /// <param name="isReplaced">True to add the label.</param>
     /// <returns>A modified copy of <paramref name="task"/>.</returns>
     public static ClusterTask WithReplacement(this ClusterTask task, bool isReplaced)

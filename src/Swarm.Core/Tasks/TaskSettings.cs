@@ -1,35 +1,75 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
 namespace Swarm.Core.Internal;
 
-/// <summary>The service labels that tell a node how to start and supervise a task. Thread-safe.</summary>
+/// <summary>The service labels that control how a task is placed, started, supervised and stopped. Thread-safe.</summary>
+/// <remarks>A task has its own copy of these labels, so changes affect only new tasks.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class TaskSettings
 {
+    /// <summary>The longest timeout: 30 days.</summary>
+    public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
+
     /// <summary>How long the task may run, such as <c>1m30s</c>.</summary>
-    public const string TimeoutLabel = "swarm.ext.v1.timeout";
+    public static readonly TypedLabel<TimeSpan> TimeoutLabel = TypedLabel.Duration(
+        "swarm.ext.v1.timeout",
+        TimeSpan.FromTicks(1),
+        MaxTimeout,
+        "a positive duration of up to 720h, such as 1m30s"
+    );
 
     /// <summary>If present, the node prepares the task and holds it at READY until a client delivers its input.</summary>
-    public const string HoldLabel = "swarm.ext.v1.hold";
+    public static readonly TypedLabel<bool> HoldLabel = TypedLabel.Marker("swarm.ext.v1.hold");
 
     /// <summary>How many bytes of each output stream the node captures.</summary>
-    public const string MaxOutputLabel = "swarm.ext.v1.max-output";
+    public static readonly TypedLabel<long> MaxOutputLabel = TypedLabel.Number(
+        "swarm.ext.v1.max-output",
+        0,
+        MaxOutputBytes,
+        "a byte count of up to 1 GiB"
+    );
 
     /// <summary>A TCP port that must accept a connection before the task is RUNNING.</summary>
-    public const string ReadyPortLabel = "swarm.ext.v1.ready-port";
+    public static readonly TypedLabel<int> ReadyPortLabel = TypedLabel.Number(
+        "swarm.ext.v1.ready-port",
+        1,
+        65535,
+        "a port from 1 to 65535"
+    );
 
     /// <summary>How long a container outlives its node. Managers set it from a sandbox's lifetime.</summary>
-    public const string LeaseLabel = "swarm.ext.v1.lease";
+    public static readonly TypedLabel<TimeSpan> LeaseLabel = TypedLabel.Duration(
+        "swarm.ext.v1.lease",
+        TimeSpan.FromTicks(1),
+        MaxTimeout,
+        "a positive duration of up to 720h"
+    );
 
     /// <summary>If present, a run's standard input stays open until a client closes it.</summary>
-    public const string OpenInputLabel = "swarm.ext.v1.open-input";
+    public static readonly TypedLabel<bool> OpenInputLabel = TypedLabel.Marker("swarm.ext.v1.open-input");
 
     /// <summary>If present, the task's container is stopped and kept when the task ends, so that another task can resume it.</summary>
-    public const string SuspendableLabel = "swarm.ext.v1.suspendable";
+    public static readonly TypedLabel<bool> SuspendableLabel = TypedLabel.Marker("swarm.ext.v1.suspendable");
+
+    /// <summary>How long to delay stopping a task, giving clients and gateways time to route new requests elsewhere.</summary>
+    public static readonly TypedLabel<TimeSpan> StopDelayLabel = TypedLabel.Seconds(
+        "swarm.ext.v1.stop-delay",
+        TimeSpan.Zero,
+        SwarmDefaults.MaxStopDelay
+    );
+
+    /// <summary>Whether to fill one node before using the next. By default, tasks are spread across nodes.</summary>
+    public static readonly TypedLabel<bool> BinPackLabel = TypedLabel.Choice(
+        "swarm.ext.v1.placement-strategy",
+        ("spread", false),
+        ("binpack", true)
+    );
+
+    /// <summary>The scheduling priority. When several services are pending, the one with the highest priority is placed first.</summary>
+    public static readonly TypedLabel<int> PriorityLabel = TypedLabel.Number("swarm.ext.v1.placement-priority", -1_000, 1_000);
 
     /// <summary>The ID of the task whose container this task starts again. Only managers set it.</summary>
     public const string ResumesLabel = "swarm.ext.v1.resumes";
@@ -42,8 +82,23 @@ public static class TaskSettings
 
     internal const string AllowedDomainsLabel = "swarm.ext.v1.allowed-domains";
 
-    /// <summary>The longest timeout: 30 days.</summary>
-    public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
+    private static readonly string[] StandaloneLabels =
+    [
+        LeaseLabel.Name,
+        OpenInputLabel.Name,
+        AllowedDomainsLabel,
+        SuspendableLabel.Name,
+        ResumesLabel,
+        HoldLabel.Name,
+        MaxOutputLabel.Name,
+        ReadyPortLabel.Name,
+    ];
+
+    /// <summary>Gets the scheduling priority of a task's service, which is 0 by default.</summary>
+    public static int GetPriority(ClusterTask task) => PriorityLabel.Get(task.ServiceAnnotations) ?? 0;
+
+    /// <summary>Gets a task's stop delay, or zero if the label is missing or invalid.</summary>
+    public static TimeSpan GetStopDelay(ClusterTask task) => StopDelayLabel.Get(task.ServiceAnnotations) ?? TimeSpan.Zero;
 
     /// <summary>Gets whether a task runs work without a service, so that nothing will replace it.</summary>
     public static bool IsStandalone(ClusterTask task) =>
@@ -55,21 +110,19 @@ public static class TaskSettings
         && RuntimeNames.Get(task.Spec) is not (RuntimeNames.InProcess or RuntimeNames.NetworkCheck);
 
     /// <summary>Gets whether a task waits for a client to start it.</summary>
-    public static bool IsHeld(ClusterTask task) => Get(task, HoldLabel) is not null;
+    public static bool IsHeld(ClusterTask task) => HoldLabel.IsSet(task.ServiceAnnotations);
 
     /// <summary>Gets a task's output limit, or null if its output is not captured.</summary>
-    public static long? GetMaxOutput(ClusterTask task) =>
-        long.TryParse(Get(task, MaxOutputLabel), NumberStyles.None, CultureInfo.InvariantCulture, out long bytes) ? bytes : null;
+    public static long? GetMaxOutput(ClusterTask task) => MaxOutputLabel.Get(task.ServiceAnnotations);
 
     /// <summary>Gets a task's readiness port, if any.</summary>
-    public static int? GetReadyPort(ClusterTask task) =>
-        ushort.TryParse(Get(task, ReadyPortLabel), NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) ? port : null;
+    public static int? GetReadyPort(ClusterTask task) => ReadyPortLabel.Get(task.ServiceAnnotations);
 
     /// <summary>Gets a task's timeout, if it has a valid one.</summary>
-    public static TimeSpan? GetTimeout(ClusterTask task) => ParseTimeout(Get(task, TimeoutLabel));
+    public static TimeSpan? GetTimeout(ClusterTask task) => TimeoutLabel.Get(task.ServiceAnnotations);
 
     /// <summary>Gets how long a task's container outlives its node, if that is limited.</summary>
-    public static TimeSpan? GetLease(ClusterTask task) => ParseTimeout(Get(task, LeaseLabel));
+    public static TimeSpan? GetLease(ClusterTask task) => LeaseLabel.Get(task.ServiceAnnotations);
 
     /// <summary>Gets whether a container stops with its main program. A sandbox that merely inherits its image's command doesn't.</summary>
     public static bool DependsOnProgram(ClusterTask task) =>
@@ -78,13 +131,13 @@ public static class TaskSettings
         || (GetMaxOutput(task) ?? GetReadyPort(task)) is not null;
 
     /// <summary>Gets whether a run's standard input stays open.</summary>
-    public static bool HasOpenInput(ClusterTask task) => Get(task, OpenInputLabel) is not null;
+    public static bool HasOpenInput(ClusterTask task) => OpenInputLabel.IsSet(task.ServiceAnnotations);
 
     /// <summary>Gets whether a task's container is stopped and kept when the task ends.</summary>
-    public static bool IsSuspendable(ClusterTask task) => Get(task, SuspendableLabel) is not null;
+    public static bool IsSuspendable(ClusterTask task) => SuspendableLabel.IsSet(task.ServiceAnnotations);
 
     /// <summary>Gets the ID of the task whose container a task starts again, or null if it has its own.</summary>
-    public static string? GetResumedTaskId(ClusterTask task) => Get(task, ResumesLabel);
+    public static string? GetResumedTaskId(ClusterTask task) => task.ServiceAnnotations?.Labels.GetValueOrDefault(ResumesLabel);
 
     /// <summary>Gets whether a task owns the files of a sandbox that can be suspended, whether or not it is running.</summary>
     public static bool KeepsFiles(ClusterTask task) =>
@@ -94,42 +147,30 @@ public static class TaskSettings
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value, or requires a standalone task.</exception>
     public static void Validate(Annotations? annotations, bool isStandalone)
     {
-        Check(TimeoutLabel, true, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h, such as 1m30s");
-        Check(LeaseLabel, isStandalone, static text => ParseTimeout(text) is not null, "a positive duration of up to 720h");
-        Check(OpenInputLabel, isStandalone, static text => text == "true", "true");
-        Check(AllowedDomainsLabel, isStandalone, static _ => true, "a list of domains");
-        Check(SuspendableLabel, isStandalone, static text => text == "true", "true");
-        Check(ResumesLabel, isStandalone, static text => text.Length > 0, "a task ID");
-        Check(HoldLabel, isStandalone, static text => text == "true", "true");
-        Check(
-            MaxOutputLabel,
-            isStandalone,
-            static text => LabelValues.ParseNumber(text, (int)MaxOutputBytes) is not null,
-            "a byte count of up to 1 GiB"
-        );
-        Check(ReadyPortLabel, isStandalone, static text => LabelValues.ParseNumber(text, ushort.MaxValue) > 0, "a port from 1 to 65535");
-
-        void Check(string label, bool isAllowed, Func<string, bool> isValid, string expected)
+        TimeoutLabel.Validate(annotations?.Labels);
+        foreach (string label in isStandalone ? [] : StandaloneLabels)
         {
-            if (LabelValues.Find(annotations, label) is { } value)
-            {
-                LabelValues.Require(isAllowed, $"the label {label} applies only to runs and sandboxes");
-                LabelValues.Require(isValid(value), $"invalid value \"{value}\" for label {label}: use {expected}");
-            }
+            SwarmException.Require(annotations?.Labels.ContainsKey(label) != true, $"the label {label} applies only to runs and sandboxes");
         }
+
+        LeaseLabel.Validate(annotations?.Labels);
+        MaxOutputLabel.Validate(annotations?.Labels);
+        ReadyPortLabel.Validate(annotations?.Labels);
+        HoldLabel.Validate(annotations?.Labels);
+        OpenInputLabel.Validate(annotations?.Labels);
+        SuspendableLabel.Validate(annotations?.Labels);
+        SwarmException.Require(
+            annotations?.Labels.GetValueOrDefault(ResumesLabel) != "",
+            $"invalid value \"\" for label {ResumesLabel}: use a task ID"
+        );
     }
 
     internal static void ValidateService(ServiceSpec spec)
     {
         Validate(spec.Annotations, isStandalone: false);
-        LabelValues.Require(
-            LabelValues.Find(spec.Annotations, TimeoutLabel) is null || spec.ReplicatedJob is not null || spec.GlobalJob is not null,
-            $"only batch jobs can have a timeout: change the service's mode, or remove the label {TimeoutLabel}"
+        SwarmException.Require(
+            !TimeoutLabel.IsSet(spec.Annotations) || spec.ReplicatedJob is not null || spec.GlobalJob is not null,
+            $"only batch jobs can have a timeout: change the service's mode, or remove the label {TimeoutLabel.Name}"
         );
     }
-
-    private static TimeSpan? ParseTimeout(string? text) =>
-        LabelValues.ParseDuration(text) is { Ticks: > 0 } timeout && timeout <= MaxTimeout ? timeout : null;
-
-    private static string? Get(ClusterTask task, string label) => LabelValues.Find(task.ServiceAnnotations, label);
 }

@@ -261,7 +261,7 @@ public sealed class CronSchedule
     {
         rule = null;
         if (
-            LabelValues.ParseDuration(expression[Every.Length..].Trim()) is not { } length
+            !GoDuration.TryParse(expression[Every.Length..].Trim(), out TimeSpan length)
             || length <= TimeSpan.Zero
             || length > TimeSpan.FromDays(366)
             || length.Ticks % TimeSpan.TicksPerSecond != 0

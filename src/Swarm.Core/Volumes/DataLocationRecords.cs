@@ -31,11 +31,12 @@ public static class DataLocationRecords
     /// <remarks>
     /// The leader's view may be stale: since its last report, the node may have rebooted without the container engine's disk.
     /// </remarks>
-    public static string[] GetExpectedVolumes(ClusterTask task) => LabelValues.Find(task.Annotations, ExpectedLabel)?.Split(' ') ?? [];
+    public static string[] GetExpectedVolumes(ClusterTask task) =>
+        task.Annotations?.Labels.GetValueOrDefault(ExpectedLabel)?.Split(' ') ?? [];
 
     /// <summary>Gets the required identity of an expected volume, or an empty string if unknown.</summary>
     public static string GetExpectedIdentity(ClusterTask task, string volume) =>
-        EngineVolumes.FindIdentity(LabelValues.Find(task.Annotations, ExpectedIdentitiesLabel)?.Split(' ') ?? [], volume);
+        EngineVolumes.FindIdentity(task.Annotations?.Labels.GetValueOrDefault(ExpectedIdentitiesLabel)?.Split(' ') ?? [], volume);
 
     /// <summary>Returns a copy of the task that expects the volumes at the given locations.</summary>
     public static ClusterTask WithExpectedVolumes(ClusterTask task, IReadOnlyList<DataLocation> locations)

@@ -10,7 +10,7 @@ namespace Swarm.Core.Internal;
 public static class LocalVolumes
 {
     /// <summary>The service label (<c>true</c> or <c>false</c>) that overrides the default behavior of <see cref="IsPinned"/>.</summary>
-    public const string StayLabel = "swarm.data.stay";
+    public static readonly TypedLabel<bool> StayLabel = TypedLabel.Boolean("swarm.data.stay");
 
     /// <summary>The name of the local volume driver.</summary>
     public const string Driver = "local";
@@ -52,7 +52,7 @@ public static class LocalVolumes
     public static bool IsShareable(string source) => !source.Contains(".Service.", StringComparison.Ordinal);
 
     /// <summary>Checks whether a service's labels mark its data as disposable.</summary>
-    public static bool MayLoseData(Annotations? service) => LabelValues.Find(service, StayLabel) == "false";
+    public static bool MayLoseData(Annotations? service) => StayLabel.Get(service) == false;
 
     /// <summary>Checks whether a <c>local</c> volume with these driver options is backed by the node's disk.</summary>
     public static bool IsOnDisk(IDictionary<string, string>? options) =>
@@ -63,12 +63,7 @@ public static class LocalVolumes
     /// <summary>Checks whether a task requires, rather than just prefers, the node that holds its volume.</summary>
     /// <remarks>Replicas that share a volume name get a separate volume on each node, so they can't depend on any one copy.</remarks>
     public static bool IsPinned(ServiceSpec service, string source) =>
-        LabelValues.Find(service.Annotations, StayLabel) switch
-        {
-            "true" => true,
-            "false" => false,
-            _ => HasOneReplica(service) || HasTemplate(source),
-        };
+        StayLabel.Get(service.Annotations) ?? (HasOneReplica(service) || HasTemplate(source));
 
     /// <summary>Gets the names of the volumes that pin a task to its node.</summary>
     public static IReadOnlyList<string> GetPinningVolumes(ServiceSpec service, ClusterTask task, Node node) =>
@@ -103,9 +98,8 @@ public static class LocalVolumes
 
     internal static void Validate(Annotations? annotations)
     {
-        LabelValues.RequireKnown(annotations, "swarm.data.", StayLabel);
-        string? value = LabelValues.Find(annotations, StayLabel);
-        LabelValues.Require(value is null or "true" or "false", $"invalid value \"{value}\" for label {StayLabel}: use true or false");
+        TypedLabel.RequireKnown(annotations, "swarm.data.", StayLabel.Name);
+        StayLabel.Validate(annotations?.Labels);
     }
 
     private static bool IsLocal(Mount mount)

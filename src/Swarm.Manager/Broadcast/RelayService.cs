@@ -59,7 +59,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
             throw new SwarmException(SwarmErrorCode.Unavailable, "the relay has stopped. Use another manager");
         }
 
-        LabelValues.Require(IsValidId(requests.Current.Sender), "the sender ID is invalid");
+        SwarmException.Require(IsValidId(requests.Current.Sender), "the sender ID is invalid");
         RelayCaller caller = Machine.Open(requests.Current, Now);
         var call = new Call(caller, responses, end);
         _calls.Add(caller, call);
@@ -69,7 +69,7 @@ internal sealed class RelayService(Mailbox mailbox, IIdGenerator ids, Func<bool>
             Wake(call);
             while (await requests.MoveNext(end.Token))
             {
-                LabelValues.Require(HasValidIds(requests.Current), "the request has too many relays, or an invalid relay or sender ID");
+                SwarmException.Require(HasValidIds(requests.Current), "the request has too many relays, or an invalid relay or sender ID");
                 StartTimer();
                 bool isUrgent = Machine.Receive(caller, requests.Current, Now);
                 foreach (Call reader in isUrgent ? _calls.Values : (IEnumerable<Call>)[call])

@@ -58,13 +58,13 @@ internal sealed partial class AdmittedTransaction
         spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None };
         TaskSettings.Validate(spec.Annotations, isStandalone: true);
         Annotations serviceLabels = spec.Annotations.Clone();
-        serviceLabels.Labels.Remove(TaskSettings.HoldLabel);
-        serviceLabels.Labels.Remove(TaskSettings.MaxOutputLabel);
-        serviceLabels.Labels.Remove(TaskSettings.ReadyPortLabel);
-        serviceLabels.Labels.Remove(TaskSettings.LeaseLabel);
-        serviceLabels.Labels.Remove(TaskSettings.SuspendableLabel);
+        serviceLabels.Labels.Remove(TaskSettings.HoldLabel.Name);
+        serviceLabels.Labels.Remove(TaskSettings.MaxOutputLabel.Name);
+        serviceLabels.Labels.Remove(TaskSettings.ReadyPortLabel.Name);
+        serviceLabels.Labels.Remove(TaskSettings.LeaseLabel.Name);
+        serviceLabels.Labels.Remove(TaskSettings.SuspendableLabel.Name);
         serviceLabels.Labels.Remove(TaskSettings.ResumesLabel);
-        serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel);
+        serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel.Name);
         serviceLabels.Labels.Remove(AllowedDomains.Label);
         SpecValidator.Validate(spec.WithAnnotations(serviceLabels));
 
@@ -98,7 +98,9 @@ internal sealed partial class AdmittedTransaction
         if (TaskSettings.GetLease(requested) > TaskSettings.GetLease(stored))
         {
             ClusterTask extended = stored.WithServiceAnnotations(stored.ServiceAnnotations.Clone());
-            extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = requested.ServiceAnnotations.Labels[TaskSettings.LeaseLabel];
+            extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel.Name] = requested.ServiceAnnotations.Labels[
+                TaskSettings.LeaseLabel.Name
+            ];
             if (extended.Equals(requested))
             {
                 tx.Update(extended);

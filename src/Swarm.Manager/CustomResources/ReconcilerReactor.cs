@@ -138,7 +138,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
 
     private void NotifyOwner(IStoreObject? owned)
     {
-        if (options.OwnerLabel is { } label && LabelValues.Find(owned?.GetAnnotations(), label) is { } owner)
+        if (options.OwnerLabel is { } label && owned?.GetAnnotations()?.Labels.GetValueOrDefault(label) is { } owner)
         {
             _queue.OnOwnedChanged(owner, _clock.Now);
         }

@@ -23,9 +23,9 @@ internal sealed record AcmeSettings(string Url, string Contact, string Root)
     /// <summary>Reads the settings from the cluster's labels.</summary>
     public static AcmeSettings Of(ClusterSpec? cluster) =>
         new(
-            LabelValues.Find(cluster?.Annotations, UrlLabel) ?? LetsEncrypt,
-            LabelValues.Find(cluster?.Annotations, ContactLabel) ?? "",
-            LabelValues.Find(cluster?.Annotations, RootLabel) ?? ""
+            cluster?.Annotations?.Labels.GetValueOrDefault(UrlLabel) ?? LetsEncrypt,
+            cluster?.Annotations?.Labels.GetValueOrDefault(ContactLabel) ?? "",
+            cluster?.Annotations?.Labels.GetValueOrDefault(RootLabel) ?? ""
         );
 
     /// <summary>Validates the settings.</summary>

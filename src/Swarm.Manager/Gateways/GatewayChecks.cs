@@ -83,7 +83,7 @@ internal static class GatewayChecks
         state
             .All<Service>()
             .Where(s =>
-                LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
+                s.Spec?.Annotations?.Labels.GetValueOrDefault(GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
                 && (
                     HostCertificateSecrets.FindUserProvided(state, name)?.Id == secret.Id
                     || (!secret.Internal && IsServed(state, s, secret))

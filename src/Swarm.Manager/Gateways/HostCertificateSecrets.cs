@@ -68,7 +68,7 @@ internal static class HostCertificateSecrets
                 + $"run 'swarmctl secret update {name} FILE' with the certificate, its chain and its private key in PEM format";
 
     /// <summary>Gets the directory URL of the CA that issued a secret's certificate.</summary>
-    public static string? GetCaUrl(Secret? secret) => LabelValues.Find(secret?.Spec?.Annotations, AcmeSettings.UrlLabel);
+    public static string? GetCaUrl(Secret? secret) => secret?.Spec?.Annotations?.Labels.GetValueOrDefault(AcmeSettings.UrlLabel);
 
     /// <summary>
     /// Creates a secret or updates it in place. The ID is preserved so that gateways are never left without a certificate.

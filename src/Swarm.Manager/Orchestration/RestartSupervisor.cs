@@ -108,7 +108,7 @@ internal static class RestartSupervisor
 
         int before = ended.GetRestarts();
         TimeSpan waited = before == 0 ? TimeSpan.Zero : ended.GetRestartDelay();
-        bool wasHealthy = ended.StatusAt() - ended.CreatedAt() - waited >= RestartBackoff.HealthyTime;
+        bool wasHealthy = ended.StatusAt() - ended.CreatedAt() - waited >= TaskReplacement.HealthyTime;
         return wasHealthy ? 1 : before + 1;
     }
 

@@ -98,7 +98,7 @@ internal static class TransactionExtensions
 
         if (restarts > 0)
         {
-            annotations.Labels[RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts);
+            TaskReplacement.RestartsLabel.Set(annotations.Labels, restarts);
         }
 
         if (waits)

@@ -177,9 +177,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
                 Image = SandboxSpecs.GetImage(spec),
                 Version = 1,
                 CollectedPaths = { spec.CollectedPaths },
-                MaxOutputBytes = long.TryParse(spec.Labels.GetValueOrDefault(TaskSettings.MaxOutputLabel), out long maxOutput)
-                    ? maxOutput
-                    : 0,
+                MaxOutputBytes = TaskSettings.MaxOutputLabel.Get(spec.Labels) ?? 0,
                 KeepResult = spec.IsRun ? spec.Lifetime : null,
             },
             Limits = SandboxSpecs.GetLimits(spec),

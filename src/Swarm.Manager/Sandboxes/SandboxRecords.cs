@@ -56,12 +56,10 @@ internal static class SandboxRecords
 
         // A finished run must wait for a node that is restarting.
         bool waitsForNode = spec.IsRun && spec.LostAfter.ToTimeSpan() > spec.Lifetime.ToTimeSpan();
-        task.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(
-            (waitsForNode ? spec.LostAfter : spec.Lifetime).ToTimeSpan()
-        );
+        TaskSettings.LeaseLabel.Set(task.ServiceAnnotations.Labels, (waitsForNode ? spec.LostAfter : spec.Lifetime).ToTimeSpan());
         if (spec.SuspendAfter is not null)
         {
-            task.ServiceAnnotations.Labels[TaskSettings.SuspendableLabel] = "true";
+            TaskSettings.SuspendableLabel.Set(task.ServiceAnnotations.Labels, true);
         }
 
         tx.Create(task);
@@ -79,7 +77,7 @@ internal static class SandboxRecords
             ServiceAnnotations = previous.ServiceAnnotations.Clone(),
             DesiredState = TaskState.Running,
         };
-        task.ServiceAnnotations.Labels.Remove(TaskSettings.HoldLabel);
+        task.ServiceAnnotations.Labels.Remove(TaskSettings.HoldLabel.Name);
         if (previous.Id == record.Info.TaskId)
         {
             task.ServiceAnnotations.Labels[TaskSettings.ResumesLabel] = previous.Id;
@@ -101,7 +99,7 @@ internal static class SandboxRecords
         if (tx.Get<ClusterTask>(GetCurrentTaskId(record)) is { } task && TaskSettings.GetLease(task) < lifetime)
         {
             ClusterTask extended = task.WithServiceAnnotations(task.ServiceAnnotations.Clone());
-            extended.ServiceAnnotations.Labels[TaskSettings.LeaseLabel] = GoDuration.Format(lifetime);
+            TaskSettings.LeaseLabel.Set(extended.ServiceAnnotations.Labels, lifetime);
             tx.Update(extended);
         }
     }

@@ -36,7 +36,10 @@ internal static class SandboxSpecs
         {
             Validate(request.Spec);
             Require(request.Labels.Count + request.Variables.Count == 0, "only a claim can add labels and variables");
-            Require(request.Id.Length > 0 || request.Spec.Labels.ContainsKey(TaskSettings.HoldLabel), "a run without an ID must be held");
+            Require(
+                request.Id.Length > 0 || request.Spec.Labels.ContainsKey(TaskSettings.HoldLabel.Name),
+                "a run without an ID must be held"
+            );
         }
     }
 
@@ -48,7 +51,7 @@ internal static class SandboxSpecs
         Require(request.Size <= MaxPoolSize, $"the pool size is {request.Size}, but the maximum is {MaxPoolSize}");
         Require(!request.Spec.IsRun, "a pool cannot contain runs. Claim a sandbox and call ExecAsync instead");
         Require(
-            !request.Spec.Labels.ContainsKey(TaskSettings.HoldLabel),
+            !request.Spec.Labels.ContainsKey(TaskSettings.HoldLabel.Name),
             "a pool cannot have input files. Add them to the image, or upload them after you claim a sandbox"
         );
     }
@@ -146,7 +149,7 @@ internal static class SandboxSpecs
         }
 
         ValidateSuspension(spec);
-        string[] required = spec.IsRun ? [TaskSettings.TimeoutLabel, TaskSettings.MaxOutputLabel] : [];
+        string[] required = spec.IsRun ? [TaskSettings.TimeoutLabel.Name, TaskSettings.MaxOutputLabel.Name] : [];
         foreach (string label in required)
         {
             Require(spec.Labels.ContainsKey(label), $"a run needs the label {label}");
@@ -156,7 +159,7 @@ internal static class SandboxSpecs
     private static void ValidateSuspension(SandboxSpec spec)
     {
         // The second label would give a task another sandbox's container.
-        foreach (string label in (string[])[TaskSettings.SuspendableLabel, TaskSettings.ResumesLabel])
+        foreach (string label in (string[])[TaskSettings.SuspendableLabel.Name, TaskSettings.ResumesLabel])
         {
             Require(!spec.Labels.ContainsKey(label), $"only managers can set the label {label}");
         }

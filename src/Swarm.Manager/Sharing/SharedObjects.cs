@@ -38,7 +38,7 @@ internal static class SharedObjects
             return new SharedDataCopy { Version = "missing" };
         }
 
-        if (LabelValues.Find(latest.Spec.Annotations, DataVersion.SharedLabel) != "true")
+        if (latest.Spec.Annotations?.Labels.GetValueOrDefault(DataVersion.SharedLabel) != "true")
         {
             return new SharedDataCopy { Version = "private", IsPrivate = true };
         }

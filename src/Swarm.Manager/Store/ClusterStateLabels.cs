@@ -18,7 +18,7 @@ internal static class ClusterStateLabels
     public static bool IsStateLabel(string label) =>
         label is UnfinishedRestoreLabel or RestoredLabel or OtherCluster.Label or OtherCluster.PriorityLabel;
 
-    public static bool IsRestored(this IStoreReader state) => LabelValues.Find(GetLabels(state), RestoredLabel) is not null;
+    public static bool IsRestored(this IStoreReader state) => GetLabels(state)?.Labels.GetValueOrDefault(RestoredLabel) is not null;
 
     public static OtherCluster? FindOtherCluster(this IStoreReader state) => OtherCluster.Find(GetLabels(state));
 

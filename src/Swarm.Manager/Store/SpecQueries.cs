@@ -12,7 +12,7 @@ internal static class SpecQueries
 {
     /// <summary>Determines whether the replica count was set by autoscaling rather than by a user.</summary>
     public static bool HasAutoscaledReplicas(this ServiceSpec spec) =>
-        LabelValues.Find(spec.Annotations, ScaledReplicas.ChosenLabel) is not null;
+        spec.Annotations?.Labels.GetValueOrDefault(ScaledReplicas.ChosenLabel) is not null;
 
     /// <summary>Determines whether a service's update also monitors new tasks that aren't replacements.</summary>
     public static bool MonitorsAllNewTasks(this Service service) =>

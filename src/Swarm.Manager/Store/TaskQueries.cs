@@ -65,7 +65,8 @@ internal static class TaskQueries
 
     /// <summary>Gets a sort key that is higher for newer tasks in a slot, even if the clock was set back between them.</summary>
     public static long GetOrder(this ClusterTask task) =>
-        LabelValues.Find(task.Annotations, OrderLabel) is { } text && long.TryParse(text, CultureInfo.InvariantCulture, out long order)
+        task.Annotations?.Labels.GetValueOrDefault(OrderLabel) is { } text
+        && long.TryParse(text, CultureInfo.InvariantCulture, out long order)
             ? order
             : task.CreatedAt().UtcTicks;
 

@@ -162,7 +162,7 @@ public static class SwarmBuilderServiceExtensions
         string metric = "";
         ServiceDeclaration changed = ((ServiceDeclaration)declared.ImplementationInstance!).With(spec =>
         {
-            string[] others = LabelValues.Find(spec.Annotations, ScalingSettings.OnLabel)?.Split(',') ?? [];
+            string[] others = spec.Annotations.Labels.GetValueOrDefault(ScalingSettings.OnLabel)?.Split(',') ?? [];
             metric = others.Length == 0 ? spec.Annotations.Name : $"{spec.Annotations.Name}.{others.Length + 1}";
             (int min, int max) = ScaledReplicas.FindRange(spec) ?? ((int)(spec.Replicated?.Replicas ?? 1), DefaultMaxReplicas);
             ServiceBuilder service = new ServiceBuilder(spec)

@@ -18,8 +18,8 @@ internal sealed class PriorityFilter : IFilterPlugin
 
     private static bool DelaysAny(PlacementContext context, NodeInfo node, List<ClusterTask> waiting)
     {
-        int priority = PlacementLabels.GetPriority(context.Task);
-        return waiting.Exists(task => PlacementLabels.GetPriority(task) > priority && Competes(context.Requirements, new(task), node));
+        int priority = TaskSettings.GetPriority(context.Task);
+        return waiting.Exists(task => TaskSettings.GetPriority(task) > priority && Competes(context.Requirements, new(task), node));
     }
 
     private static bool Competes(TaskRequirements task, TaskRequirements urgent, NodeInfo node) =>

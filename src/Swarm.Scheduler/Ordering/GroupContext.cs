@@ -28,7 +28,7 @@ internal sealed class GroupContext
         _crashedHost = ReplicaCrashes.FindHostToAvoid(context.Task);
         _now = now;
         _number = nodes.NextGroupNumber();
-        IsBinPacked = PlacementLabels.IsBinPacked(context.Task);
+        IsBinPacked = TaskSettings.BinPackLabel.Get(context.Task.ServiceAnnotations) == true;
         _scores = plugins.ScoresFor(IsBinPacked);
         _weights = _scores.Length == 0 ? [] : Array.ConvertAll(_scores, static plugin => PluginProperties.Of(plugin).Weight);
     }

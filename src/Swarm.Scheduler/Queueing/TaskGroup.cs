@@ -10,7 +10,7 @@ namespace Swarm.Scheduler;
 internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<TaskGroup>
 {
     private readonly long _number = number;
-    private readonly int _priority = PlacementLabels.GetPriority(first);
+    private readonly int _priority = TaskSettings.GetPriority(first);
     private readonly SortedSet<PendingTask> _tasks = [];
 
     // Tasks whose reported reason may be stale. Lets an interrupted run resume without rechecking every task.

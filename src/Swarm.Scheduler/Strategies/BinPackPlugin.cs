@@ -11,7 +11,7 @@ namespace Swarm.Scheduler;
 internal sealed class BinPackPlugin : IScorePlugin
 {
     /// <inheritdoc/>
-    public string Name => PlacementLabels.BinPack;
+    public string Name => "binpack";
 
     /// <summary>Scores a node by the percentage of its CPU and memory that would be reserved after placing the task.</summary>
     /// <param name="context">The context for the task being placed.</param>

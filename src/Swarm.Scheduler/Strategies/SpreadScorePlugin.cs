@@ -11,7 +11,7 @@ namespace Swarm.Scheduler;
 internal sealed class SpreadScorePlugin : IScorePlugin
 {
     /// <inheritdoc/>
-    public string Name => PlacementLabels.Spread;
+    public string Name => "spread";
 
     /// <summary>Scores a node as 100 divided by the number of tasks the service would have there.</summary>
     /// <param name="context">The context for the task being placed.</param>

@@ -35,7 +35,7 @@ public sealed class RunSupervisionTests
         task.ServiceAnnotations = new Annotations
         {
             Name = "run",
-            Labels = { [TaskSettings.TimeoutLabel] = "30s", [TaskSettings.MaxOutputLabel] = "1000" },
+            Labels = { [TaskSettings.TimeoutLabel.Name] = "30s", [TaskSettings.MaxOutputLabel.Name] = "1000" },
         };
         var manager = new FakeManager("a:1") { Assigned = () => Samples.Complete("1", Samples.Put(task.Clone())) };
         var world = new AgentWorld(7, manager);

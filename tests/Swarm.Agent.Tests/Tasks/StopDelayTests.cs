@@ -74,7 +74,7 @@ public sealed class StopDelayTests
         task.ServiceAnnotations = new Annotations { Name = "web" };
         if (label is not null)
         {
-            task.ServiceAnnotations.Labels[StopDelay.Label] = label;
+            task.ServiceAnnotations.Labels[TaskSettings.StopDelayLabel.Name] = label;
         }
 
         _manager.Assigned = () => Samples.Complete("1", Samples.Put(task));

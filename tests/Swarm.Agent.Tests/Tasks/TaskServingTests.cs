@@ -239,13 +239,13 @@ public sealed class TaskServingTests
         task.ServiceAnnotations = new Annotations();
         if (isRun)
         {
-            task.ServiceAnnotations.Labels[TaskSettings.HoldLabel] = "true";
-            task.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel] = "100000";
+            task.ServiceAnnotations.Labels[TaskSettings.HoldLabel.Name] = "true";
+            task.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel.Name] = "100000";
         }
 
         if (readyPort is not null)
         {
-            task.ServiceAnnotations.Labels[TaskSettings.ReadyPortLabel] = readyPort;
+            task.ServiceAnnotations.Labels[TaskSettings.ReadyPortLabel.Name] = readyPort;
         }
 
         _mailbox.Post(() => _tasks.Put(task));

@@ -32,7 +32,7 @@ public sealed class TaskSupervisionTests
     public void Timeout_AgentRestarts_KeepsTheDeadline(string serviceId, bool isGraceful)
     {
         _task.ServiceId = serviceId;
-        Start(TaskSettings.TimeoutLabel, "30s", TaskState.Running);
+        Start(TaskSettings.TimeoutLabel.Name, "30s", TaskState.Running);
         _world.For(TimeSpan.FromSeconds(10));
         _world.Crash();
         _world.For(TimeSpan.FromSeconds(10));
@@ -49,7 +49,7 @@ public sealed class TaskSupervisionTests
     [Fact]
     public void Timeout_ProgramExitedWhileTheAgentWasDown_KeepsItsExitCode()
     {
-        Start(TaskSettings.TimeoutLabel, "30s", TaskState.Running);
+        Start(TaskSettings.TimeoutLabel.Name, "30s", TaskState.Running);
         _world.Crash();
         Work.Exit(3);
         _world.For(TimeSpan.FromMinutes(1));
@@ -65,7 +65,7 @@ public sealed class TaskSupervisionTests
         var store = new FaultyStore(_world.Store);
         _world.OtherStore = store;
         _world.Executor.Starting = () => store.FailFrom(1);
-        Start(TaskSettings.TimeoutLabel, "30s", TaskState.Running);
+        Start(TaskSettings.TimeoutLabel.Name, "30s", TaskState.Running);
 
         _world.For(TimeSpan.FromSeconds(31));
 
@@ -75,7 +75,7 @@ public sealed class TaskSupervisionTests
     [Fact]
     public void Hold_NoInput_NeverStarts()
     {
-        Start(TaskSettings.HoldLabel, "true", TaskState.Ready);
+        Start(TaskSettings.HoldLabel.Name, "true", TaskState.Ready);
         _world.Crash();
         _world.Start().For(TimeSpan.FromMinutes(1));
 
@@ -86,8 +86,8 @@ public sealed class TaskSupervisionTests
     }
 
     [Theory]
-    [InlineData(TaskSettings.MaxOutputLabel)]
-    [InlineData(TaskSettings.ReadyPortLabel)]
+    [InlineData("swarm.ext.v1.max-output")]
+    [InlineData("swarm.ext.v1.ready-port")]
     public void Start_ExecutorLacksTheInterface_FailsToStart(string label)
     {
         Start(label, "80", TaskState.Rejected);
@@ -126,11 +126,11 @@ public sealed class TaskSupervisionTests
     }
 
     [Theory]
-    [InlineData(TaskSettings.TimeoutLabel, "0s", true)]
-    [InlineData(TaskSettings.TimeoutLabel, "721h", true)]
-    [InlineData(TaskSettings.MaxOutputLabel, "-1", true)]
-    [InlineData(TaskSettings.ReadyPortLabel, "0", true)]
-    [InlineData(TaskSettings.HoldLabel, "true", false)]
+    [InlineData("swarm.ext.v1.timeout", "0s", true)]
+    [InlineData("swarm.ext.v1.timeout", "721h", true)]
+    [InlineData("swarm.ext.v1.max-output", "-1", true)]
+    [InlineData("swarm.ext.v1.ready-port", "0", true)]
+    [InlineData("swarm.ext.v1.hold", "true", false)]
     public void Validate_InvalidLabel_Throws(string label, string value, bool isStandalone) =>
         Assert.Throws<SwarmException>(() => TaskSettings.Validate(new Annotations { Labels = { [label] = value } }, isStandalone));
 

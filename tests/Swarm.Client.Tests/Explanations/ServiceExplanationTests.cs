@@ -376,7 +376,7 @@ public sealed class ServiceExplanationTests
     {
         Service service = TestObjects.Service(replicas: 1);
         ClusterTask task = TestObjects.Task("a", service);
-        task.Annotations = new Annotations { Labels = { [RestartBackoff.RestartsLabel] = "5" } };
+        task.Annotations = new Annotations { Labels = { [TaskReplacement.RestartsLabel.Name] = "5" } };
 
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots);
 

@@ -68,8 +68,8 @@ public sealed class BatchJobScheduleTests
     [InlineData(BatchJobSchedule.ExpressionLabel, "@every_second", "is not a valid cron expression")]
     [InlineData(BatchJobSchedule.ExpressionLabel, "0 0 30 2 *", "never matches a date")]
     [InlineData(BatchJobSchedule.TimeZoneLabel, "Vienna", "is unknown on this machine")]
-    [InlineData(BatchJobSchedule.OverlapLabel, "allow", "use skip, wait or replace")]
-    [InlineData(BatchJobSchedule.DeadlineLabel, "1h", "use a number of seconds from 1 to 604800, without a unit")]
+    [InlineData("swarm.ext.v1.cron-overlap", "allow", "use skip, wait or replace")]
+    [InlineData("swarm.ext.v1.cron-deadline", "1h", "use a number of seconds from 1 to 604800, without a unit")]
     public void Validate_InvalidLabel_SaysWhatIsValid(string label, string value, string error)
     {
         ServiceSpec job = Job();

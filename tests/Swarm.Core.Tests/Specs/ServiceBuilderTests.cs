@@ -93,7 +93,7 @@ public sealed class ServiceBuilderTests
         Assert.Equal(["database", "cache"], job.Annotations.GetStartDependencies());
 
         ServiceSpec web = ServiceBuilder.Replicated("web").Image("nginx").RestartWithBackoff(TimeSpan.FromMinutes(5));
-        Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(web.Annotations));
+        Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.MaxDelayLabel.Get(web.Annotations));
 
         Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Replicated("web").Schedule("@daily"));
         Assert.Throws<SwarmException>(static () => ServiceBuilder.GlobalBatchJob("scan").Schedule("daily"));

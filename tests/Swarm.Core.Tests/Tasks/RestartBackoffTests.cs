@@ -76,9 +76,14 @@ public sealed class RestartBackoffTests
         {
             Id = id,
             Annotations =
-                restarts == 0 ? null : new Annotations { Labels = { [RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts) } },
+                restarts == 0
+                    ? null
+                    : new Annotations
+                    {
+                        Labels = { [TaskReplacement.RestartsLabel.Name] = TaskReplacement.RestartsLabel.Format(restarts) },
+                    },
             ServiceAnnotations = max is null ? null : Labelled(max),
         };
 
-    private static Annotations Labelled(string max) => new() { Labels = { [RestartBackoff.MaxDelayLabel] = max } };
+    private static Annotations Labelled(string max) => new() { Labels = { [RestartBackoff.MaxDelayLabel.Name] = max } };
 }

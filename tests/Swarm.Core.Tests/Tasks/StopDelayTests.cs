@@ -14,10 +14,13 @@ public sealed class StopDelayTests
     [InlineData("0", 0)]
     public void Get_ValidLabel_IsInSeconds(string text, int milliseconds)
     {
-        StopDelay.Validate(Labelled(text));
+        TaskSettings.StopDelayLabel.Validate(Labelled(text).Labels);
 
-        Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), StopDelay.Get(new ClusterTask { ServiceAnnotations = Labelled(text) }));
-        Assert.Equal(text, StopDelay.Format(TimeSpan.FromMilliseconds(milliseconds)));
+        Assert.Equal(
+            TimeSpan.FromMilliseconds(milliseconds),
+            TaskSettings.GetStopDelay(new ClusterTask { ServiceAnnotations = Labelled(text) })
+        );
+        Assert.Equal(text, TaskSettings.StopDelayLabel.Format(TimeSpan.FromMilliseconds(milliseconds)));
     }
 
     [Theory]
@@ -29,21 +32,23 @@ public sealed class StopDelayTests
     [InlineData("")]
     public void Validate_OtherLabel_SaysWhatIsValid(string text)
     {
-        SwarmException error = Assert.Throws<SwarmException>(() => StopDelay.Validate(Labelled(text)));
+        SwarmException error = Assert.Throws<SwarmException>(() => TaskSettings.StopDelayLabel.Validate(Labelled(text).Labels));
 
         Assert.Equal(
             $"invalid value \"{text}\" for label swarm.ext.v1.stop-delay: use a number of seconds from 0 to 300, without a unit",
             error.Message
         );
-        Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ClusterTask { ServiceAnnotations = Labelled(text) }));
+        Assert.Equal(TimeSpan.Zero, TaskSettings.GetStopDelay(new ClusterTask { ServiceAnnotations = Labelled(text) }));
     }
 
     [Fact]
-    public void Get_NoLabel_IsZero() => Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ClusterTask()));
+    public void Get_NoLabel_IsZero() => Assert.Equal(TimeSpan.Zero, TaskSettings.GetStopDelay(new ClusterTask()));
 
     [Fact]
-    public void Format_TooLong_IsRejected() =>
-        Assert.Throws<ArgumentOutOfRangeException>(() => StopDelay.Format(SwarmDefaults.MaxStopDelay + TimeSpan.FromSeconds(1)));
+    public void Builder_TooLong_IsRejected() =>
+        Assert.Throws<ArgumentOutOfRangeException>(() =>
+            ServiceBuilder.Replicated("web").StopDelay(SwarmDefaults.MaxStopDelay + TimeSpan.FromSeconds(1))
+        );
 
-    private static Annotations Labelled(string text) => new() { Labels = { [StopDelay.Label] = text } };
+    private static Annotations Labelled(string text) => new() { Labels = { [TaskSettings.StopDelayLabel.Name] = text } };
 }

@@ -66,7 +66,7 @@ public sealed class ScheduledWorkCommandTests
         (await manager.CtlAsync("service", "update", "web", "--label", "team=a")).Succeeded();
 
         ServiceSpec spec = manager.Writer.Committed.GetByName<Service>("web")!.Spec;
-        Assert.Equal((1, "true"), (Canaries.GetCount(spec), spec.Annotations.Labels[LocalVolumes.StayLabel]));
+        Assert.Equal((1, "true"), (Canaries.GetCount(spec), spec.Annotations.Labels[LocalVolumes.StayLabel.Name]));
     }
 
     [Fact]

@@ -26,7 +26,7 @@ public sealed class BatchJobFlagsTests
         );
         Assert.Equal(3, BatchJobRuns.GetHistory(job.Annotations));
         Assert.Equal(["database", "cache"], job.Annotations.GetStartDependencies());
-        Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(job.Annotations));
+        Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.MaxDelayLabel.Get(job.Annotations));
     }
 
     [Fact]

@@ -161,7 +161,7 @@ public sealed class ScalingCommandTests : IDisposable
             (
                 Web(manager).Spec.Task.Container.Image,
                 (int)Web(manager).Spec.Replicated.Replicas,
-                LabelValues.Find(Web(manager).Spec.Annotations, ScaledReplicas.RangeLabel)
+                Web(manager).Spec.Annotations?.Labels.GetValueOrDefault(ScaledReplicas.RangeLabel)
             );
 
         async Task DeployAsync(string image, int number, string labels)

@@ -167,11 +167,11 @@ public sealed class ServiceSpecMapperTests
     public void Update_StopDelay_SetsTheLabelOfTheService()
     {
         ServiceSpec spec = Create("--name web --image nginx --label k=v --stop-delay 1500ms");
-        Assert.Equal("1.5", spec.Annotations.Labels[StopDelay.Label]);
+        Assert.Equal("1.5", spec.Annotations.Labels[TaskSettings.StopDelayLabel.Name]);
 
         Update(spec, "--stop-delay 2s");
 
-        Assert.Equal("2", spec.Annotations.Labels[StopDelay.Label]);
+        Assert.Equal("2", spec.Annotations.Labels[TaskSettings.StopDelayLabel.Name]);
         Assert.Equal("v", spec.Annotations.Labels["k"]);
     }
 
@@ -292,11 +292,11 @@ public sealed class ServiceSpecMapperTests
     public void PlacementStrategy_IsALabelOfTheService()
     {
         ServiceSpec spec = Create("--name web --image nginx --label a=b --placement-strategy binpack");
-        Assert.Equal("binpack", spec.Annotations.Labels[PlacementLabels.Strategy]);
+        Assert.Equal("binpack", spec.Annotations.Labels[TaskSettings.BinPackLabel.Name]);
 
         Update(spec, ["--placement-strategy", "spread"]);
 
-        Assert.Equal("spread", spec.Annotations.Labels[PlacementLabels.Strategy]);
+        Assert.Equal("spread", spec.Annotations.Labels[TaskSettings.BinPackLabel.Name]);
         Assert.Equal("b", spec.Annotations.Labels["a"]);
     }
 

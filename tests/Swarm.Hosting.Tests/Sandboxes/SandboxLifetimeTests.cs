@@ -146,7 +146,7 @@ public sealed class SandboxLifetimeTests
         Assert.Equal(("lab", "first"), (lab.Labels["kind"], lab.Labels["user"]));
         Assert.Single(world.List(new() { Labels = { ["user"] = "first" } }));
         Assert.Equal(["pool", "first", "command"], world.Started.Single(static p => p.Command is ["cat"]).Environment.Values);
-        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => Claim("bob", new() { Labels = { [TaskSettings.LeaseLabel] = "1h" } }));
+        RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => Claim("bob", new() { Labels = { [TaskSettings.LeaseLabel.Name] = "1h" } }));
         RunAssert.Fails(SwarmErrorCode.InvalidArgument, () => Claim("bob", new() { Environment = { ["A"] = new string('x', 20_000) } }));
 
         Sandbox Claim(string id, ClaimOptions options) => world.Call(c => c.Sandboxes.ClaimAsync("pool", id, options));

@@ -28,7 +28,7 @@ public sealed class SandboxVolumeTests
         Assert.Equal(world.Worker.Node.NodeId, again.NodeId);
         Assert.True(read.IsSuccess);
         Assert.Equal(volume, Copies(world));
-        Assert.NotEqual(again.NodeId, world.Open(Home.Label(LocalVolumes.StayLabel, "false"), "cache").NodeId);
+        Assert.NotEqual(again.NodeId, world.Open(Home.Label(LocalVolumes.StayLabel.Name, "false"), "cache").NodeId);
     }
 
     [Fact]

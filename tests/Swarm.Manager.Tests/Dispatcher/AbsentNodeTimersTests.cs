@@ -143,7 +143,7 @@ public sealed class AbsentNodeTimersTests
         }
 
         ClusterTask keepsFiles = TestObjects.Task("suspendable", "n1", TaskState.Running);
-        keepsFiles.ServiceAnnotations = new Annotations { Labels = { [Core.Internal.TaskSettings.SuspendableLabel] = "true" } };
+        keepsFiles.ServiceAnnotations = new Annotations { Labels = { [TaskSettings.SuspendableLabel.Name] = "true" } };
         _state.Put(keepsFiles);
         _state.Put(TestObjects.Task("ended", "n1", TaskState.Failed));
         _liveness.OnNodeChanged(node, _state.Now);

@@ -19,7 +19,7 @@ public sealed partial class LocalDataTests
         Start();
         ServiceSpec spec = Reader(replicas);
         string id = _world.CreateService(
-            stay is null ? spec : ServiceBuilder.From(spec).Label(LocalVolumes.StayLabel, stay).Constraint("node.id==n2")
+            stay is null ? spec : ServiceBuilder.From(spec).Label(LocalVolumes.StayLabel.Name, stay).Constraint("node.id==n2")
         );
         _world.Advance(20);
 

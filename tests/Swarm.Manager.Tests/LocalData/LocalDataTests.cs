@@ -163,7 +163,7 @@ public sealed partial class LocalDataTests : IAsyncDisposable
     public void Forget_TheCopyIsTheVolumeOfAnotherSlot_OnlyOneSlotEverGetsIt()
     {
         Start();
-        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel] = "true");
+        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel.Name] = "true");
         _world.Scale(Db, 2);
         _world.Advance(5);
         Report("n2", "e2", "rows");
@@ -190,7 +190,7 @@ public sealed partial class LocalDataTests : IAsyncDisposable
     public void Volume_OfARemovedSlotIsDeleted_ANewVolumeThereDoesNotBelongToIt()
     {
         Start();
-        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel] = "true");
+        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel.Name] = "true");
         _world.Scale(Db, 2);
         _world.Advance(5);
         Report("n2", "e2", "rows");
@@ -219,7 +219,7 @@ public sealed partial class LocalDataTests : IAsyncDisposable
         Start();
         _world.TakeDown("n1");
         _world.Advance(10);
-        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel] = "false");
+        _world.Edit(Db, static s => s.Annotations.Labels[LocalVolumes.StayLabel.Name] = "false");
         AssertRunsOn("n2");
     }
 

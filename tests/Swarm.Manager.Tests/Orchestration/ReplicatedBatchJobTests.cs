@@ -146,7 +146,7 @@ public sealed class ReplicatedBatchJobTests : IAsyncDisposable
         {
             if (limit is not null)
             {
-                s.Annotations.Labels[BatchJobRuns.HistoryLabel] = limit;
+                s.Annotations.Labels[BatchJobRuns.HistoryLabel.Name] = limit;
             }
         });
         for (int run = 1; run <= 9; run++)

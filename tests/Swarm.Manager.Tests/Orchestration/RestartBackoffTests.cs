@@ -36,7 +36,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         FailAndMeasure(id);
         FailAndMeasure(id);
         FailAndMeasure(id);
-        _world.Advance(RestartBackoff.HealthyTime.TotalSeconds);
+        _world.Advance(TaskReplacement.HealthyTime.TotalSeconds);
         Assert.False(_world.MustRunIn(id, 1).IsCrashLoop(_world.Time.GetUtcNow()));
         Assert.Equal(5, FailAndMeasure(id));
         Assert.Equal(1, _world.MustRunIn(id, 1).GetRestarts());
@@ -114,7 +114,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
             {
                 s.Restart(Condition.Any, delay: 10, attempts: 3, window: 20);
-                s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = "300";
+                s.Annotations.Labels[RestartBackoff.MaxDelayLabel.Name] = "300";
             }));
         _world.RunAgents();
         FailAndMeasure(id);
@@ -134,7 +134,9 @@ public sealed class RestartBackoffTests : IAsyncDisposable
             {
                 if (maxDelay is { } seconds)
                 {
-                    s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = RestartBackoff.Format(TimeSpan.FromSeconds(seconds));
+                    s.Annotations.Labels[RestartBackoff.MaxDelayLabel.Name] = RestartBackoff.MaxDelayLabel.Format(
+                        TimeSpan.FromSeconds(seconds)
+                    );
                 }
             }));
         _world.RunAgents();

@@ -96,7 +96,7 @@ public sealed class UnusedNodeTests : IAsyncDisposable
             Id = "sandbox",
             NodeId = "n1",
             Spec = new TaskSpec { Container = new ContainerSpec { Image = "box" } },
-            ServiceAnnotations = new Annotations { Labels = { [TaskSettings.SuspendableLabel] = "true" } },
+            ServiceAnnotations = new Annotations { Labels = { [TaskSettings.SuspendableLabel.Name] = "true" } },
             DesiredState = TaskState.Shutdown,
             Status = new ClusterTaskStatus { State = TaskState.Shutdown },
         };

@@ -28,7 +28,7 @@ public sealed class SandboxFeatureTests
         Assert.Equal(first, _world.Create("alice", WithSettings("B", "A").WithLifetime(Seconds(7))));
         Assert.Equal(index, _world.World.State.Index);
         SandboxSpec withPort = WithSettings("A", "B");
-        withPort.Labels[TaskSettings.ReadyPortLabel] = "80";
+        withPort.Labels[TaskSettings.ReadyPortLabel.Name] = "80";
         AssertFails(StatusCode.AlreadyExists, () => _world.Create("alice", withPort));
         Assert.NotEqual(first.TaskId, _world.Create("Alice", Spec()).TaskId);
         AssertFails(StatusCode.ResourceExhausted, () => _world.Create("bob", Spec()));
@@ -102,7 +102,7 @@ public sealed class SandboxFeatureTests
     [Fact]
     public void StartTimeout_OfASandbox_NamesTheReadyPort()
     {
-        _world.Create("alice", Spec(static s => s.Labels[TaskSettings.ReadyPortLabel] = "8000"));
+        _world.Create("alice", Spec(static s => s.Labels[TaskSettings.ReadyPortLabel.Name] = "8000"));
         _world.Report(TaskState.Starting);
         _world.Wait(21);
 

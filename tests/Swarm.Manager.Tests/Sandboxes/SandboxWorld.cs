@@ -58,9 +58,9 @@ internal sealed class SandboxWorld
         {
             spec.IsRun = true;
             spec.Lifetime = Seconds(10);
-            spec.Labels[TaskSettings.TimeoutLabel] = "1m";
-            spec.Labels[TaskSettings.HoldLabel] = "true";
-            spec.Labels[TaskSettings.MaxOutputLabel] = "1024";
+            spec.Labels[TaskSettings.TimeoutLabel.Name] = "1m";
+            spec.Labels[TaskSettings.HoldLabel.Name] = "true";
+            spec.Labels[TaskSettings.MaxOutputLabel.Name] = "1024";
         });
 
     public static string AssertFails(StatusCode code, Action call)

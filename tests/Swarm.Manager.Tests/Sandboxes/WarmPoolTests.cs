@@ -74,7 +74,7 @@ public sealed class WarmPoolTests
     {
         var world = new SandboxWorld();
 
-        AssertFails(StatusCode.InvalidArgument, () => world.SetPool(Spec(static s => s.Labels[TaskSettings.HoldLabel] = "true"), 1));
+        AssertFails(StatusCode.InvalidArgument, () => world.SetPool(Spec(static s => s.Labels[TaskSettings.HoldLabel.Name] = "true"), 1));
         AssertFails(StatusCode.InvalidArgument, () => world.SetPool(Spec(static s => s.Labels["note"] = new string('x', 5000)), 1));
         AssertFails(StatusCode.InvalidArgument, () => world.SetPool(Spec(static s => s.Task.Container.Image = ""), 0));
     }

@@ -61,7 +61,7 @@ public sealed class ScoreTests
                     {
                         shape(t);
                         t.Spec.Placement.Preferences.Clear();
-                        t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Strategy] = strategy } };
+                        t.ServiceAnnotations = new Annotations { Labels = { [TaskSettings.BinPackLabel.Name] = strategy } };
                     });
                     PlacementFailure? failure = new TaskPlacer(set).Place(group, Make.Now, decision =>
                     {
@@ -142,7 +142,7 @@ public sealed class ScoreTests
     /// <summary>Compares all nodes from scratch, ignoring the order that the scheduler maintains.</summary>
     private static NodeInfo? FindBest(NodeSet set, ClusterTask task)
     {
-        bool isBinPacked = PlacementLabels.IsBinPacked(task);
+        bool isBinPacked = TaskSettings.BinPackLabel.Get(task.ServiceAnnotations) == true;
         var plugins = new PluginSet(set.Options.Plugins);
         var context = new PlacementContext(task);
         return set

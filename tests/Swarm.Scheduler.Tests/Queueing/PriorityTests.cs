@@ -177,7 +177,7 @@ public sealed class PriorityTests
                 Make.Reserving(cpus)(t);
                 t.NodeId = nodeId;
                 t.Meta = new Meta { CreatedAt = Timestamp.FromDateTimeOffset(Make.Now - TimeSpan.FromMinutes(age)) };
-                t.ServiceAnnotations = new Annotations { Labels = { [PlacementLabels.Priority] = text ?? $"{priority}" } };
+                t.ServiceAnnotations = new Annotations { Labels = { [TaskSettings.PriorityLabel.Name] = text ?? $"{priority}" } };
             }), Make.Now);
 
     /// <summary>Returns the tasks that were placed, in order.</summary>

@@ -70,7 +70,7 @@ public sealed class BinPackTests
 
     private static List<string> Place(NodeSet nodes, int count, Action<ClusterTask> with, string service = "web")
     {
-        var annotations = new Annotations { Labels = { [PlacementLabels.Strategy] = "binpack" } };
+        var annotations = new Annotations { Labels = { [TaskSettings.BinPackLabel.Name] = "binpack" } };
         ClusterTask[] tasks =
         [
             .. Enumerable

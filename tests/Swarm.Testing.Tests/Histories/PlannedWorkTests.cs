@@ -184,7 +184,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         AssertRisk("replicas of db on the same node will write to the same volume", static s =>
         {
             s.Replicated.Replicas = 2;
-            s.Annotations.Labels[LocalVolumes.StayLabel] = "true";
+            s.Annotations.Labels[LocalVolumes.StayLabel.Name] = "true";
         });
         AssertRisk("db uses start-first order", static s => s.Update = new() { Order = UpdateConfig.Types.UpdateOrder.StartFirst });
 

@@ -172,10 +172,10 @@ internal static class ServiceSteps
             Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(random.Next(8))),
             MaxAttempts = random.Next(3) == 0 ? 1 + (ulong)random.Next(3) : 0,
         };
-        spec.Annotations.Labels.Remove(RestartBackoff.MaxDelayLabel);
+        spec.Annotations.Labels.Remove(RestartBackoff.MaxDelayLabel.Name);
         if (random.Next(3) == 0 && spec.Task.Restart.Delay.Seconds > 0)
         {
-            spec.Annotations.Labels[RestartBackoff.MaxDelayLabel] = RestartBackoff.Format(MaxRestartDelay);
+            spec.Annotations.Labels[RestartBackoff.MaxDelayLabel.Name] = RestartBackoff.MaxDelayLabel.Format(MaxRestartDelay);
         }
 
         spec.Task.Resources = new ResourceRequirements

@@ -162,13 +162,13 @@ internal sealed class SandboxCommands
     private static ProgramRecord CreateRecord(CommandStart start)
     {
         double seconds = start.Timeout is { } timeout ? timeout.Seconds + (timeout.Nanos / 1e9) : 0;
-        LabelValues.Require(start.Id.Length is > 0 and <= 256, "a command ID must be 1 to 256 characters long");
-        LabelValues.Require(start.Program is { Command.Count: > 0 }, "a command must specify a program");
-        LabelValues.Require(
+        SwarmException.Require(start.Id.Length is > 0 and <= 256, "a command ID must be 1 to 256 characters long");
+        SwarmException.Require(start.Program is { Command.Count: > 0 }, "a command must specify a program");
+        SwarmException.Require(
             seconds > 0 && seconds <= TaskSettings.MaxTimeout.TotalSeconds,
             "a command's timeout must be positive and at most 30 days"
         );
-        LabelValues.Require(
+        SwarmException.Require(
             start.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes,
             "a command's output limit must be between 0 and 1 GiB"
         );

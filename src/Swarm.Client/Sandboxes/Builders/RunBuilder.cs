@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -31,7 +30,7 @@ public class RunBuilder : WorkloadBuilder
     internal SandboxSpec Build(bool hasId)
     {
         ServiceBuilder builder = ServiceBuilder.From(Template);
-        if (TimeLimit is not null || !Template.Annotations.Labels.ContainsKey(TaskSettings.TimeoutLabel))
+        if (TimeLimit is not null || !Template.Annotations.Labels.ContainsKey(TaskSettings.TimeoutLabel.Name))
         {
             builder.Timeout(TimeLimit ?? DefaultTimeout);
         }
@@ -39,17 +38,17 @@ public class RunBuilder : WorkloadBuilder
         SandboxSpec spec = Build(builder);
         spec.IsRun = true;
         spec.CollectedPaths.Add(CollectedPaths);
-        spec.Labels[TaskSettings.MaxOutputLabel] = OutputLimit.ToString(CultureInfo.InvariantCulture);
+        TaskSettings.MaxOutputLabel.Set(spec.Labels, OutputLimit);
 
         // A run without an ID is held even without input, so that it never starts after its only caller has given up.
         if (HasInput || !hasId)
         {
-            spec.Labels[TaskSettings.HoldLabel] = "true";
+            TaskSettings.HoldLabel.Set(spec.Labels, true);
         }
 
         if (HasOpenInput)
         {
-            spec.Labels[TaskSettings.OpenInputLabel] = "true";
+            TaskSettings.OpenInputLabel.Set(spec.Labels, true);
         }
 
         return spec;

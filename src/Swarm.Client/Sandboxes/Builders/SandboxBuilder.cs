@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -26,12 +25,12 @@ public class SandboxBuilder : WorkloadBuilder
         spec.SuspendAfter = SuspendAfter?.ToDuration();
         if (Inputs.Sources.Count > 0)
         {
-            spec.Labels[TaskSettings.HoldLabel] = "true";
+            TaskSettings.HoldLabel.Set(spec.Labels, true);
         }
 
         if (ReadyPort is { } port)
         {
-            spec.Labels[TaskSettings.ReadyPortLabel] = port.ToString(CultureInfo.InvariantCulture);
+            TaskSettings.ReadyPortLabel.Set(spec.Labels, port);
         }
 
         return spec;

@@ -22,7 +22,7 @@ public sealed partial class ContainerBuilder
     /// <param name="enabled">False turns privileged mode off again.</param>
     /// <returns>This builder.</returns>
     /// <remarks>A privileged container can take over its node, and escape every other restriction.</remarks>
-    public ContainerBuilder Privileged(bool enabled = true) => SetSetting(ContainerSettings.PrivilegedLabel, enabled ? "true" : null);
+    public ContainerBuilder Privileged(bool enabled = true) => SetSetting(ContainerSettings.PrivilegedLabel.Name, enabled ? "true" : null);
 
     /// <summary>Shares a host device, replacing any device at the same target. Tasks run only on nodes that allow it.</summary>
     /// <param name="device"><c>SOURCE[:TARGET][:PERMISSIONS]</c>, such as <c>/dev/fuse</c> or <c>/dev/sdb:/dev/data:r</c>.</param>

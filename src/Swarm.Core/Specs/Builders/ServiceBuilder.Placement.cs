@@ -23,7 +23,7 @@ public sealed partial class ServiceBuilder
     /// <exception cref="SwarmException">InvalidArgument: the name is invalid.</exception>
     public ServiceBuilder OnReservedNodes(string? name)
     {
-        LabelValues.Require(
+        SwarmException.Require(
             name is null || ReservedNodes.IsName(name),
             $"invalid node reservation \"{name}\": use up to 63 letters, digits, '-' and '_'"
         );
@@ -48,8 +48,7 @@ public sealed partial class ServiceBuilder
     }
 
     /// <summary>Sets whether new tasks fill one node before using the next. By default, they are spread across nodes.</summary>
-    public ServiceBuilder BinPack(bool enabled = true) =>
-        Label(PlacementLabels.Strategy, enabled ? PlacementLabels.BinPack : PlacementLabels.Spread);
+    public ServiceBuilder BinPack(bool enabled = true) => SetLabel(TaskSettings.BinPackLabel, enabled);
 
     /// <summary>Limits the number of tasks per node.</summary>
     /// <param name="max">The limit, or 0 for unlimited.</param>

@@ -59,8 +59,17 @@ public sealed partial class ServiceBuilder
     /// <param name="maxDelay">From 1 second to 1 day, and no shorter than the restart delay. Null turns backoff off.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public ServiceBuilder RestartWithBackoff(TimeSpan? maxDelay) =>
-        SetOrRemoveLabel(RestartBackoff.MaxDelayLabel, maxDelay is { } max ? RestartBackoff.Format(max) : null);
+    public ServiceBuilder RestartWithBackoff(TimeSpan? maxDelay)
+    {
+        if (maxDelay is not { } max)
+        {
+            return SetOrRemoveLabel(RestartBackoff.MaxDelayLabel.Name, null);
+        }
+
+        ArgumentOutOfRangeException.ThrowIfLessThan(max, RestartBackoff.ShortestMaxDelay, nameof(maxDelay));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(max, SwarmDefaults.MaxRestartBackoff, nameof(maxDelay));
+        return SetLabel(RestartBackoff.MaxDelayLabel, max);
+    }
 
     /// <summary>
     /// Delays task startup until other services are ready. A service is ready when it has a running, healthy task, and a batch job when it
@@ -127,7 +136,12 @@ public sealed partial class ServiceBuilder
     /// <param name="delay">The delay, from zero (the default) to 5 minutes.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.Internal.StopDelay.Label, Core.Internal.StopDelay.Format(delay));
+    public ServiceBuilder StopDelay(TimeSpan delay)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, SwarmDefaults.MaxStopDelay);
+        return SetLabel(TaskSettings.StopDelayLabel, delay);
+    }
 
     /// <summary>
     /// Limits how long each task of a batch job can run. A task that exceeds the limit gets its stop signal and grace period, and fails.
@@ -140,7 +154,7 @@ public sealed partial class ServiceBuilder
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TaskSettings.MaxTimeout);
-        return Label(TaskSettings.TimeoutLabel, GoDuration.Format(timeout));
+        return SetLabel(TaskSettings.TimeoutLabel, timeout);
     }
 
     /// <summary>Runs a batch job on a cron schedule instead of when it is created or updated.</summary>
@@ -178,7 +192,9 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder KeepRuns(int runs)
     {
         RequireBatchJob();
-        return Label(BatchJobRuns.HistoryLabel, BatchJobRuns.FormatHistory(runs));
+        ArgumentOutOfRangeException.ThrowIfLessThan(runs, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(runs, BatchJobRuns.MaxHistory);
+        return SetLabel(BatchJobRuns.HistoryLabel, runs);
     }
 
     /// <summary>
@@ -225,7 +241,7 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder Canary(int count, TimeSpan? promoteAfter = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(count);
-        return SetOrRemoveLabel(Canaries.PromoteAfterLabel, null).ConfigureCanary((ulong)count, promoteAfter);
+        return SetOrRemoveLabel(Canaries.PromoteAfterLabel.Name, null).ConfigureCanary((ulong)count, promoteAfter);
     }
 
     /// <summary>
@@ -236,10 +252,10 @@ public sealed partial class ServiceBuilder
     {
         if (count is { } number)
         {
-            Label(Canaries.Label, number.ToString(CultureInfo.InvariantCulture));
+            Label(Canaries.Label.Name, number.ToString(CultureInfo.InvariantCulture));
         }
 
-        return promoteAfter is { } time ? Label(Canaries.PromoteAfterLabel, GoDuration.Format(time)) : this;
+        return promoteAfter is { } time ? SetLabel(Canaries.PromoteAfterLabel, time) : this;
     }
 
     /// <summary>Sets whether a task that uses a writable, named local volume is pinned to the node holding that volume.</summary>
@@ -248,7 +264,7 @@ public sealed partial class ServiceBuilder
     /// if the service has one replica or the volume name contains a template.
     /// </param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder StayWithData(bool stays) => Label(LocalVolumes.StayLabel, stays ? "true" : "false");
+    public ServiceBuilder StayWithData(bool stays) => SetLabel(LocalVolumes.StayLabel, stays);
 
     private static ulong? ToNumber(int? value, string name)
     {
@@ -280,4 +296,7 @@ public sealed partial class ServiceBuilder
         _spec.Annotations?.Labels.Remove(name);
         return value is null ? this : Label(name, value);
     }
+
+    private ServiceBuilder SetLabel<T>(TypedLabel<T> label, T value)
+        where T : struct => Label(label.Name, label.Format(value));
 }

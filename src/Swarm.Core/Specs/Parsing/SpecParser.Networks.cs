@@ -84,7 +84,7 @@ public static partial class SpecParser
     {
         // .NET reads "10" as 0.0.0.10, and 10.0.0.5/8 as 10.0.0.0/8. Both are probably mistakes.
         string first = text?.Split('/')[0] ?? "";
-        LabelValues.Require(
+        SwarmException.Require(
             IPAddress.TryParse(first, out IPAddress? address) && (first.Contains(':') || first.Split('.').Length == 4),
             $"{option} '{text}' must be an IP address or a range, for example 10.0.0.0/8"
         );
@@ -93,7 +93,7 @@ public static partial class SpecParser
             return new IPNetwork(address, 8 * address.GetAddressBytes().Length);
         }
 
-        LabelValues.Require(
+        SwarmException.Require(
             IPNetwork.TryParse(text, out IPNetwork range) && range.BaseAddress.Equals(address),
             $"{option} '{text}' must be a range that begins with its first address, for example 10.0.0.0/8"
         );

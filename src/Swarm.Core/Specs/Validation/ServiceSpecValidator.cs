@@ -20,7 +20,8 @@ internal static class ServiceSpecValidator
         SpecRules.SpecPresent.Require(spec is not null, "service");
         CommonValidator.SpecSize(spec!, "service");
         CommonValidator.ServiceName(spec!.Annotations);
-        Label(SpecRules.PlacementLabel, () => PlacementLabels.Validate(spec.Annotations));
+        Label(SpecRules.PlacementLabel, () => TaskSettings.BinPackLabel.Validate(spec.Annotations?.Labels));
+        Label(SpecRules.PlacementLabel, () => TaskSettings.PriorityLabel.Validate(spec.Annotations?.Labels));
         EndpointValidator.Labels(spec.Annotations);
         Labels(spec, isClient: acceptNames);
         SpecRules.ServiceMode.Require(spec.ModeCase != ServiceSpec.ModeOneofCase.None);
@@ -44,7 +45,7 @@ internal static class ServiceSpecValidator
 
     private static void Labels(ServiceSpec spec, bool isClient)
     {
-        Label(SpecRules.StopDelayLabel, () => StopDelay.Validate(spec.Annotations));
+        Label(SpecRules.StopDelayLabel, () => TaskSettings.StopDelayLabel.Validate(spec.Annotations?.Labels));
         Label(SpecRules.RestartMaxDelayLabel, () => RestartBackoff.Validate(spec.Annotations, spec.Task?.Restart));
         Label(SpecRules.StartOrderLabel, () => StartOrder.Validate(spec.Annotations));
         Label(SpecRules.LatestVersionLabel, () => LatestVersions.Validate(spec.Annotations));

@@ -144,7 +144,7 @@ internal sealed class ContainerPlacer
         _conditions.Engines = engines;
         if (_strategy == PlacementStrategy.BinPack)
         {
-            task.ServiceAnnotations.Labels.TryAdd(PlacementLabels.Strategy, PlacementLabels.BinPack);
+            task.ServiceAnnotations.Labels.TryAdd(TaskSettings.BinPackLabel.Name, TaskSettings.BinPackLabel.Format(true));
         }
 
         return (_strategy == PlacementStrategy.Random ? DecideRandomly(task, engines, now) : null) ?? _placer.Place([task], now)[0];

@@ -122,12 +122,9 @@ internal static class RebalancePlans
             return $"its label {RebalanceLabels.Service} is {RebalanceLabels.Never}";
         }
 
-        if (
-            service.Spec?.Annotations?.Labels.TryGetValue(PlacementLabels.Strategy, out string? strategy) == true
-            && strategy == PlacementLabels.BinPack
-        )
+        if (TaskSettings.BinPackLabel.Get(service.Spec?.Annotations) == true)
         {
-            return $"its placement strategy is {PlacementLabels.BinPack}";
+            return "its placement strategy is binpack";
         }
 
         if (UpdateRules.IsActive(service) || UpdateRules.IsPaused(service))

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using System.Net;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
@@ -353,7 +352,7 @@ internal sealed class AgentRunner(
 
         if (MemoryBudget.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
         {
-            options.EngineLabels[MemoryBudget.Label] = memory.ToString(CultureInfo.InvariantCulture);
+            NodeProcesses.MemoryLabel.Set(options.EngineLabels, memory);
         }
 
         options.EngineLabels.TryAdd(NodeProcesses.BuildLabel, ApplicationBuild.Id);

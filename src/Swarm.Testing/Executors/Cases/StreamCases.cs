@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -299,11 +298,11 @@ internal static class StreamCases
         TaskUnderTest subject = bench.NewTask(work);
         subject.Task.ServiceId = "";
         subject.Task.Slot = 0;
-        subject.Task.ServiceAnnotations.Labels[TaskSettings.HoldLabel] = "true";
+        TaskSettings.HoldLabel.Set(subject.Task.ServiceAnnotations.Labels, true);
         if (maxOutput is { } bytes)
         {
             subject.Task.DesiredState = TaskState.Complete;
-            subject.Task.ServiceAnnotations.Labels[TaskSettings.MaxOutputLabel] = bytes.ToString(CultureInfo.InvariantCulture);
+            TaskSettings.MaxOutputLabel.Set(subject.Task.ServiceAnnotations.Labels, bytes);
         }
 
         await subject.PrepareAsync();

@@ -223,7 +223,7 @@ public sealed class RebalanceTests : IAsyncDisposable
             TestSpecs.Replicated("single", 4, static s => s.Annotations.Labels[RebalanceLabels.Service] = "never")
         );
         string packed = _world.CreateService(
-            TestSpecs.Replicated("packed", 4, static s => s.Annotations.Labels[PlacementLabels.Strategy] = "binpack")
+            TestSpecs.Replicated("packed", 4, static s => s.Annotations.Labels[TaskSettings.BinPackLabel.Name] = "binpack")
         );
         string allowed = _world.CreateService(TestSpecs.Replicated("allowed", 4, static s =>
             {
