@@ -152,7 +152,7 @@ public sealed class ComposeTests : IDisposable
         ServiceSpec web = Find(stack, "web");
         Assert.Contains("services__api__http__0=http://api:8080", web.Task.Container.Env);
         Assert.DoesNotContain(web.Task.Container.Env, static e => e.StartsWith("services__api__https", StringComparison.Ordinal));
-        Assert.Equal(StartOrder.Format(["shop_api"]), web.Annotations.Labels[StartOrder.Label]);
+        Assert.Equal("shop_api", web.Annotations.Labels[TaskSettings.StartAfterLabel]);
         Assert.Empty(Find(stack, "api").Endpoint.Ports);
         Assert.Equal("shop_default", Assert.Single(stack.Networks).Annotations.Name);
         Assert.All(stack.Services, static s => Assert.Equal("shop_default", Assert.Single(s.Task.Networks).Target));

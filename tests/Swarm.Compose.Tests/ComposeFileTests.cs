@@ -257,8 +257,8 @@ public sealed class ComposeFileTests
 
         Stack stack = Composed.Read(Text);
 
-        Assert.Equal("st_db,st_import:completed", stack.Services[0].Annotations.Labels[StartOrder.Label]);
-        Assert.Equal("st_db", stack.Services[2].Annotations.Labels[StartOrder.Label]);
+        Assert.Equal("st_db,st_import:completed", stack.Services[0].Annotations.Labels[TaskSettings.StartAfterLabel]);
+        Assert.Equal("st_db", stack.Services[2].Annotations.Labels[TaskSettings.StartAfterLabel]);
         Assert.Equal(RestartPolicy.Types.RestartCondition.OnFailure, stack.Services[2].Task.Restart.Condition);
         Assert.Empty(stack.Warnings);
     }

@@ -28,7 +28,7 @@ public sealed class IncludeTests
         Assert.Equal(["st_web", "st_db"], stack.Services.Select(static s => s.Annotations.Name));
         Assert.Equal("postgres:1.27", stack.Services[1].Task.Container.Image);
         Assert.Equal(ByteString.CopyFromUtf8("secret"), Assert.Single(stack.Secrets).Data);
-        Assert.Equal("st_db", stack.Services[0].Annotations.Labels[StartOrder.Label]);
+        Assert.Equal("st_db", stack.Services[0].Annotations.Labels[TaskSettings.StartAfterLabel]);
     }
 
     [Fact]

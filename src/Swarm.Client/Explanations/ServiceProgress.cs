@@ -158,7 +158,7 @@ public sealed record ServiceProgress(
     private static string OfWaitingUpdate(Service service)
     {
         Annotations? annotations = service.Spec.Annotations;
-        string[] others = [.. annotations.GetStartDependencies().Where(name => StartOrder.MustComplete(annotations, name))];
+        string[] others = [.. annotations.GetStartDependencies().Where(name => TaskSettings.MustComplete(annotations, name))];
         return others.Length == 0 ? "" : $"the update will start once {string.Join(" and ", others)} has completed";
     }
 

@@ -47,13 +47,13 @@ internal static class DependencyConverter
                     RequireCompletable(dependency, other, scope);
                 }
 
-                first.Add(names.Scope(dependency.Key) + (mustComplete ? StartOrder.CompletionSuffix : ""));
+                first.Add(names.Scope(dependency.Key) + (mustComplete ? TaskSettings.CompletionSuffix : ""));
             }
 
             // An explicit label in the file takes precedence.
             if (first.Count > 0)
             {
-                specOf[service.Key].Annotations.Labels.TryAdd(StartOrder.Label, StartOrder.Format(first));
+                specOf[service.Key].Annotations.Labels.TryAdd(TaskSettings.StartAfterLabel, string.Join(',', first));
             }
         }
     }

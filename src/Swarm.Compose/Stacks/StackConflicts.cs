@@ -79,7 +79,7 @@ internal static class StackConflicts
             // A service can take over a port only after its current owner releases it. A dependency that must run to completion is also
             // updated first; otherwise its previous run would unblock this service's update.
             IEnumerable<ServiceSpec> free = rest.Where(s => !rest.Exists(o => HoldsPort(o, s)));
-            ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => StartOrder.MustComplete(s.Annotations, o.Annotations.Name)))
+            ServiceSpec next = free.FirstOrDefault(s => !rest.Exists(o => TaskSettings.MustComplete(s.Annotations, o.Annotations.Name)))
                 ?? free.FirstOrDefault()
                 ?? throw Reject(
                     $"the services {string.Join(" and ", rest.Select(static s => s.Annotations.Name))} are swapping ports: first deploy "

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
@@ -6,8 +7,8 @@ namespace Swarm.Core;
 
 /// <summary>Runs work items one at a time, in the order they were posted.</summary>
 /// <remarks>
-/// State confined to a mailbox needs no locking, and code resumes in the same mailbox after an <c>await</c>. Production code uses
-/// <see cref="ThreadPoolMailbox"/>; in a simulation, a single loop runs all mailboxes deterministically. Any thread can post work, but
+/// State confined to a mailbox needs no locking, and code resumes in the same mailbox after an <c>await</c>. Production code uses the
+/// thread pool or dedicated threads; in a simulation, a single loop runs all mailboxes deterministically. Any thread can post work, but
 /// other members must be used from within the mailbox. Never block in a mailbox. Do not use <c>Task.WhenAny</c> or <c>Task.WhenAll</c> with
 /// completion sources that run continuations asynchronously, because execution would leave the mailbox and become nondeterministic.
 /// </remarks>
@@ -18,6 +19,11 @@ public abstract class Mailbox : SynchronizationContext
 
     /// <summary>Gets the clock used for timestamps and timers in this mailbox.</summary>
     public abstract TimeProvider Time { get; }
+
+    /// <summary>Gets whether work runs directly on the thread pool. Default: false.</summary>
+    /// <remarks>For use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public virtual bool UsesThreadPool => false;
 
     /// <summary>Gets or sets whether calling an <c>async void</c> method or lambda here throws before it runs. Default: false.</summary>
     /// <remarks>Set it before running synchronous callbacks from other code: nothing could catch their exceptions after an await.</remarks>

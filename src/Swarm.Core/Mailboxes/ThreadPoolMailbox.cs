@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma warning disable RS0030 // This is the I/O adapter between mailboxes and the thread pool.
 using System.Collections.Concurrent;
-using System.ComponentModel;
 
 namespace Swarm.Core.Internal;
 
 /// <summary>A mailbox that occupies a thread pool thread only while it has work.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
+internal sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 {
     // A busy mailbox yields its thread when it reaches either limit so that other mailboxes can run.
     private const int MaxItemsPerRun = 256;
@@ -32,6 +30,9 @@ public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 
     /// <inheritdoc/>
     public override TimeProvider Time { get; }
+
+    /// <inheritdoc/>
+    public override bool UsesThreadPool => true;
 
     /// <inheritdoc/>
     public override void Post(SendOrPostCallback d, object? state)

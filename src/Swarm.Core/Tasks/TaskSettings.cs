@@ -82,6 +82,15 @@ public static class TaskSettings
 
     internal const string AllowedDomainsLabel = "swarm.ext.v1.allowed-domains";
 
+    /// <summary>
+    /// The label that lists the services to start after, separated by commas. It is also set on tasks that had to wait when they were
+    /// created.
+    /// </summary>
+    public const string StartAfterLabel = "swarm.ext.v1.start-after";
+
+    /// <summary>The suffix for a dependency that must run to completion, as in <c>migration:completed</c>.</summary>
+    public const string CompletionSuffix = ":completed";
+
     private static readonly string[] StandaloneLabels =
     [
         LeaseLabel.Name,
@@ -173,4 +182,12 @@ public static class TaskSettings
             $"only batch jobs can have a timeout: change the service's mode, or remove the label {TimeoutLabel.Name}"
         );
     }
+
+    /// <summary>Gets whether a dependency must complete rather than just start.</summary>
+    /// <param name="annotations">The dependent service's annotations, or null.</param>
+    /// <param name="service">A name from <see cref="SwarmObjectExtensions.GetStartDependencies"/>.</param>
+    /// <returns>True if the name is listed with <see cref="CompletionSuffix"/>.</returns>
+    public static bool MustComplete(Annotations? annotations, string service) =>
+        annotations?.Labels.GetValueOrDefault(StartAfterLabel) is { } text
+        && StartOrder.Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
 }

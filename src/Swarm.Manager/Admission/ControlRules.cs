@@ -148,7 +148,7 @@ internal static class ControlRules
     public static readonly SpecRule StartOrderCycle = new(
         "start-order-cycle",
         InvalidArgument,
-        "service {0} would wait for itself ({1}): remove one of these services from the label " + StartOrder.Label
+        "service {0} would wait for itself ({1}): remove one of these services from the label " + TaskSettings.StartAfterLabel
     );
 
     public static readonly SpecRule PortTaken = new(

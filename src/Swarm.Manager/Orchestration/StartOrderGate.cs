@@ -27,7 +27,7 @@ internal static class StartOrderGate
         HasWaited(task) && FindBlocking(service, state) is not null;
 
     /// <summary>Determines whether a task was blocked on a dependency when it was created.</summary>
-    public static bool HasWaited(ClusterTask task) => task.Annotations is { } own && own.Labels.ContainsKey(StartOrder.Label);
+    public static bool HasWaited(ClusterTask task) => task.Annotations is { } own && own.Labels.ContainsKey(TaskSettings.StartAfterLabel);
 
     /// <summary>Determines whether a change could make a service ready.</summary>
     public static bool CanMakeReady(in StoreChange change)
@@ -48,7 +48,7 @@ internal static class StartOrderGate
         Annotations? annotations = service.Spec?.Annotations;
         foreach (string name in annotations.GetStartDependencies())
         {
-            bool mustComplete = StartOrder.MustComplete(annotations, name);
+            bool mustComplete = TaskSettings.MustComplete(annotations, name);
             if ((mustComplete || !isUpdate) && (state.GetByName<Service>(name) is not { } other || !IsReady(other, mustComplete, state)))
             {
                 return name;

@@ -103,7 +103,7 @@ internal static class TransactionExtensions
 
         if (waits)
         {
-            annotations.Labels[StartOrder.Label] = StartOrder.Format(service.Spec.Annotations.GetStartDependencies());
+            annotations.Labels[TaskSettings.StartAfterLabel] = string.Join(',', service.Spec.Annotations.GetStartDependencies());
         }
 
         return annotations;

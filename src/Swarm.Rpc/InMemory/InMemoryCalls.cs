@@ -13,7 +13,7 @@ internal sealed class InMemoryClientCall : ClientCall
     private InMemoryServerCall? _server;
 
     public InMemoryClientCall(InMemoryLink link, InMemoryNetworkOptions options, string method, CallOptions call)
-        : base(readsInPlace: link.Client.Mailbox is not ThreadPoolMailbox)
+        : base(readsInPlace: !link.Client.Mailbox.UsesThreadPool)
     {
         _link = link;
         SendWindow = new SendWindow(options.WindowMessages);
@@ -64,7 +64,7 @@ internal sealed class InMemoryClientCall : ClientCall
 
 /// <summary>The server side of a call on an <see cref="InMemoryLink"/>.</summary>
 internal sealed class InMemoryServerCall(InMemoryLink link, InMemoryNetworkOptions options, InMemoryClientCall client)
-    : ServerCall(readsInPlace: link.Server.Mailbox is not ThreadPoolMailbox)
+    : ServerCall(readsInPlace: !link.Server.Mailbox.UsesThreadPool)
 {
     public SendWindow SendWindow { get; } = new(options.WindowMessages);
 

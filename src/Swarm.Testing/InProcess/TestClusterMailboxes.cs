@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Testing;
 
 /// <summary>
 /// Creates thread pool mailboxes and tracks their pending work so that a test can wait for them all to go idle. This type is thread-safe.
 /// </summary>
-internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
+internal sealed class TestClusterMailboxes : IMailboxFactory
 {
     private const int MaxDescribed = 5;
     private readonly Lock _lock = new();
+    private readonly ThreadPoolMailboxFactory _mailboxes;
 
     // Work item counts per mailbox since the cluster was last idle.
     private readonly Dictionary<string, (int Unfinished, int Finished)> _work = new(StringComparer.Ordinal);
@@ -18,9 +18,15 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
     private MailboxExceptionEventArgs? _failure;
     private TaskCompletionSource? _idle;
 
-    public TimeProvider Time { get; } = time;
+    public TestClusterMailboxes(TimeProvider time)
+    {
+        _mailboxes = new ThreadPoolMailboxFactory(time);
+        _mailboxes.UnhandledException += OnUnhandled;
+    }
 
-    public Mailbox Create(string name) => new Counted(this, new ThreadPoolMailbox(name, Time, OnUnhandled));
+    public TimeProvider Time => _mailboxes.Time;
+
+    public Mailbox Create(string name) => new Counted(this, _mailboxes.Create(name));
 
     /// <summary>Throws if any mailbox has had an unhandled exception.</summary>
     /// <exception cref="InvalidOperationException">Wraps the first unhandled exception.</exception>
@@ -66,7 +72,7 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
         }
     }
 
-    private void OnUnhandled(MailboxExceptionEventArgs e) => Interlocked.CompareExchange(ref _failure, e, null);
+    private void OnUnhandled(object? sender, MailboxExceptionEventArgs e) => Interlocked.CompareExchange(ref _failure, e, null);
 
     private void AddReplicated(string mailbox)
     {

@@ -419,7 +419,7 @@ public sealed class ServiceExplanationTests
         task.Annotations = new Annotations();
         if (after.Length > 0)
         {
-            task.Annotations.Labels[StartOrder.Label] = after;
+            task.Annotations.Labels[TaskSettings.StartAfterLabel] = after;
         }
 
         ClusterTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
@@ -565,7 +565,7 @@ public sealed class ServiceExplanationTests
         Service service = TestObjects.Service(replicas: 1);
         ClusterTask task = TestObjects.Created(TestObjects.Task("w", service, state: TaskState.Ready), 2);
         task.DesiredState = TaskState.Ready;
-        task.Annotations = new Annotations { Labels = { [StartOrder.Label] = after } };
+        task.Annotations = new Annotations { Labels = { [TaskSettings.StartAfterLabel] = after } };
         return Assert.Single(ServiceExplanation.Of(service, [task, .. tasks], [CreateNode("n1", GiB)], _now, [service, .. services]).Slots);
     }
 

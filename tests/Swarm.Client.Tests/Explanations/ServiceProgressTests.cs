@@ -14,7 +14,7 @@ public sealed class ServiceProgressTests
         Service old = TestObjects.Service();
         Service service = TestObjects.Service().WithSpecVersion(new ObjectVersion { Index = 6 });
         service.Spec.Task.Container.Image = "new";
-        service.Spec.Annotations.Labels[StartOrder.Label] = "migrate" + StartOrder.CompletionSuffix;
+        service.Spec.Annotations.Labels[TaskSettings.StartAfterLabel] = "migrate" + TaskSettings.CompletionSuffix;
         ClusterTask second = TestObjects.Task("b", old, 2);
 
         Assert.Equal(
@@ -246,7 +246,7 @@ public sealed class ServiceProgressTests
     {
         ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Ready);
         task.DesiredState = TaskState.Ready;
-        task.Annotations = new Annotations { Labels = { [StartOrder.Label] = "database" } };
+        task.Annotations = new Annotations { Labels = { [TaskSettings.StartAfterLabel] = "database" } };
         Assert.Equal("starts after database", task.GetProblem());
 
         task.DesiredState = TaskState.Running;

@@ -14,7 +14,7 @@ public sealed class StartOrderTests
         StartOrder.Validate(Labelled(text));
 
         Assert.Equal(names, Labelled(text).GetStartDependencies());
-        Assert.Equal(names, Labelled(StartOrder.Format(names)).GetStartDependencies());
+        Assert.Equal(names, Labelled(string.Join(',', names)).GetStartDependencies());
     }
 
     [Fact]
@@ -24,7 +24,7 @@ public sealed class StartOrderTests
         StartOrder.Validate(web);
 
         Assert.Equal(["database", "migration"], web.GetStartDependencies());
-        Assert.Equal((false, true), (StartOrder.MustComplete(web, "database"), StartOrder.MustComplete(web, "migration")));
+        Assert.Equal((false, true), (TaskSettings.MustComplete(web, "database"), TaskSettings.MustComplete(web, "migration")));
     }
 
     [Theory]
@@ -44,5 +44,5 @@ public sealed class StartOrderTests
         Assert.Empty(new Annotations().GetStartDependencies());
     }
 
-    private static Annotations Labelled(string text) => new() { Name = "web", Labels = { [StartOrder.Label] = text } };
+    private static Annotations Labelled(string text) => new() { Name = "web", Labels = { [TaskSettings.StartAfterLabel] = text } };
 }

@@ -257,7 +257,7 @@ public sealed class ServiceStoreRuleTests
     private static ServiceSpec After(string name, string others)
     {
         ServiceSpec spec = Specs.Service(name);
-        spec.Annotations.Labels[StartOrder.Label] = others;
+        spec.Annotations.Labels[TaskSettings.StartAfterLabel] = others;
         return spec;
     }
 

@@ -256,7 +256,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         );
 
     private static void CreateWeb(World world, string order = "database") =>
-        world.CreateService(TestSpecs.Replicated("web", 3, s => s.Annotations.Labels[StartOrder.Label] = order));
+        world.CreateService(TestSpecs.Replicated("web", 3, s => s.Annotations.Labels[TaskSettings.StartAfterLabel] = order));
 
     private void Complete()
     {

@@ -61,7 +61,7 @@ internal static class ServiceSteps
         spec.Task.Container?.Image = "last";
         spec.Task.Resources = null;
         spec.Endpoint = null;
-        spec.Annotations.Labels.Remove(StartOrder.Label);
+        spec.Annotations.Labels.Remove(TaskSettings.StartAfterLabel);
         spec.Task.ForceUpdate++;
     }
 
@@ -81,7 +81,7 @@ internal static class ServiceSteps
             s.Rollback = Updates(random);
             if (random.Next(5) == 0 && history.Pick(history.Services()) is { } other)
             {
-                s.Annotations.Labels[StartOrder.Label] = other.Spec.Annotations.Name;
+                s.Annotations.Labels[TaskSettings.StartAfterLabel] = other.Spec.Annotations.Name;
             }
 
             if (random.Next(4) == 0)

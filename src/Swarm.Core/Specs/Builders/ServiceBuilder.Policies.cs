@@ -78,7 +78,7 @@ public sealed partial class ServiceBuilder
     /// <param name="services">The names of the services, which need not exist yet. An empty list clears the dependencies.</param>
     /// <returns>This builder.</returns>
     public ServiceBuilder StartAfter(params string[] services) =>
-        SetOrRemoveLabel(StartOrder.Label, services is [] ? null : StartOrder.Format(services));
+        SetOrRemoveLabel(TaskSettings.StartAfterLabel, services is [] ? null : string.Join(',', services));
 
     /// <summary>Configures rolling updates.</summary>
     /// <param name="parallelism">The number of tasks to replace at a time (0 for all), or null to keep the current value.</param>
