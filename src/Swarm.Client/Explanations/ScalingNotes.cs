@@ -40,9 +40,9 @@ internal static class ScalingNotes
 
     /// <summary>Determines whether a service may have been autoscaled in the past. If not, there is no need to load its history.</summary>
     public static bool CanHaveScaled(Service service) =>
-        DeployedReplicas.HasRequestedScaling(service.Spec)
+        ScaledReplicas.HasRequestedScaling(service.Spec)
         || ScaledReplicas.FindRange(service.PreviousSpec) is not null
-        || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
+        || service.Spec.Annotations?.Labels.GetValueOrDefault(ScalingSettings.OnLabel) is not null;
 
     /// <summary>Explains how to re-enable autoscaling for a service.</summary>
     /// <param name="service">A service with no replica range.</param>

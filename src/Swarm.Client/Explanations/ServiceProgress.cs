@@ -96,7 +96,7 @@ public sealed record ServiceProgress(
         List<ClusterTask>[] slots = [.. ServiceFailures.SlotsOf(service, tasks)];
         return (ulong)slots.Length < desired
             || Array.Exists(slots, static s =>
-                s is [{ } first] && first.ObservedState() < TaskState.Running && TaskReasons.Describe(first).Length == 0
+                s is [{ } first] && first.ObservedState() < TaskState.Running && first.GetProblem().Length == 0
             );
     }
 
@@ -158,7 +158,7 @@ public sealed record ServiceProgress(
     private static string OfWaitingUpdate(Service service)
     {
         Annotations? annotations = service.Spec.Annotations;
-        string[] others = [.. annotations.GetStartDependencies().Where(name => StartOrder.MustComplete(annotations, name))];
+        string[] others = [.. annotations.GetStartDependencies().Where(name => TaskSettings.MustComplete(annotations, name))];
         return others.Length == 0 ? "" : $"the update will start once {string.Join(" and ", others)} has completed";
     }
 

@@ -86,7 +86,7 @@ public static class GatewayLabels
     public static string? FindWarning(ServiceSpec spec)
     {
         ArgumentNullException.ThrowIfNull(spec);
-        return GatewayPort.IsStickyBehindMesh(spec)
+        return PublishedService.IsStickyBehindMesh(spec)
             ? $"{Sticky} cannot pin a browser to one task of service {spec.Annotations.Name}: gateways reach its tasks only through the "
                 + "routing mesh. Run it as containers, or as processes without a published port and without networks"
             : null;
@@ -95,5 +95,5 @@ public static class GatewayLabels
     /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
     /// <remarks>For use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
+    public static bool IsAllowedOn(Node? node) => node?.Spec?.Annotations?.Labels.GetValueOrDefault(NodeLabel) == "true";
 }

@@ -98,12 +98,12 @@ internal static class TransactionExtensions
 
         if (restarts > 0)
         {
-            annotations.Labels[RestartBackoff.RestartsLabel] = RestartBackoff.Format(restarts);
+            TaskReplacement.RestartsLabel.Set(annotations.Labels, restarts);
         }
 
         if (waits)
         {
-            annotations.Labels[StartOrder.Label] = StartOrder.Format(service.Spec.Annotations.GetStartDependencies());
+            annotations.Labels[TaskSettings.StartAfterLabel] = string.Join(',', service.Spec.Annotations.GetStartDependencies());
         }
 
         return annotations;

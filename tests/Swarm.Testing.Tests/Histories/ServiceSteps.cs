@@ -61,7 +61,7 @@ internal static class ServiceSteps
         spec.Task.Container?.Image = "last";
         spec.Task.Resources = null;
         spec.Endpoint = null;
-        spec.Annotations.Labels.Remove(StartOrder.Label);
+        spec.Annotations.Labels.Remove(TaskSettings.StartAfterLabel);
         spec.Task.ForceUpdate++;
     }
 
@@ -81,7 +81,7 @@ internal static class ServiceSteps
             s.Rollback = Updates(random);
             if (random.Next(5) == 0 && history.Pick(history.Services()) is { } other)
             {
-                s.Annotations.Labels[StartOrder.Label] = other.Spec.Annotations.Name;
+                s.Annotations.Labels[TaskSettings.StartAfterLabel] = other.Spec.Annotations.Name;
             }
 
             if (random.Next(4) == 0)
@@ -172,10 +172,10 @@ internal static class ServiceSteps
             Delay = Duration.FromTimeSpan(TimeSpan.FromSeconds(random.Next(8))),
             MaxAttempts = random.Next(3) == 0 ? 1 + (ulong)random.Next(3) : 0,
         };
-        spec.Annotations.Labels.Remove(RestartBackoff.MaxDelayLabel);
+        spec.Annotations.Labels.Remove(RestartBackoff.MaxDelayLabel.Name);
         if (random.Next(3) == 0 && spec.Task.Restart.Delay.Seconds > 0)
         {
-            spec.Annotations.Labels[RestartBackoff.MaxDelayLabel] = RestartBackoff.Format(MaxRestartDelay);
+            spec.Annotations.Labels[RestartBackoff.MaxDelayLabel.Name] = RestartBackoff.MaxDelayLabel.Format(MaxRestartDelay);
         }
 
         spec.Task.Resources = new ResourceRequirements

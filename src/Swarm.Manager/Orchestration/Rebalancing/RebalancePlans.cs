@@ -122,12 +122,9 @@ internal static class RebalancePlans
             return $"its label {RebalanceLabels.Service} is {RebalanceLabels.Never}";
         }
 
-        if (
-            service.Spec?.Annotations?.Labels.TryGetValue(PlacementLabels.Strategy, out string? strategy) == true
-            && strategy == PlacementLabels.BinPack
-        )
+        if (TaskSettings.BinPackLabel.Get(service.Spec?.Annotations) == true)
         {
-            return $"its placement strategy is {PlacementLabels.BinPack}";
+            return "its placement strategy is binpack";
         }
 
         if (UpdateRules.IsActive(service) || UpdateRules.IsPaused(service))
@@ -157,6 +154,6 @@ internal static class RebalancePlans
     // On another node, the new task would be missing its files or block on a cluster volume held by the old task. Anonymous volumes hold
     // only temporary files.
     private static bool UsesFiles(TaskSpec? task) =>
-        TaskVolumes.GetRequests(task).Count > 0
+        ClusterVolumes.GetRequests(task).Count > 0
         || task?.Container?.Mounts.Any(static m => m.Source.Length > 0 && m.Type is not (MountType.Tmpfs or MountType.Npipe)) == true;
 }
