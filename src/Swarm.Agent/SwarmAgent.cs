@@ -42,7 +42,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private readonly TaskSet _tasks;
     private readonly StatusReporter _reporter;
     private readonly LogPublisher _logs;
-    private readonly RequestFollower _requests;
+    private readonly ScalingFollower _scaling;
     private readonly TaskStreamListener _streams;
     private readonly LoadMeter _load;
     private readonly NodeDependencies _dependencies;
@@ -118,8 +118,11 @@ public sealed class SwarmAgent : IAsyncDisposable
         _tasks = CreateTasks(options, monitored, executorMailboxes);
         _reporter = new StatusReporter(options, _mailbox, _logger);
         _logs = new LogPublisher(options, new LogsMachine(options), _tasks, _mailbox, _logger);
-        _requests = CreateRequests(options, executors, connector, mailboxes, networksMailbox, out _load);
-        _streams = new TaskStreamListener(options, _tasks, connector, managers, mailboxes, _mailbox, _logger, _stopping.Token);
+        var usage = new UsageReporter(options, () => _tasks.Running, _mailbox, _logger);
+        _load = CreateLoadMeter(options, usage, mailboxes);
+        var loadReporter = new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token);
+        _scaling = new ScalingFollower(options, loadReporter, _mailbox, _logger);
+        _streams = CreateStreams(options, executors, usage, connector, mailboxes);
         var machine = new SessionMachine(options, managers, random)
         {
             HasStableDescription = options.Networks is null && executors.All(static executor => executor is InProcessExecutor),
@@ -414,28 +417,29 @@ public sealed class SwarmAgent : IAsyncDisposable
             TaskFinished = _volumes.Continue,
         };
 
-    private RequestFollower CreateRequests(
+    private LoadMeter CreateLoadMeter(SwarmAgentOptions options, UsageReporter usage, IMailboxFactory mailboxes)
+    {
+        var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
+        return new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
+    }
+
+    private TaskStreamListener CreateStreams(
         SwarmAgentOptions options,
         IReadOnlyList<IExecutor> executors,
+        UsageReporter usage,
         IRpcConnector connector,
-        IMailboxFactory mailboxes,
-        Mailbox networksMailbox,
-        out LoadMeter load
+        IMailboxFactory mailboxes
     )
     {
-        // Copying large images must not delay heartbeats.
-        Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
-        var usage = new UsageReporter(options, () => _tasks.Running, _mailbox, _logger);
-        var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
-        load = new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
-        return new RequestFollower(
-            options,
-            usage,
-            new LoadReporter(options, load, _mailbox, networksMailbox, _logger, _stopping.Token),
-            new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
-            _mailbox,
-            _logger
-        );
+        // Managers send image requests to every node with the Docker runtime. Copying large images must not delay heartbeats.
+        bool hasImages = executors.Any(static e => e.Images is not null || e.RuntimeName == RuntimeNames.Docker);
+        Mailbox imagesMailbox = hasImages ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
+        var images = new ImageRunner(executors, imagesMailbox, _logger, _stopping.Token);
+        var dispatcher = new TaskStreamDispatcher(options, _tasks, images, usage, _mailbox, _logger);
+        return new TaskStreamListener(options, _tasks, dispatcher, connector, _managers, mailboxes, _mailbox, _logger, _stopping.Token)
+        {
+            ListensWhenIdle = hasImages || options.ReportMachineUsage,
+        };
     }
 
     private void WireComponents(SwarmAgentOptions options)
@@ -475,7 +479,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             agent._volumes.SessionOpened(connection);
             agent._observer.OnSessionOpened(connection.SessionId, manager);
             agent._networks.Follow(connection);
-            agent._requests.Follow(connection, manager);
+            agent._scaling.Follow(connection);
             agent._streams.SessionOpened(manager);
             if (agent._shuttingDown)
             {

@@ -121,7 +121,6 @@ public static class MethodRoles
         Add(table, AllNodes, "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.StateHashes/", "Get");
         Add(table, AllNodes, "/swarm.ext.v1.Networks/", "Follow");
-        Add(table, AllNodes, "/swarm.ext.v1.NodeRequests/", "Follow", "ServeImages", "ReportUsage");
         Add(table, AllNodes, "/swarm.ext.v1.NodeStream/", "Follow");
         Add(table, Everyone, "/swarm.ext.v1.Peer/", "Capabilities");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.RaftLink/", "Messages", "Probe");
@@ -129,7 +128,7 @@ public static class MethodRoles
         Add(table, Writers, "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Recovery/", "ForceNewCluster");
         Add(table, Writers, "/swarm.ext.v1.Revisions/", "RollBack", "Promote");
-        Add(table, AllNodes, "/swarm.ext.v1.Scaling/", "Report");
+        Add(table, AllNodes, "/swarm.ext.v1.Scaling/", "Follow", "Report");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, Nodes, "/swarm.ext.v1.SharedData/", "Read");
         Add(table, Nodes, "/swarm.ext.v1.SharedKeys/", "Add");

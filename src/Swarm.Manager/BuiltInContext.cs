@@ -22,8 +22,11 @@ internal sealed record BuiltInContext : ManagerContext
     /// <summary>Gets the scheduler's options, including the application's plugins.</summary>
     public required PlacementOptions Placement { get; init; }
 
-    /// <summary>Gets the service that sends requests to the nodes.</summary>
-    public required NodeRequestsService NodeRequests { get; init; }
+    /// <summary>Gets the switchboard that opens streams to nodes.</summary>
+    public required NodeSwitchboard Nodes { get; init; }
+
+    /// <summary>Gets the feed that tells nodes which services are autoscaled.</summary>
+    public required ScaledServicesFeed ScaledServices { get; init; }
 
     /// <summary>
     /// Gets or sets the delegate that waits for a log entry and returns the resulting state, or null if it is no longer available.

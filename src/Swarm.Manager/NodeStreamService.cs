@@ -7,9 +7,8 @@ using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>The gRPC service that multiplexes a node's requests and network updates over one stream. Thread-safe.</summary>
-internal sealed class NodeStreamService(NodeRequestsService nodeRequests, NetworksService networks, Mailbox mailbox)
-    : NodeStream.NodeStreamBase
+/// <summary>The gRPC service that multiplexes a node's autoscaling and network updates over one stream. Thread-safe.</summary>
+internal sealed class NodeStreamService(ScaledServicesFeed scaling, NetworksService networks, Mailbox mailbox) : NodeStream.NodeStreamBase
 {
     public override Task Follow(
         IAsyncStreamReader<NodeStreamRequest> requestStream,
@@ -25,14 +24,14 @@ internal sealed class NodeStreamService(NodeRequestsService nodeRequests, Networ
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         CancellationToken ended = end.Token;
-        var requestPart = new Substream<FollowNodeRequestsRequest, NodeRequest>(m => responses.WriteAsync(new() { Request = m }));
+        var scalingPart = new Substream<FollowScaledServicesRequest, ScaledServices>(m => responses.WriteAsync(new() { Scaling = m }));
         var networkPart = new Substream<FollowNetworksRequest, EncodedNetworkChanges>(m => responses.WriteAsync(new() { Networks = m }));
-        Task? followsRequests = null;
+        Task? followsScaling = null;
         Task? followsNetworks = null;
         Exception? cause = null;
 
         await RunPartAsync(ReadAsync());
-        await (followsRequests ?? Task.CompletedTask);
+        await (followsScaling ?? Task.CompletedTask);
         await (followsNetworks ?? Task.CompletedTask);
         if (cause is not null)
         {
@@ -48,9 +47,9 @@ internal sealed class NodeStreamService(NodeRequestsService nodeRequests, Networ
                     followsNetworks ??= RunPartAsync(networks.FollowAsync(networkPart, networkPart, context, ended));
                     await networkPart.DeliverAsync(request, ended);
                 }
-                else if (requests.Current.Requests is { } first)
+                else if (requests.Current.Scaling is { } first)
                 {
-                    followsRequests ??= RunPartAsync(nodeRequests.FollowAsync(first, requestPart, context, ended));
+                    followsScaling ??= RunPartAsync(scaling.FollowAsync(first, scalingPart, context, ended));
                 }
             }
         }

@@ -353,7 +353,7 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <summary>Aborts the streams between clients and tasks so that they don't delay server shutdown.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public void CloseTaskStreams() => FindFeature<NodeRequestFeature>()?.Streams?.Stop();
+    public void CloseTaskStreams() => FindFeature<NodeRequestFeature>()?.Nodes?.Stop();
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
@@ -524,14 +524,19 @@ public sealed class SwarmManager : IAsyncDisposable
 
     private BuiltInContext CreateFeatureContext(ManagerContext manager)
     {
-        Mailbox mailbox = manager.CreateMailbox("node-requests");
-        ILogger logger = manager.CreateLogger<NodeRequestsService>();
+        Mailbox mailbox = manager.CreateMailbox("scaled-services");
+        ILogger logger = manager.CreateLogger<ScaledServicesFeed>();
         return new BuiltInContext(manager)
         {
             Group = _group,
             Roles = _roles,
             Placement = new PlacementOptions { OnPluginError = _pluginRetries.OnError }.WithPlugins(manager.Options.PlacementPlugins),
-            NodeRequests = new NodeRequestsService(Writer, manager.Options.NodeRequests, mailbox, manager.Ids, logger),
+            Nodes = new NodeSwitchboard(
+                () => manager.Statuses.Members.Where(m => m.NodeId != manager.NodeId && m.Addr.Length > 0).Select(static m => m.Addr),
+                _group.Connector,
+                manager.CreateMailbox("task-streams")
+            ),
+            ScaledServices = new ScaledServicesFeed(Writer, mailbox, logger),
         };
     }
 
@@ -598,12 +603,13 @@ public sealed class SwarmManager : IAsyncDisposable
         Mailbox mailbox = manager.CreateMailbox("networks");
         var networks = new NetworksService(Writer, _dispatcher, manager.Options.NetworkStreams, mailbox, logger);
         manager.Parts.Add(networks);
+        manager.Parts.Add(manager.ScaledServices);
         manager.PerManagerServices.Add("swarm.ext.v1.ClusterAddresses", () =>
             Ext.ClusterAddresses.BindService(new ClusterAddressesService(Writer))
         );
         manager.LeaderServices.Add("swarm.ext.v1.Networks", networks.Bind);
         manager.LeaderServices.Add("swarm.ext.v1.NodeStream", () =>
-            Ext.NodeStream.BindService(new NodeStreamService(manager.NodeRequests, networks, mailbox))
+            Ext.NodeStream.BindService(new NodeStreamService(manager.ScaledServices, networks, mailbox))
         );
         manager.LeaderServices.Add("docker.swarmkit.v1.ResourceAllocator", () =>
             ResourceAllocator.BindService(new ResourceAllocatorService(Writer, manager.Options.MaxNetworkAttachments))

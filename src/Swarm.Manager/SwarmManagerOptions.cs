@@ -47,9 +47,6 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
 
-    /// <summary>Options for client requests that are relayed to nodes, such as task exec and task stats.</summary>
-    internal NodeRequestOptions NodeRequests { get; set; } = new();
-
     /// <summary>
     /// Gets or sets this machine's storage plugins for cluster volumes. The default is null (none). Every manager needs the same plugins,
     /// since any can become the leader. The caller must dispose them after the manager.
@@ -203,7 +200,6 @@ public sealed class SwarmManagerOptions
         NetworkStreams.Validate();
         Ca.Validate();
         LogBroker.Validate();
-        NodeRequests.Validate();
         OptionCheck.Positive(VolumeCallTimeout, nameof(VolumeCallTimeout));
         OptionCheck.AtLeast(MaxNetworkAttachments, 1, nameof(MaxNetworkAttachments));
         WorkerIntroduction.Validate();

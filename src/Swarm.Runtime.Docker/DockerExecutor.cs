@@ -30,7 +30,7 @@ namespace Swarm.Runtime.Docker;
 /// <para>Disposing the executor does not stop the containers.</para>
 /// <para>Security: anyone who can create services can take control of this node, for example through bind mounts.</para>
 /// </remarks>
-public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable, ILocalVolumeRemover
+public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 {
     private readonly Lock _lock = new();
     private readonly HashSet<string> _ownTaskIds = new(StringComparer.Ordinal);
@@ -109,9 +109,6 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable, ILocalVolum
     public override INodeImages Images { get; }
 
     internal DockerServices Services => _services;
-
-    Task ILocalVolumeRemover.RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken) =>
-        ContainerVolumes.RemoveAsync(name, identity, _services.Access, cancellationToken);
 
     /// <inheritdoc/>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -48,7 +48,7 @@ public sealed class MethodRolesTests
             ("BroadcastRelay", _) => Writers,
             ("SharedData" or "SharedKeys", _) => Nodes,
             ("Departure", _) or ("Networks", "Follow") or ("ManagerLocator", "Exchange") => AllNodes,
-            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "NodeStream" or "Scaling", _) => AllNodes,
+            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeStream" or "Scaling", _) => AllNodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,

@@ -31,8 +31,6 @@ public sealed class NodeImagesTests : IAsyncLifetime
             {
                 Managers = 3,
                 Workers = 1,
-
-                // With the real clock, a busy machine can trigger an election, which aborts the calls.
                 Time = new FakeTimeProvider(),
                 Executors = name => [_executors.GetOrAdd(name, static _ => new ImageExecutor())],
             }

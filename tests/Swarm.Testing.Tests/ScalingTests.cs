@@ -279,16 +279,11 @@ public sealed class ScalingTests
 
         string Page(string node)
         {
-            var core = new NodeRequestsMachine(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
+            var core = new ScaledServicesMachine();
             core.StartLeading(cluster.State, default);
             core.SetScaledServices(new() { Services = { new ScaledService { MetricsEndpoint = "http://queue/?token" } } });
-            core.Follow(1, node, default);
-            return core
-                .Outputs.Take()
-                .OfType<MachineOutput.Send<NodeRequest>>()
-                .Single()
-                .Message.ScaledServices.Services[0]
-                .MetricsEndpoint;
+            core.Follow(1, node);
+            return core.Outputs.Take().OfType<MachineOutput.Send<ScaledServices>>().Single().Message.Services[0].MetricsEndpoint;
         }
     }
 

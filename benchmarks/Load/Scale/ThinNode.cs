@@ -117,7 +117,7 @@ internal sealed class ThinNode : IDisposable
     private static async Task FollowNodeStreamAsync(GrpcChannel channel, string sessionId)
     {
         using var call = new NodeStream.NodeStreamClient(channel).Follow();
-        await call.RequestStream.WriteAsync(new() { Requests = new() });
+        await call.RequestStream.WriteAsync(new() { Scaling = new() });
         await call.RequestStream.WriteAsync(new() { Networks = new() { SessionId = sessionId } });
         while (await call.ResponseStream.MoveNext())
         {

@@ -8,7 +8,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Agent.Sessions;
 
 /// <summary>
-/// Multiplexes a session's <c>NodeRequests.Follow</c> and <c>Networks.Follow</c> calls over one stream. Closing either closes both, and
+/// Multiplexes a session's <c>Scaling.Follow</c> and <c>Networks.Follow</c> calls over one stream. Closing either closes both, and
 /// their callers reopen them. This class is thread-safe.
 /// </summary>
 /// <param name="manager">The invoker for calls to the manager.</param>
@@ -27,13 +27,13 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
         AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
     )
     {
-        if (request is not FollowNodeRequestsRequest first || GetCall() is not { } call)
+        if (request is not FollowScaledServicesRequest first || GetCall() is not { } call)
         {
             return continuation(request, context);
         }
 
-        mailbox.Post(() => call.StartRequestsAsync(first));
-        var part = (Substream<TResponse, TRequest>)(object)call.Requests;
+        mailbox.Post(() => call.StartScalingAsync(first));
+        var part = (Substream<TResponse, TRequest>)(object)call.Scaling;
         return new(part, Task.FromResult(Metadata.Empty), GetStatus, GetTrailers, call.Dispose);
     }
 
@@ -88,11 +88,11 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
             _call = call;
             _closed = closed;
             var writer = new SharedStreamWriter<NodeStreamRequest>(call.RequestStream);
-            Requests = new(message => writer.WriteAsync(new() { Requests = message }));
+            Scaling = new(message => writer.WriteAsync(new() { Scaling = message }));
             Networks = new(message => writer.WriteAsync(new() { Networks = message }));
         }
 
-        public Substream<NodeRequest, FollowNodeRequestsRequest> Requests { get; }
+        public Substream<ScaledServices, FollowScaledServicesRequest> Scaling { get; }
 
         public Substream<NetworkChanges, FollowNetworksRequest> Networks { get; }
 
@@ -100,11 +100,11 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
 
         public bool IsUnsupported => _isUnsupported;
 
-        public async Task StartRequestsAsync(FollowNodeRequestsRequest first)
+        public async Task StartScalingAsync(FollowScaledServicesRequest first)
         {
             try
             {
-                await Requests.WriteAsync(first);
+                await Scaling.WriteAsync(first);
             }
             catch (Exception e) when (e is RpcException or InvalidOperationException or IOException or OperationCanceledException)
             {
@@ -150,13 +150,13 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
             }
 
             // Ignore unknown message types from newer managers.
-            return response.Request is { } request ? Requests.DeliverAsync(request, _closed) : Task.CompletedTask;
+            return response.Scaling is { } services ? Scaling.DeliverAsync(services, _closed) : Task.CompletedTask;
         }
 
         private void End(Exception? error)
         {
             _hasEnded = true;
-            Requests.End(error);
+            Scaling.End(error);
             Networks.End(error);
         }
     }

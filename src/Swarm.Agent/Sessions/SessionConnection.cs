@@ -30,15 +30,13 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
 
     internal LogBroker.LogBrokerClient LogBroker { get; } = new(connection.Invoker);
 
-    internal Api.Ext.NodeRequests.NodeRequestsClient Requests => new(Invoker);
-
     /// <summary>Gets a token that is canceled when the session closes.</summary>
     internal CancellationToken Closed => _end.Token;
 
     internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) =>
         new(epoch, connection, onInput);
 
-    /// <summary>Multiplexes node requests and network state over one stream.</summary>
+    /// <summary>Multiplexes the list of autoscaled services and the network state over one stream.</summary>
     internal void ShareStream(Mailbox mailbox) => Invoker = Invoker.Intercept(new NodeStreamInterceptor(Invoker, mailbox, Closed));
 
     /// <summary>

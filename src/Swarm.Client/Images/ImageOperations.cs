@@ -30,7 +30,7 @@ public class ImageOperations
     /// later do not receive the images.
     /// </summary>
     /// <param name="archive">
-    /// A <c>docker save</c> archive, optionally compressed. A seekable stream is resent if an election interrupts the transfer.
+    /// A <c>docker save</c> archive, optionally compressed. A seekable stream is resent if the connection to the manager is lost.
     /// </param>
     /// <param name="nodeIds">The node IDs, or null for all unreserved nodes that run containers.</param>
     /// <param name="sentBytes">Optionally receives the number of bytes that the nodes have accepted so far.</param>

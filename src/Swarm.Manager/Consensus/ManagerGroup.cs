@@ -160,6 +160,28 @@ internal sealed class ManagerGroup : IOtherManagers
     /// <summary>Returns a view of the store that includes every change acknowledged by any manager before this call.</summary>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
+    /// <summary>Reads like <see cref="ReadAsync"/>, but waits for a leader as a forwarded call does.</summary>
+    public async Task<StoreView> WaitAndReadAsync(CancellationToken cancellationToken)
+    {
+        long started = _forwarding.Time.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await ReadAsync(cancellationToken);
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.NotLeader)
+            {
+                if (_forwarding.Time.GetElapsedTime(started) >= LeaderForwardingOptions.LeaderWaitTimeout)
+                {
+                    throw _forwarding.CreateNoLeaderError(e);
+                }
+            }
+
+            await _forwarding.PauseAsync(cancellationToken);
+        }
+    }
+
     /// <inheritdoc cref="RaftProposer.ConfirmLeadershipAsync"/>
     public Task ConfirmLeadershipAsync(ulong term, TimeSpan maxDelay) => _consensus.Proposer.ConfirmLeadershipAsync(term, maxDelay);
 

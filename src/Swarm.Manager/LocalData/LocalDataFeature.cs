@@ -13,10 +13,7 @@ internal sealed class LocalDataFeature : BuiltInFeature
     public override void AddTo(BuiltInContext manager) =>
         manager.LeaderServices.Add("swarm.ext.v1.DataLocations", () =>
             Api.Ext.DataLocations.BindService(
-                new DataLocationService(
-                    manager.Writer,
-                    new VolumeRemoval(manager.Writer, manager.Group, manager.NodeRequests, manager.Time)
-                )
+                new DataLocationService(manager.Writer, new VolumeRemoval(manager.Writer, manager.Group, manager.Nodes, manager.Time))
             )
         );
 }

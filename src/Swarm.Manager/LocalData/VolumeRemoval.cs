@@ -15,16 +15,16 @@ namespace Swarm.Manager;
 /// which a retry removes. The engine refuses to delete the volume of a task that was placed in the meantime.
 /// </remarks>
 #pragma warning disable CA1001 // The semaphore's wait handle is never created.
-internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, NodeRequestsService nodes, TimeProvider time)
+internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, NodeSwitchboard nodes, TimeProvider time)
 #pragma warning restore CA1001
 {
     private const int MaxErrorLength = 500;
+    private const int MaxConcurrentRequests = 8;
 
     private static readonly TimeSpan MaxStopTime = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    // Leaves room for image requests, which share a limit with these.
-    private readonly SemaphoreSlim _requests = new(NodeRequestOptions.MaxImageRequests / 2);
+    private readonly SemaphoreSlim _requests = new(MaxConcurrentRequests);
 
     public async Task<RemoveLocalVolumeResponse> RemoveAsync(string name, ServerCallContext call)
     {
@@ -170,19 +170,40 @@ internal sealed class VolumeRemoval(StoreWriter writer, ManagerGroup group, Node
         await _requests.WaitAsync(cancellationToken);
         try
         {
-            if (await nodes.RemoveVolumeAsync(node.Id, location, cancellationToken) is { Length: > 0 } error)
-            {
-                string reason = UntrustedText.Sanitize(
-                    UntrustedText.Truncate($"on node {ObjectNaming.GetName(node)}, {error}", MaxErrorLength)
-                );
-
-                // The next leader can finish the removal.
-                throw writer.IsLeading ? Reject(location.Volume, reason) : LeaderErrors.NotLeader();
-            }
+            await nodes.RunAsync(closed => CallNodeAsync(location, node, closed), cancellationToken);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            // This manager is stopping.
+            throw LeaderErrors.NotLeader();
         }
         finally
         {
             _requests.Release();
+        }
+    }
+
+    private async Task CallNodeAsync(DataLocation location, Node node, CancellationToken closed)
+    {
+        using var call = new NodeImagesCall(node, nodes);
+        using CancellationTokenRegistration registration = closed.Register(() => nodes.Mailbox.Post(call.Dispose));
+        await call.ConnectAsync(closed);
+
+        // The checks are stale once another manager leads. It can finish the removal.
+        if (!writer.IsLeading)
+        {
+            throw LeaderErrors.NotLeader();
+        }
+
+        call.Start(new NodeImagesRequest { RemoveVolume = location });
+        string error = (await call.Result).Error;
+        closed.ThrowIfCancellationRequested();
+        if (error.Length > 0)
+        {
+            string reason = UntrustedText.Sanitize(
+                UntrustedText.Truncate($"on node {ObjectNaming.GetName(node)}, {error}", MaxErrorLength)
+            );
+            throw writer.IsLeading ? Reject(location.Volume, reason) : LeaderErrors.NotLeader();
         }
     }
 }

@@ -72,7 +72,7 @@ internal sealed class ScalingFeature : BuiltInFeature
     {
         Mailbox mailbox = manager.CreateMailbox("scaling");
         ILogger logger = manager.CreateLogger<ScalingService>();
-        var service = new ScalingService(manager.Writer, manager.Admission, manager.NodeRequests.SetScaledServices, mailbox, logger);
+        var service = new ScalingService(manager.Writer, manager.Admission, manager.ScaledServices, mailbox, logger);
         manager.Parts.Add(service);
         manager.LeaderServices.Add("swarm.ext.v1.Scaling", () => Api.Ext.Scaling.BindService(service));
     }

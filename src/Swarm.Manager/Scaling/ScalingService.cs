@@ -14,26 +14,32 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
     private readonly ScalingMachine _machine;
     private readonly LeaderMachineRunner _runner;
     private readonly ServiceAdmission _admission;
-    private readonly Action<ScaledServices?> _publish;
+    private readonly ScaledServicesFeed _feed;
     private readonly ILogger _logger;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The store writer.</param>
     /// <param name="admission">Writes new replica counts.</param>
-    /// <param name="publish">Sends the list of autoscaled services to all nodes.</param>
+    /// <param name="feed">Sends the list of autoscaled services to all nodes.</param>
     /// <param name="mailbox">The mailbox that runs the state machine.</param>
     /// <param name="logger">Logs scaling decisions and problems.</param>
-    public ScalingService(StoreWriter writer, ServiceAdmission admission, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
+    public ScalingService(StoreWriter writer, ServiceAdmission admission, ScaledServicesFeed feed, Mailbox mailbox, ILogger logger)
     {
         _admission = admission;
         _machine = new ScalingMachine(() => writer.Committed);
-        _publish = publish;
+        _feed = feed;
         _logger = logger;
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute);
     }
 
     /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();
+
+    public override Task Follow(
+        FollowScaledServicesRequest request,
+        IServerStreamWriter<ScaledServices> responseStream,
+        ServerCallContext context
+    ) => _feed.FollowAsync(request, responseStream, context, context.CancellationToken);
 
     public override async Task<ReportLoadResponse> Report(ReportLoadRequest request, ServerCallContext context)
     {
@@ -53,7 +59,7 @@ internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
     {
         if (output is not ScalingWrite write)
         {
-            _publish(((ScaledServicesChange)output).List);
+            _feed.Publish(((ScaledServicesChange)output).List);
             return;
         }
 

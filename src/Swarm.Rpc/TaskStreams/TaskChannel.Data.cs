@@ -27,8 +27,9 @@ public sealed partial class TaskChannel
         }
     }
 
-    /// <summary>Wraps the client's end of an accepted connect operation in a stream, which then owns the channel.</summary>
-    public TaskConnection AsConnection() => new TunnelConnection(this);
+    /// <summary>Wraps the data frames of a tunnel or an image archive in a stream.</summary>
+    /// <remarks>A client's stream owns the channel. A node's does not, because the node has yet to send its result.</remarks>
+    public TaskConnection AsConnection() => new TunnelConnection(this, ownsChannel: !_isNode);
 
     /// <summary>Sends a copy of the bytes, split into data frames as needed.</summary>
     public async Task SendDataAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)

@@ -6,7 +6,7 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.Internal;
 
-/// <summary>The client's or the node's end of one operation on a task. Disposing it aborts the operation. Thread-safe.</summary>
+/// <summary>The caller's or the node's end of one operation on a task or node. Disposing it aborts the operation. Thread-safe.</summary>
 /// <remarks>
 /// The channel always drains its gRPC stream, because unread data would block every other call on the same HTTP/2 connection. Backpressure
 /// comes from credit instead, which the receiver returns as its owner reads.
@@ -45,7 +45,9 @@ public sealed partial class TaskChannel : IAsyncDisposable
     private readonly List<TaskCompletionSource> _waiters = [];
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskFrameWriter _writer = new();
-    private readonly AsyncDuplexStreamingCall<TaskFrame, TaskFrame> _call;
+    private readonly IAsyncStreamReader<TaskFrame> _input;
+    private readonly IAsyncStreamWriter<TaskFrame> _output;
+    private readonly IDisposable _call;
     private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly bool _isNode;
@@ -59,8 +61,17 @@ public sealed partial class TaskChannel : IAsyncDisposable
     private bool _isFinished;
     private SwarmException? _error;
 
-    private TaskChannel(AsyncDuplexStreamingCall<TaskFrame, TaskFrame> call, TaskRequest request, bool isNode, TimeProvider time)
+    private TaskChannel(
+        IAsyncStreamReader<TaskFrame> input,
+        IAsyncStreamWriter<TaskFrame> output,
+        IDisposable call,
+        TaskRequest request,
+        bool isNode,
+        TimeProvider time
+    )
     {
+        _input = input;
+        _output = output;
         _call = call;
         _isNode = isNode;
         _time = time;
@@ -82,6 +93,21 @@ public sealed partial class TaskChannel : IAsyncDisposable
         TimeProvider time,
         CancellationToken cancellationToken
     ) => StartAsync(new TaskStreams.TaskStreamsClient(manager).Open(default(CallOptions)), request, time, cancellationToken);
+
+    /// <summary>Opens a manager's end on a call that already reaches the node. The channel disposes the call when it closes.</summary>
+    public static TaskChannel Open(
+        IAsyncStreamReader<TaskFrame> fromNode,
+        IAsyncStreamWriter<TaskFrame> toNode,
+        IDisposable call,
+        TaskRequest request,
+        TimeProvider time
+    )
+    {
+        var channel = new TaskChannel(fromNode, toNode, call, request, isNode: false, time);
+        channel._writer.TryWrite(new TaskFrame { Request = request });
+        channel.Start();
+        return channel;
+    }
 
     /// <summary>Opens the node's end, and waits for the request.</summary>
     /// <exception cref="SwarmException">The manager is unreachable, or no client is waiting anymore.</exception>
@@ -242,7 +268,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
             }
 
             TaskRequest operation = request ?? call.ResponseStream.Current.Request ?? throw Broken("the manager sent no request");
-            var channel = new TaskChannel(call, operation, isNode: request is null, time);
+            var channel = new TaskChannel(call.ResponseStream, call.RequestStream, call, operation, isNode: request is null, time);
             channel.Start();
             return channel;
         }
@@ -309,7 +335,7 @@ public sealed partial class TaskChannel : IAsyncDisposable
     {
         try
         {
-            await _writer.RunAsync(_call.RequestStream);
+            await _writer.RunAsync(_output);
         }
         catch (Exception)
         {
@@ -321,9 +347,9 @@ public sealed partial class TaskChannel : IAsyncDisposable
     {
         try
         {
-            while (await _call.ResponseStream.MoveNext(CancellationToken.None))
+            while (await _input.MoveNext(CancellationToken.None))
             {
-                TaskFrame frame = _call.ResponseStream.Current;
+                TaskFrame frame = _input.Current;
                 if (!_isNode && frame.Result is { } result)
                 {
                     Close(ToError(result));

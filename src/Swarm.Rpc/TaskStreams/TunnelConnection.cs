@@ -6,7 +6,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>The client's end of a TCP tunnel. Like a socket, it keeps delivering written bytes for a while after it is disposed.</summary>
-internal sealed class TunnelConnection(TaskChannel channel) : TaskConnection
+internal sealed class TunnelConnection(TaskChannel channel, bool ownsChannel) : TaskConnection
 {
     private static readonly TimeSpan MaxDisposeWait = TimeSpan.FromSeconds(2);
 
@@ -50,12 +50,19 @@ internal sealed class TunnelConnection(TaskChannel channel) : TaskConnection
     public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
-        await channel.WaitUntilClosedAsync(MaxDisposeWait);
+        if (ownsChannel)
+        {
+            await channel.WaitUntilClosedAsync(MaxDisposeWait);
+        }
     }
 
     protected override void Dispose(bool disposing)
     {
-        channel.Linger();
+        if (ownsChannel)
+        {
+            channel.Linger();
+        }
+
         base.Dispose(disposing);
     }
 

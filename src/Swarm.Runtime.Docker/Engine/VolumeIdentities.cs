@@ -15,6 +15,12 @@ internal static class VolumeIdentities
 
     public static bool IsAnonymous(string? volume) => volume is { Length: 64 } && volume.All(char.IsAsciiHexDigitLower);
 
+    /// <summary>Gets the identity of a volume, or null if it does not exist.</summary>
+    public static async Task<string?> FindAsync(string volume, EngineAccess access, CancellationToken stop) =>
+        await access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(volume, token), stop) is { } found
+            ? Of(found, (await access.ConnectAsync(stop)).Version)
+            : null;
+
     public static string Of(VolumeResponse volume, Version engine)
     {
         if (volume.Labels is { } labels && labels.TryGetValue(VolumeIdentity.Label, out string? task))

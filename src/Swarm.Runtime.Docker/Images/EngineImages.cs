@@ -9,14 +9,19 @@ using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;
 using ImageReference = Swarm.Core.Internal.ImageReference;
+using VolumeIdentity = Swarm.Core.Internal.VolumeIdentity;
 
 namespace Swarm.Runtime.Docker.Images;
 
-/// <summary>Manages an engine's images. Thread-safe.</summary>
+/// <summary>Manages an engine's images, and removes its volumes. Thread-safe.</summary>
 internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : INodeImages
 {
     // Older engines report this name for untagged images.
     private const string NoName = "<none>:<none>";
+
+    // A task's container is removed in the background, after the managers have deleted the task.
+    private static readonly TimeSpan MaxReleaseTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ReleasePollInterval = TimeSpan.FromMilliseconds(200);
 
     // The engine is silent while it unpacks or exports a large image.
     private TimeSpan MaxSilence => access.CallTimeout * 10;
@@ -116,6 +121,33 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
         }
 
         return [];
+    }
+
+    public async Task RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken = default)
+    {
+        long started = access.Time.GetTimestamp();
+        while (await VolumeIdentities.FindAsync(name, access, cancellationToken) is { } found && !VolumeIdentity.Differ(found, identity))
+        {
+            try
+            {
+                await access.CallAsync((client, token) => client.Volumes.RemoveAsync(name, force: false, token), cancellationToken);
+                return;
+            }
+            catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
+            {
+                return;
+            }
+            catch (DockerApiException e)
+            {
+                if (e.StatusCode != HttpStatusCode.Conflict || access.Time.GetElapsedTime(started) >= MaxReleaseTime)
+                {
+                    string message = $"the Docker Engine rejected the request: {EngineAccess.GetMessage(e)}";
+                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, message, e);
+                }
+            }
+
+            await Task.Delay(ReleasePollInterval, access.Time, cancellationToken);
+        }
     }
 
     private async Task<bool> StoresInContainerdAsync(CancellationToken cancellationToken)

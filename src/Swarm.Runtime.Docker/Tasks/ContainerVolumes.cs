@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Formats.Tar;
-using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
@@ -14,10 +13,6 @@ namespace Swarm.Runtime.Docker.Containers;
 internal static class ContainerVolumes
 {
     private const string All = "*";
-
-    // A task's container is removed in the background, after the managers have deleted the task.
-    private static readonly TimeSpan MaxReleaseTime = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan ReleasePollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Gets whether a task is a run, a sandbox or part of a batch job, whose anonymous volumes would pile up.</summary>
     public static bool IsShortLived(ClusterTask task) => TaskSettings.IsStandalone(task) || task.JobIteration is not null;
@@ -65,7 +60,7 @@ internal static class ContainerVolumes
     {
         foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
         {
-            string? identity = await FindIdentityAsync(volume, access, stop);
+            string? identity = await VolumeIdentities.FindAsync(volume, access, stop);
             if (identity is null || VolumeIdentity.Differ(identity, DataLocationRecords.GetExpectedIdentity(task, volume)))
             {
                 string next = identity is null
@@ -77,35 +72,6 @@ internal static class ContainerVolumes
                     Reason = StatusReason.DataGone,
                 };
             }
-        }
-    }
-
-    /// <summary>Deletes a named volume, unless it is missing or has been replaced by another with the same name.</summary>
-    /// <exception cref="SwarmException">A container uses the volume, or the engine failed.</exception>
-    public static async Task RemoveAsync(string volume, string identity, EngineAccess access, CancellationToken stop)
-    {
-        long started = access.Time.GetTimestamp();
-        while (await FindIdentityAsync(volume, access, stop) is { } found && !VolumeIdentity.Differ(found, identity))
-        {
-            try
-            {
-                await access.CallAsync((client, token) => client.Volumes.RemoveAsync(volume, force: false, token), stop);
-                return;
-            }
-            catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
-            {
-                return;
-            }
-            catch (DockerApiException e)
-            {
-                if (e.StatusCode != HttpStatusCode.Conflict || access.Time.GetElapsedTime(started) >= MaxReleaseTime)
-                {
-                    string message = $"the Docker Engine rejected the request: {EngineAccess.GetMessage(e)}";
-                    throw new SwarmException(SwarmErrorCode.FailedPrecondition, message, e);
-                }
-            }
-
-            await Task.Delay(ReleasePollInterval, access.Time, stop);
         }
     }
 
@@ -124,7 +90,7 @@ internal static class ContainerVolumes
             IEnumerable<MountPoint> tracked = (container.Mounts ?? []).Where(m => IsLocal(m) && (m.RW || followed.Contains(m.Name)));
             foreach (MountPoint mount in tracked.Where(static m => !VolumeIdentities.IsAnonymous(m.Name)))
             {
-                named.Add((mount.Name!, await FindIdentityAsync(mount.Name!, access, stop) ?? ""));
+                named.Add((mount.Name!, await VolumeIdentities.FindAsync(mount.Name!, access, stop) ?? ""));
             }
         }
         catch (DockerApiException)
@@ -169,11 +135,6 @@ internal static class ContainerVolumes
             m.RW && VolumeIdentities.IsAnonymous(m.Name) && !temporary.Contains(All) && !temporary.Contains(m.Destination)
         );
     }
-
-    private static async Task<string?> FindIdentityAsync(string volume, EngineAccess access, CancellationToken stop) =>
-        await access.CallIfExistsAsync((client, token) => client.Volumes.InspectAsync(volume, token), stop) is { } found
-            ? VolumeIdentities.Of(found, (await access.ConnectAsync(stop)).Version)
-            : null;
 
     private static async Task<bool> HasFilesAsync(string container, string path, EngineAccess access, CancellationToken stop)
     {

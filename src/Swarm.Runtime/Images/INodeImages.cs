@@ -5,8 +5,8 @@ using Swarm.Api.Ext;
 namespace Swarm.Runtime.Internal;
 
 /// <summary>
-/// A node's local image store, which allows images to be distributed without a registry. Implementations are thread-safe and report
-/// failures as a <see cref="Swarm.Core.SwarmException"/> with a one-line message.
+/// The images and named volumes in a node's container engine. Implementations are thread-safe and report failures as a
+/// <see cref="Swarm.Core.SwarmException"/> with a one-line message.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeImages
@@ -47,4 +47,12 @@ public interface INodeImages
     /// <returns>The removed names, the ID of an untagged image, or an empty list if the image was not found.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The image is in use by a container.</exception>
     Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force = false, CancellationToken cancellationToken = default);
+
+    /// <summary>Deletes a volume and its files. Does nothing if it is missing, or another volume now has its name.</summary>
+    /// <param name="name">The volume name.</param>
+    /// <param name="identity">The volume's <see cref="Swarm.Core.Internal.VolumeIdentity"/>, or an empty string if unknown.</param>
+    /// <param name="cancellationToken">Cancels the call. The volume may still be deleted.</param>
+    /// <exception cref="Swarm.Core.SwarmException">A container uses the volume, or the engine failed.</exception>
+    Task RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken = default) =>
+        throw new Core.SwarmException(Core.SwarmErrorCode.Unimplemented, "this node's executor cannot remove volumes");
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -11,7 +12,7 @@ namespace Swarm.Testing;
 /// <summary>Stands in for the Docker executor. Thread-safe.</summary>
 internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumerable<FakeImage> images)
     : ExecutorBase(RuntimePlugins.Docker),
-        ILocalVolumeRemover
+        INodeImages
 {
     private const long NanoCpus = 16_000_000_000;
     private const long MemoryBytes = 64L << 30;
@@ -35,6 +36,8 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     ];
 
     private volatile NodeDescription? _node;
+
+    public override INodeImages Images => this;
 
     public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
@@ -63,6 +66,15 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         engine.RemoveAllExcept(knownTaskIds);
         return Task.CompletedTask;
     }
+
+    public Task<IReadOnlyList<NodeImage>> ListAsync(string? name, bool withLayers, CancellationToken cancellationToken) => throw NoImages();
+
+    public Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken) => throw NoImages();
+
+    public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force, CancellationToken cancellationToken) => throw NoImages();
+
+    private static SwarmException NoImages() =>
+        new(SwarmErrorCode.FailedPrecondition, "this node has no images because its containers are fake");
 
     public async Task RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken)
     {

@@ -153,7 +153,7 @@ internal sealed class DrainWorld
             seed
         );
         var networks = new NetworksService(_writer, dispatcher, new NetworkStreamOptions(), manager.Create("networks"));
-        var requests = new NodeRequestsService(_writer, new NodeRequestOptions(), manager.Create("requests"), ids);
+        var scaling = new ScaledServicesFeed(_writer, manager.Create("scaling"));
         _rpc.AddHost("manager", services)
             .Listen(
                 ManagerAddress,
@@ -161,14 +161,14 @@ internal sealed class DrainWorld
                     Dispatcher.BindService(dispatcher),
                     Departure.BindService(new NodeShutdownService(dispatcher)),
                     Api.Ext.Peer.BindService(new PeerService("", [NodeShutdown.Feature])),
-                    sharesStream ? Api.Ext.NodeStream.BindService(new NodeStreamService(requests, networks, services)) : networks.Bind(),
+                    sharesStream ? Api.Ext.NodeStream.BindService(new NodeStreamService(scaling, networks, services)) : networks.Bind(),
                 ],
                 new NodeCredentialsSource(_ca.IssueCredentials("manager", NodeRole.Manager, "cluster", Validity, _loop.Now)),
                 services
             );
         dispatcher.Start();
         networks.Start();
-        requests.Start();
+        scaling.Start();
     }
 
     private SwarmAgent StartAgent(SimulatedHost host, int number)

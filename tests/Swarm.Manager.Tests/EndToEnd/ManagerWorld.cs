@@ -97,9 +97,10 @@ internal sealed class ManagerWorld
         return node;
     }
 
-    public FakeNode JoinedNode()
+    public FakeNode JoinedNode(EngineDescription? engine = null)
     {
         FakeNode node = AddNode();
+        node.Engine = engine;
         Do(node.Mailbox, () => node.JoinAsync(Bootstrap.WorkerToken.Text));
         node.Start();
         return node;

@@ -104,6 +104,23 @@ public sealed class TaskStreamServiceTests
         Assert.All(requests, request => Assert.Equal(SwarmErrorCode.InvalidArgument, Fails(request).Code));
     }
 
+    // Otherwise, access to one task would let a client replace its node's images, delete volumes and measure other tasks.
+    [Fact]
+    public void Open_OperationOnTheNode_IsRejected()
+    {
+        TaskRequest[] requests =
+        [
+            new()
+            {
+                TaskId = _task.Id,
+                Images = new NodeImagesRequest { Load = true },
+            },
+            new() { TaskId = _task.Id, MeasureUsage = new() },
+        ];
+
+        Assert.All(requests, request => Assert.Equal(SwarmErrorCode.InvalidArgument, Fails(request).Code));
+    }
+
     [Fact]
     public void Open_UnknownTask_IsGone() => Assert.Equal(TaskChannel.TaskGoneReason, Fails(new() { TaskId = "x", Start = true }).Reason);
 
@@ -177,7 +194,7 @@ public sealed class TaskStreamServiceTests
     }
 
     // Accepts one operation, as an agent does.
-    private static void Serve(FakeNode node, Action<TaskChannel> serve) =>
+    internal static void Serve(FakeNode node, Action<TaskChannel> serve) =>
         node.Mailbox.Post(async () =>
         {
             await using IRpcConnection connection = node.Connect();

@@ -246,7 +246,7 @@ public sealed class FlatCostTests
         {
             Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" },
         };
-        private readonly NodeRequestsMachine _requests = new(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
+        private readonly ScaledServicesMachine _scaled = new();
         private readonly LogBrokerMachine _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));
         private readonly RootRotationMachine _roots;
         private readonly ILeaderMachine[] _cores;
@@ -283,7 +283,8 @@ public sealed class FlatCostTests
             [
                 Dispatcher,
                 Networks,
-                _requests,
+                _scaled,
+                new UsageMachine(),
                 _logs,
                 _roots,
                 Keeper,
@@ -367,7 +368,7 @@ public sealed class FlatCostTests
         {
             OpenSession(nodeId, State.Get<Node>(nodeId)!.Status.Addr);
             Networks.Open(_streams, nodeId, Now);
-            _requests.Follow(_streams, nodeId, Now);
+            _scaled.Follow(_streams, nodeId);
             _logs.Listen(_streams, nodeId);
         }
 

@@ -60,12 +60,10 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>The subscriptions whose stream was completed.</summary>
     internal HashSet<string> Completed { get; } = [];
 
-    /// <summary>
-    /// The stream that relays client requests to the node, or null if it isn't open yet or <see cref="HasRequests"/> is false.
-    /// </summary>
-    internal FakeStream<Api.Ext.NodeRequest>? Requests { get; private set; }
+    /// <summary>The stream of autoscaled services, or null if it isn't open yet or <see cref="HasRequests"/> is false.</summary>
+    internal FakeStream<Api.Ext.ScaledServices>? Scaling { get; private set; }
 
-    /// <summary>Whether the manager supports relaying client requests to nodes.</summary>
+    /// <summary>Whether the manager supports task streams and autoscaling.</summary>
     internal bool HasRequests { get; set; }
 
     /// <summary>The stream on which the node listens for clients, or null if it isn't open yet.</summary>
@@ -74,19 +72,14 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>The exec streams opened by the node, in order.</summary>
     internal List<FakeExecCall> Execs { get; } = [];
 
-    internal FakeStream<Api.Ext.NodeImagesRequest> ImageRequests { get; } = new();
-
-    /// <summary>The task resource usage reports received, in order.</summary>
-    internal List<Api.Ext.ReportUsageRequest> UsageReports { get; } = [];
-
     /// <summary>The service load reports received, in order.</summary>
     internal List<Api.Ext.ReportLoadRequest> LoadReports { get; } = [];
 
     /// <summary>The response to every load report.</summary>
     internal Task<Api.Ext.ReportLoadResponse> LoadResponse { get; set; } = Task.FromResult(new Api.Ext.ReportLoadResponse());
 
-    /// <summary>The message that opened the latest request stream.</summary>
-    internal Api.Ext.FollowNodeRequestsRequest? LastFollowRequest { get; private set; }
+    /// <summary>The message that opened the latest stream of autoscaled services.</summary>
+    internal Api.Ext.FollowScaledServicesRequest? LastFollowRequest { get; private set; }
 
     /// <summary>If set, log messages are held until this completes.</summary>
     internal TaskCompletionSource? LogGate { get; set; }
@@ -183,12 +176,6 @@ internal sealed class FakeManager(string address) : CallInvoker
         }
 
         Calls.Add(method.Name);
-        if ((object)ImageRequests is IAsyncStreamReader<TResponse> images)
-        {
-            var ignored = new Rpc.Internal.Substream<TResponse, TRequest>(static _ => Task.CompletedTask);
-            return new(ignored, images, NoHeaders(), static () => Status.DefaultSuccess, static () => [], static () => { });
-        }
-
         var exec = new FakeExecCall();
         Execs.Add(exec);
         options.CancellationToken.Register(() => exec.Requests.End(StatusCode.Cancelled, "cancelled by the client"));
@@ -246,19 +233,19 @@ internal sealed class FakeManager(string address) : CallInvoker
                 }
 
                 return Dials;
-            case Api.Ext.FollowNodeRequestsRequest follow:
+            case Api.Ext.FollowScaledServicesRequest follow:
                 LastFollowRequest = follow;
-                var requests = new FakeStream<Api.Ext.NodeRequest>();
+                var scaling = new FakeStream<Api.Ext.ScaledServices>();
                 if (HasRequests)
                 {
-                    Requests = requests;
+                    Scaling = scaling;
                 }
                 else
                 {
-                    requests.End(StatusCode.Unimplemented, "unknown service");
+                    scaling.End(StatusCode.Unimplemented, "unknown service");
                 }
 
-                return requests;
+                return scaling;
             default:
                 Session.Subscriptions = new FakeStream<SubscriptionMessage>();
                 if (!HasLogBroker)
@@ -294,9 +281,6 @@ internal sealed class FakeManager(string address) : CallInvoker
                 return AnnouncementFailure is { } rejection
                     ? Fail<TResponse>(rejection)
                     : Task.FromResult((TResponse)(object)new Api.Ext.AnnounceResponse());
-            case Api.Ext.ReportUsageRequest usage:
-                UsageReports.Add(usage);
-                return Task.FromResult((TResponse)(object)new Api.Ext.ReportUsageResponse());
             case Api.Ext.ReportLoadRequest load:
                 LoadReports.Add(load);
                 return (Task<TResponse>)(object)LoadResponse;

@@ -33,7 +33,8 @@ internal static class JobFeatureContext
             Group = null!,
             Roles = null!,
             Placement = null!,
-            NodeRequests = null!,
+            Nodes = null!,
+            ScaledServices = null!,
         };
         return new FeatureContext(manager, feature);
     }

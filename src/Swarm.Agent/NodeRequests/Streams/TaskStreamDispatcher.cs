@@ -11,8 +11,15 @@ using Kind = Swarm.Api.Ext.TaskRequest.OperationOneofCase;
 
 namespace Swarm.Agent.Requests;
 
-/// <summary>Validates and runs client operations on this node's tasks. Runs only in the agent's mailbox.</summary>
-internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet tasks, Mailbox mailbox, ILogger logger)
+/// <summary>Validates and runs operations on this node and its tasks. Runs only in the agent's mailbox.</summary>
+internal sealed class TaskStreamDispatcher(
+    SwarmAgentOptions options,
+    TaskSet tasks,
+    ImageRunner images,
+    UsageReporter usage,
+    Mailbox mailbox,
+    ILogger logger
+)
 {
     // Each kind of operation is counted separately, so that tunnels cannot starve runs.
     private const int MaxPerKind = 4096;
@@ -46,7 +53,19 @@ internal sealed class TaskStreamDispatcher(SwarmAgentOptions options, TaskSet ta
         try
         {
             CheckLimits(id, kind);
-            await RunAsync(await FindTaskAsync(operation), channel, operation.Closed.Token);
+            if (kind == Kind.Images)
+            {
+                await images.ServeAsync(channel);
+            }
+            else if (kind == Kind.MeasureUsage)
+            {
+                await usage.ServeAsync(channel, operation.Closed.Token);
+            }
+            else
+            {
+                await RunAsync(await FindTaskAsync(operation), channel, operation.Closed.Token);
+            }
+
             channel.Complete(null);
         }
         catch (Exception e)

@@ -12,7 +12,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Agent.Requests;
 
 /// <summary>
-/// Keeps the node reachable by clients while it has tasks. Uses a separate connection because streams must outlive sessions, which depend
+/// Keeps the node reachable while it has something to serve. Uses a separate connection because streams must outlive sessions, which depend
 /// on a leader. Runs only in the agent's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // The token source has no timer.
@@ -44,6 +44,7 @@ internal sealed partial class TaskStreamListener
     internal TaskStreamListener(
         SwarmAgentOptions options,
         TaskSet tasks,
+        TaskStreamDispatcher dispatcher,
         IRpcConnector connector,
         ManagerPicker managers,
         IMailboxFactory mailboxes,
@@ -59,7 +60,7 @@ internal sealed partial class TaskStreamListener
         _mailbox = mailbox;
         _logger = logger;
         _stopping = stopping;
-        _dispatcher = new TaskStreamDispatcher(options, tasks, mailbox, logger);
+        _dispatcher = dispatcher;
 
         // Bulk transfers must not delay heartbeats.
         _transferMailbox = new Lazy<Mailbox>(() => mailboxes.Create($"streams-{options.NodeId}"));
@@ -83,10 +84,14 @@ internal sealed partial class TaskStreamListener
         });
     }
 
+    /// <summary>Gets whether the node listens even without tasks, because it has images or reports its machine's usage.</summary>
+    internal bool ListensWhenIdle { get; init; }
+
     private string LocalManagerAddress =>
         _managers.Peers.Where(p => p.Peer.NodeId == _nodeId).Select(static p => p.Peer.Address).FirstOrDefault("");
 
-    private bool ShouldListen => _hasSession is not null && !_stopping.IsCancellationRequested && _tasks.Assigned.Any();
+    private bool ShouldListen =>
+        _hasSession is not null && !_stopping.IsCancellationRequested && (ListensWhenIdle || _tasks.Assigned.Any());
 
     internal void SessionOpened(string manager)
     {

@@ -203,7 +203,7 @@ internal sealed partial class LoadReporter(
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented && ReferenceEquals(services, _services))
         {
             // Clear the list, because an older manager would never reopen a service that scaled to zero. A newer manager resends it on the
-            // next request stream. Keep a list received during this call, as it may come from a newer leader that will not resend it.
+            // next stream. Keep a list received during this call, as it may come from a newer leader that will not resend it.
             SetServices([]);
             LogManagerTooOld(logger);
         }

@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
-using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
 using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Requests;
@@ -30,44 +29,26 @@ internal sealed partial class UsageReporter(
     private static readonly TimeSpan MinInterval = TimeSpan.FromSeconds(1);
 
     private readonly MonotonicClock _clock = new(mailbox.Time);
-    private CancellationTokenSource? _end;
 
-    /// <summary>Starts measuring, or restarts with the new interval if already running.</summary>
-    /// <param name="connection">The session connection.</param>
-    /// <param name="interval">The reporting interval. The minimum is 1 second.</param>
-    internal void Start(SessionConnection connection, TimeSpan interval)
+    /// <summary>Sends reports until the stream closes. The minimum interval is 1 second.</summary>
+    internal async Task ServeAsync(TaskChannel channel, CancellationToken closed)
     {
-        Stop();
-        var end = new CancellationTokenSource();
-        _end = end;
-        mailbox.Observe(RunAsync(connection, interval > MinInterval ? interval : MinInterval, end.Token));
-    }
-
-    internal void Stop()
-    {
-        _end?.Cancel();
-        _end = null;
-    }
-
-    private async Task RunAsync(SessionConnection connection, TimeSpan interval, CancellationToken end)
-    {
+        TimeSpan interval = channel.Request.MeasureUsage.OrDefault(TimeSpan.Zero);
         var rates = new UsageRates();
         var machine = new UsageRates();
-        try
+        _ = rates.Update(await MeasureAsync(getRunning(), closed));
+        _ = MeasureMachine(machine);
+        await Task.Delay(FirstInterval, mailbox.Time, closed);
+        while (true)
         {
-            _ = rates.Update(await MeasureAsync(getRunning(), end));
-            _ = MeasureMachine(machine);
-            for (TimeSpan wait = FirstInterval; ; wait = interval)
+            var report = new UsageReport { Tasks = { rates.Update(await MeasureAsync(getRunning(), closed)) } };
+            if (MeasureMachine(machine) is { } usage)
             {
-                await Task.Delay(wait, mailbox.Time, end);
-                List<TaskUsage> usages = rates.Update(await MeasureAsync(getRunning(), end));
-                end.ThrowIfCancellationRequested();
-                await ReportAsync(connection, usages, MeasureMachine(machine));
+                report.Machines.Add(usage);
             }
-        }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
-        {
-            // Reporting was stopped or the session closed.
+
+            await channel.SendInputAsync(report.ToByteArray(), closed);
+            await Task.Delay(interval > MinInterval ? interval : MinInterval, mailbox.Time, closed);
         }
     }
 
@@ -75,24 +56,6 @@ internal sealed partial class UsageReporter(
         options.ReportMachineUsage && MachineUsage.Measure() is { } value
             ? rates.Update(new() { [""] = (value, _clock.Now) }).FirstOrDefault()
             : null;
-
-    private async Task ReportAsync(SessionConnection connection, List<TaskUsage> usages, TaskUsage? machine)
-    {
-        DateTime deadline = (mailbox.Time.GetUtcNow() + options.RpcTimeout).UtcDateTime;
-        try
-        {
-            await connection.Requests.ReportUsageAsync(
-                new ReportUsageRequest { Tasks = { usages }, Machine = machine },
-                deadline: deadline,
-                cancellationToken: connection.Closed
-            );
-        }
-        catch (RpcException e)
-        {
-            connection.Closed.ThrowIfCancellationRequested();
-            LogNotReported(logger, RpcErrors.ToSwarmException(e).Message);
-        }
-    }
 
     // Measure tasks concurrently, because an engine can take several milliseconds per task.
     internal async Task<Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)>> MeasureAsync(
@@ -146,14 +109,6 @@ internal sealed partial class UsageReporter(
         Message = "Failed to measure the resource usage of task {TaskId}: {Reason}"
     )]
     private static partial void LogNotMeasured(ILogger logger, string taskId, string reason);
-
-    [LoggerMessage(
-        EventId = 143,
-        EventName = "UsageNotReported",
-        Level = LogLevel.Debug,
-        Message = "Failed to report task resource usage: {Reason}"
-    )]
-    private static partial void LogNotReported(ILogger logger, string reason);
 }
 
 /// <summary>

@@ -1,144 +1,154 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Threading.Channels;
-using Grpc.Core;
+using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
 /// <summary>
-/// An image request to a single node. Only a few messages are buffered, so a slow node applies backpressure to the sender. Confined to the
-/// service's mailbox.
+/// An image or volume operation on one node. A failure becomes the node's result instead of an exception, so that other nodes can continue.
+/// Runs only in the switchboard's mailbox.
 /// </summary>
-#pragma warning disable CA1001 // The token source has no timer, and a read may use its token after completion.
-internal sealed class NodeImagesCall(string nodeId)
-#pragma warning restore CA1001
+internal sealed class NodeImagesCall(Node node, NodeSwitchboard nodes) : IDisposable
 {
-    private const int MaxWaiting = 8;
+    private const string NotConnected = "the node is not connected. Retry the request for this node once it is READY again";
+
+    private static readonly TimeSpan StallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly TaskCompletionSource<NodeImagesResult> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Channel<NodeImagesRequest> _requests = Channel.CreateBounded<NodeImagesRequest>(
-        new BoundedChannelOptions(MaxWaiting) { SingleReader = true, SingleWriter = true }
-    );
+    private NodePipe? _pipe;
+    private TaskChannel? _channel;
 
-    /// <summary>The ID the node uses to connect back, or null if the request was never sent.</summary>
-    public string? Id { get; set; }
+    /// <summary>Gets the node's result. The task never faults.</summary>
+    public Task<NodeImagesResult> Result => _result.Task;
 
-    /// <summary>True once the result is known, after which further messages are ignored.</summary>
-    public bool IsCompleted => _result.Task.IsCompleted;
-
-    /// <summary>Waits for the node's result.</summary>
-    /// <param name="client">Canceled when the client disconnects.</param>
-    public async Task<NodeImagesResult> GetResultAsync(CancellationToken client)
+    // With no runtimes listed, assume containers: the node is either a Docker Engine or has not sent its description yet.
+    public static bool RunsContainers(Node node)
     {
-        CancellationTokenRegistration disconnection = client.Register(() => _result.TrySetCanceled(client));
+        string[] runtimes =
+        [
+            .. (node.Description?.Engine?.Plugins ?? []).Where(static p => p.Type == RuntimeNames.PluginType).Select(static p => p.Name),
+        ];
+        return runtimes.Length == 0 || runtimes.Contains(RuntimeNames.Docker);
+    }
+
+    /// <summary>Waits for the node to dial. Nothing is sent before <see cref="Start"/>.</summary>
+    public async Task ConnectAsync(CancellationToken cancellationToken)
+    {
+        if (FindProblem() is { } problem)
+        {
+            Fail(problem);
+            return;
+        }
+
         try
         {
-            return await _result.Task;
+            _pipe = await nodes.ReachAsync(node.Id, askOthers: true, cancellationToken);
         }
-        finally
+        catch (OperationCanceledException)
         {
-            disconnection.Unregister();
+            // Nobody will read the result.
+        }
+
+        if (_pipe is null)
+        {
+            Fail(node.Status?.State == NodeStatus.Types.State.Ready ? "the node is not responding. Try again later" : NotConnected);
+        }
+        else if (Result.IsCompleted)
+        {
+            _pipe.Dispose();
         }
     }
 
-    /// <summary>Sends a message, waiting if the buffer is full.</summary>
-    /// <param name="request">The message.</param>
-    /// <param name="timeout">How long to wait before failing the request for this node.</param>
-    public async Task SendAsync(NodeImagesRequest request, TimeSpan timeout, TimeProvider time)
+    /// <summary>Sends the request, unless the call has already failed.</summary>
+    public void Start(NodeImagesRequest request)
     {
-        if (IsCompleted || _requests.Writer.TryWrite(request))
+        if (!Result.IsCompleted)
+        {
+            _channel = _pipe!.Open(new TaskRequest { Images = request }, nodes.Mailbox.Time);
+            nodes.Mailbox.Observe(ReadResultAsync(_channel));
+        }
+    }
+
+    /// <summary>Sends part of an archive at the node's pace, or marks its end if <paramref name="data"/> is null.</summary>
+    public async Task SendAsync(ReadOnlyMemory<byte>? data)
+    {
+        if (Result.IsCompleted)
         {
             return;
         }
 
-        using var limit = new CancellationTokenSource(timeout, time);
+        using var stall = new CancellationTokenSource(StallTimeout, nodes.Mailbox.Time);
         try
         {
-            await _requests.Writer.WriteAsync(request, limit.Token);
-        }
-        catch (ChannelClosedException)
-        {
-            // The node has already returned a result, for example because its disk is full.
+            if (data is null)
+            {
+                await _channel!.SendAsync(new TaskFrame { End = true }, stall.Token);
+            }
+            else
+            {
+                await _channel!.SendDataAsync(data.Value, stall.Token);
+            }
         }
         catch (OperationCanceledException)
         {
-            Fail(
-                new SwarmException(
-                    SwarmErrorCode.DeadlineExceeded,
-                    $"the node accepted no data for {timeout.TotalSeconds:0.###} s. Retry the request for this node"
-                )
-            );
+            Fail($"the node accepted no data for {StallTimeout.TotalSeconds} s. Retry the request for this node");
+        }
+        catch (SwarmException)
+        {
+            // The channel has failed, which the read side reports.
         }
     }
 
-    /// <summary>Serves the node's side of the request. The node's call completes when this method does.</summary>
-    /// <param name="node">The messages from the node.</param>
-    /// <param name="requests">The messages for the node.</param>
-    /// <param name="disconnected">Canceled when the node disconnects.</param>
-    /// <exception cref="SwarmException">The client abandoned the request. The node discards what it has received.</exception>
-    public async Task ServeNodeAsync(
-        IAsyncStreamReader<ServeImagesRequest> node,
-        IServerStreamWriter<NodeImagesRequest> requests,
-        CancellationToken disconnected
-    )
+    /// <summary>Aborts the operation if it is still running. The node discards a partial archive.</summary>
+    public void Dispose() => Fail("the request was canceled");
+
+    // The client prefixes each error with the node name.
+    private string? FindProblem()
     {
-        CancellationTokenRegistration registration = disconnected.Register(_stop.Cancel);
+        if (!RunsContainers(node))
+        {
+            return "the node has no images because it does not run containers";
+        }
+
+        // A node that just started is not READY yet, and may still be DOWN from a clean shutdown.
+        if (node.Status?.State == NodeStatus.Types.State.Down && node.Status.GetReason() != StatusReason.NodeStopping)
+        {
+            return NotConnected;
+        }
+
+        if (NodeSwitchboard.IsUnsupported(node.Description))
+        {
+            return "the node does not support this operation because it runs Docker Engine in swarm mode or an older version of this "
+                + "software. Use 'docker load', 'docker images' and 'docker rmi' on the node itself";
+        }
+
+        return null;
+    }
+
+    private async Task ReadResultAsync(TaskChannel channel)
+    {
         try
         {
-            _ = SendRequestsAsync(requests);
-            if (await node.MoveNext(_stop.Token) && node.Current.Result is { } result)
-            {
-                result.NodeId = nodeId;
-                Complete(result);
-                return;
-            }
+            ReadOnlyMemory<byte> bytes = await channel.ReadInputAsync(NodePipe.MaxResultBytes, CancellationToken.None);
+            Complete(NodeImagesResult.Parser.ParseFrom(bytes.Span));
         }
-        catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
+        catch (Exception e) when (e is SwarmException or IOException)
         {
-            // The node disconnected or the request was stopped.
+            Fail("the connection to the node was lost. Retry the request for this node");
         }
-        finally
-        {
-            registration.Unregister();
-        }
-
-        Fail(new SwarmException(SwarmErrorCode.Unavailable, "the connection to the node was lost. Retry the request for this node"));
-        throw new SwarmException(SwarmErrorCode.Aborted, "the client closed its request");
     }
 
-    /// <summary>Fails the request, unless it has already completed.</summary>
-    public void Fail(SwarmException reason) => Complete(new NodeImagesResult { NodeId = nodeId, Error = reason.Message });
-
-    /// <summary>Aborts the request if the node is still working on it.</summary>
-    public void Stop()
-    {
-        _requests.Writer.TryComplete();
-        _stop.Cancel();
-    }
+    private void Fail(string error) => Complete(new NodeImagesResult { Error = error });
 
     private void Complete(NodeImagesResult result)
     {
+        result.NodeId = node.Id;
         _result.TrySetResult(result);
-        Stop();
-    }
-
-    private async Task SendRequestsAsync(IServerStreamWriter<NodeImagesRequest> requests)
-    {
-        try
-        {
-            while (await _requests.Reader.WaitToReadAsync(_stop.Token))
-            {
-                while (_requests.Reader.TryRead(out NodeImagesRequest? request))
-                {
-                    await requests.WriteAsync(request);
-                }
-            }
-        }
-        catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
-        {
-            // The node disconnected or the request was stopped. The read side reports it.
-        }
+        _channel?.Abort();
+        _pipe?.Dispose();
     }
 }

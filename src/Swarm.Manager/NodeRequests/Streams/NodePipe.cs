@@ -9,9 +9,15 @@ namespace Swarm.Manager;
 /// <summary>A stream to a node, either direct or through another manager, that carries a single operation.</summary>
 internal sealed class NodePipe(IAsyncStreamReader<TaskFrame> fromNode, IAsyncStreamWriter<TaskFrame> toNode, Action close) : IDisposable
 {
+    /// <summary>The largest image list or usage report that a manager accepts from a node.</summary>
+    public const int MaxResultBytes = 4 << 20;
+
     private readonly TaskCompletionSource<Exception?> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskFrameWriter _nodeQueue = new();
     private readonly TaskFrameWriter _clientQueue = new();
+
+    /// <summary>Starts this manager's own operation instead of relaying a client's. The channel then owns the pipe.</summary>
+    public TaskChannel Open(TaskRequest request, TimeProvider time) => TaskChannel.Open(fromNode, toNode, this, request, time);
 
     public void Send(TaskFrame frame) => Enqueue(_nodeQueue, frame);
 

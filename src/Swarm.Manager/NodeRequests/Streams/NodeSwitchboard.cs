@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Manager;
 
 /// <summary>
 /// Obtains pipes to nodes without the leader. A node's pipes are interchangeable until they carry a request, so it is safe to ask on
-/// several paths and keep the first. Runs only in its mailbox.
+/// several paths and keep the first. Runs only in its mailbox, except where noted.
 /// </summary>
 internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers, IRpcConnector connector, Mailbox mailbox)
     : IAsyncDisposable
@@ -17,12 +19,31 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
     private static readonly TimeSpan HedgeDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ReachTimeout = TimeSpan.FromSeconds(8);
 
+    private readonly CancellationTokenSource _stopping = new();
     private readonly Dictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<Search>> _searches = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, IRpcConnection> _connections = new(StringComparer.Ordinal);
 
     // The manager through which each node was last reached.
     private readonly Dictionary<string, string> _routes = new(StringComparer.Ordinal);
+
+    public Mailbox Mailbox => mailbox;
+
+    /// <summary>Gets whether a node never dials, because it runs Docker in swarm mode, SwarmKit or an older version.</summary>
+    public static bool IsUnsupported(NodeDescription? description) =>
+        description?.Engine is { } engine && !engine.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.Supervision));
+
+    /// <summary>Runs work in the mailbox, with a token that <see cref="Stop"/> also cancels. Can be called from any thread.</summary>
+    public Task RunAsync(Func<CancellationToken, Task> work, CancellationToken cancellationToken) =>
+        mailbox.RunAsync(async () =>
+        {
+            using var closed = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _stopping.Token);
+            closed.Token.ThrowIfCancellationRequested();
+            await work(closed.Token);
+        });
+
+    /// <summary>Aborts all streams and rejects new ones. Can be called from any thread.</summary>
+    public void Stop() => mailbox.Post(() => _stopping.Cancel());
 
     /// <summary>Tells a node when to dial, until it disconnects or listens again.</summary>
     public async Task ListenAsync(string nodeId, IAsyncStreamWriter<TaskDial> dials, CancellationToken cancellationToken)
@@ -96,6 +117,12 @@ internal sealed class NodeSwitchboard(Func<IEnumerable<string>> getOtherManagers
     }
 
     public async ValueTask DisposeAsync()
+    {
+        Stop();
+        await mailbox.RunAsync(DisconnectAsync);
+    }
+
+    private async Task DisconnectAsync()
     {
         foreach (IRpcConnection connection in _connections.Values.ToList())
         {

@@ -14,15 +14,13 @@ namespace Swarm.Manager;
 
 /// <summary>Connects clients to the nodes running their tasks. Runs on every manager and does not require a leader. Thread-safe.</summary>
 internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboard nodes, Mailbox mailbox, ILogger logger)
-    : TaskStreams.TaskStreamsBase,
-        IAsyncDisposable
+    : TaskStreams.TaskStreamsBase
 {
     // Applies to tunnels and to other operations separately, so that tunnels cannot starve runs.
     private const int MaxStreams = 16_384;
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan ReplicationTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly CancellationTokenSource _stopping = new();
     private int _tunnels;
     private int _operations;
 
@@ -63,25 +61,12 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             }
         });
 
-    /// <summary>Aborts all streams and rejects new ones.</summary>
-    public void Stop() => mailbox.Post(() => _stopping.Cancel());
-
-    public async ValueTask DisposeAsync()
-    {
-        Stop();
-        await mailbox.RunAsync(() => nodes.DisposeAsync().AsTask());
-    }
+    internal static string Describe(ICallerIdentity caller) => caller.IsLocal ? "a local user" : $"{caller.Role} {caller.NodeId}";
 
     private Task RunAsync(ServerCallContext context, Func<ICallerIdentity, CancellationToken, Task> handle)
     {
         ICallerIdentity caller = context.GetCaller();
-        CancellationToken disconnected = context.CancellationToken;
-        return mailbox.RunAsync(async () =>
-        {
-            using var closed = CancellationTokenSource.CreateLinkedTokenSource(disconnected, _stopping.Token);
-            closed.Token.ThrowIfCancellationRequested();
-            await handle(caller, closed.Token);
-        });
+        return nodes.RunAsync(closed => handle(caller, closed), context.CancellationToken);
     }
 
     private async Task OpenAsync(
@@ -175,7 +160,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
     internal static string CheckNode(string nodeId, NodeDescription? description)
     {
         string name = description?.Hostname is { Length: > 0 } hostname ? $"{hostname} ({nodeId})" : nodeId;
-        if (description?.Engine is { } engine && !engine.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.Supervision)))
+        if (NodeSwitchboard.IsUnsupported(description))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
@@ -191,11 +176,11 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
     {
         if ((request.Exec ?? request.StartCommand?.Program) is { } program)
         {
-            LogExec(logger, NodeRequestsService.Describe(caller), UntrustedText.Sanitize(program.Command[0]), task.Id);
+            LogExec(logger, Describe(caller), UntrustedText.Sanitize(program.Command[0]), task.Id);
         }
         else if (!TaskSettings.IsStandalone(task))
         {
-            LogAccess(logger, NodeRequestsService.Describe(caller), request.OperationCase, task.Id);
+            LogAccess(logger, Describe(caller), request.OperationCase, task.Id);
         }
     }
 

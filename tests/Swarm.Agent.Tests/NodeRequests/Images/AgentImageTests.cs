@@ -19,15 +19,16 @@ public sealed class AgentImageTests
         var world = new AgentWorld(13, manager) { Logger = log };
         world.Executor.Images = images;
         world.Start();
-        world.Until(() => manager.Requests is not null, "the request stream");
+        world.Until(() => manager.Dials is not null, "the node to listen");
         NodeImagesRequest request = operation switch
         {
             "list" => new() { List = new() },
             "load" => new() { Load = true },
             _ => new() { Remove = new() },
         };
-        manager.ImageRequests.Send(request);
-        manager.Requests!.Send(new NodeRequest { ImagesId = "i1" });
+        manager.Dials!.Send(new TaskDial { Count = 1 });
+        world.Until(() => manager.Execs.Count == 1, "the node to dial");
+        manager.Execs[0].Requests.Send(new TaskFrame { Request = new TaskRequest { Images = request } });
         world.Until(() => images.WasCalled, "the call");
 
         world.Stop(drain: false);

@@ -20,7 +20,7 @@ public sealed class LoadReporterTests
         _manager.Assign();
         _manager.LoadResponse = _firstResponse.Task;
         _world.Start();
-        _world.Until(() => _manager.Requests is not null, "the stream of requests");
+        _world.Until(() => _manager.Scaling is not null, "the stream of autoscaled services");
         SendList();
         _world.Until(() => _manager.LoadReports.Count == 1, "a report");
         _manager.LoadResponse = Task.FromResult(new ReportLoadResponse());
@@ -33,9 +33,9 @@ public sealed class LoadReporterTests
         _world.For(TimeSpan.FromMinutes(1));
         Assert.Single(_manager.LoadReports);
 
-        FakeStream<NodeRequest> first = _manager.Requests!;
+        FakeStream<ScaledServices> first = _manager.Scaling!;
         _manager.Session.CloseStreams(StatusCode.Unavailable, "the manager restarts");
-        _world.Until(() => _manager.Requests != first, "a new stream");
+        _world.Until(() => _manager.Scaling != first, "a new stream");
         Assert.False(_manager.LastFollowRequest!.HasScaledServices);
         SendList();
 
@@ -60,15 +60,12 @@ public sealed class LoadReporterTests
         _firstResponse.SetException(new RpcException(new Status(StatusCode.Unimplemented, "unknown service")));
 
     private void SendList() =>
-        _manager.Requests!.Send(
-            new NodeRequest
+        _manager.Scaling!.Send(
+            new ScaledServices
             {
-                ScaledServices = new ScaledServices
+                Services =
                 {
-                    Services =
-                    {
-                        new ScaledService { ServiceId = "web", CountsConnections = true },
-                    },
+                    new ScaledService { ServiceId = "web", CountsConnections = true },
                 },
             }
         );

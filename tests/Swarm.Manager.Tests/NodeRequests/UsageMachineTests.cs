@@ -3,27 +3,22 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Testing;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Requests;
 
-public sealed class NodeRequestsMachineTests
+public sealed class UsageMachineTests
 {
-    private const long Node1 = 1;
-    private const long Node2 = 2;
     private const long Reader = 3;
 
     private readonly TestState _state = new();
-    private readonly NodeRequestOptions _options = new() { MaxUsageReaders = 2 };
-    private readonly NodeRequestsMachine _machine;
+    private readonly UsageMachine _machine = new();
     private readonly List<MachineOutput> _outputs = [];
 
-    public NodeRequestsMachineTests()
+    public UsageMachineTests()
     {
-        _machine = new NodeRequestsMachine(_options, new SeededIdGenerator(new SeededRandom(3)));
         _state.Put(TestObjects.Node("n1", State.Ready).WithDescription(new NodeDescription { Hostname = "one" }));
         _state.Put(TestObjects.Node("n2", State.Ready));
         _state.Put(TestObjects.Node("n3", State.Down));
@@ -35,68 +30,47 @@ public sealed class NodeRequestsMachineTests
     }
 
     [Fact]
-    public void StartImages_NodeConnectsInTime_ReceivesTheRequest()
+    public void StopLeading_ClosesReadersAndStopsSampling()
     {
-        string id = StartImages("n1");
-        Assert.Empty(_outputs);
-
-        Follow(Node1, "n1");
-
-        Assert.Equal(id, Requests().Single().Message.ImagesId);
-    }
-
-    [Fact]
-    public void StartImages_NodeDoesNotRespond_Fails()
-    {
-        Follow(Node1, "n1");
-        string id = StartImages("n1");
-
-        Wait(_options.NodeResponseTimeout);
-
-        Assert.Equal(SwarmErrorCode.Unavailable, Failure(id).Code);
-        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _machine.ConnectCall(id, "n1")).Code);
-    }
-
-    [Fact]
-    public void ConnectCall_ByAnotherNode_IsRejected()
-    {
-        Follow(Node1, "n1");
-        string id = StartImages("n1");
-
-        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _machine.ConnectCall(id, "n2")).Code);
-    }
-
-    [Fact]
-    public void StopLeading_ClosesTheStreamsOfNodes()
-    {
-        Follow(Node1, "n1");
-        StartImages("n1");
+        Read(Reader);
 
         _machine.StopLeading();
-        Drain();
+        Read(Reader + 1);
 
-        Assert.Contains(_outputs, static o => o is MachineOutput.CloseStream { Stream: Node1 });
+        Assert.Equal(
+            [SwarmErrorCode.NotLeader, SwarmErrorCode.NotLeader],
+            _outputs.OfType<MachineOutput.CloseStream>().Select(static o => o.Reason!.Code)
+        );
+        Assert.Single(_outputs.OfType<StopSampling>());
         Assert.Null(_machine.NextTimer);
-        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => StartImages("n1")).Code);
     }
 
     [Fact]
     public void ReadUsage_FirstAndLastReader_StartAndStopTheMeasurements()
     {
-        Follow(Node1, "n1");
         Read(Reader);
         Read(Reader + 1);
-        Follow(Node2, "n2");
-        Assert.Equal([Node1, Node2], Requests().Select(static r => r.Stream));
-        Assert.All(Requests(), r => Assert.Equal(_options.UsageInterval, r.Message.MeasureUsage.Interval.ToTimeSpan()));
+        Assert.Equal(["n1", "n2"], Sampled().Order());
 
         _outputs.Clear();
         Close(Reader);
         Assert.Empty(_outputs);
         Close(Reader + 1);
-        Assert.Equal([Node1, Node2], Requests().Select(static r => r.Stream));
-        Assert.All(Requests(), static r => Assert.Null(r.Message.MeasureUsage.Interval));
+        Assert.IsType<StopSampling>(Assert.Single(_outputs));
         Assert.Null(_machine.NextTimer);
+    }
+
+    [Fact]
+    public void ReadUsage_OfOneTask_SamplesOnlyItsNode_AndAgainAfterAFailure()
+    {
+        Read(Reader, new ReadUsageRequest { TaskIds = { "t2" } });
+        Wait(UsageMachine.FirstReportTimeout);
+        Assert.Equal(["n2"], Sampled());
+
+        _machine.OnSamplingFailed("n2");
+        Wait(UsageMachine.Interval);
+
+        Assert.Equal(["n2", "n2"], Sampled());
     }
 
     [Fact]
@@ -115,7 +89,7 @@ public sealed class NodeRequestsMachineTests
             [("t1", "n1", "service", 5L), ("t2", "n2", "service", 7L)],
             report.Tasks.Select(static t => (t.TaskId, t.NodeId, t.ServiceId, t.MemoryBytes))
         );
-        Wait(_options.UsageInterval);
+        Wait(UsageMachine.Interval);
         Assert.Equal(2, Reports().Count);
     }
 
@@ -125,7 +99,7 @@ public sealed class NodeRequestsMachineTests
         Read(Reader);
         Report("n1", "t1", 5);
 
-        Wait(_options.NodeConnectTimeout);
+        Wait(UsageMachine.FirstReportTimeout);
 
         UsageReport report = Assert.Single(Reports()).Message;
         Assert.Equal(["n2", "n3"], report.MissingNodeIds);
@@ -195,7 +169,7 @@ public sealed class NodeRequestsMachineTests
         Read(Reader, new ReadUsageRequest { TaskIds = { "t1" } });
 
         Report("n2", "t1", 7);
-        Wait(_options.NodeConnectTimeout);
+        Wait(UsageMachine.FirstReportTimeout);
 
         Assert.Empty(Assert.Single(Reports()).Message.Tasks);
     }
@@ -208,13 +182,13 @@ public sealed class NodeRequestsMachineTests
         for (int i = 2; i < 10; i++)
         {
             _machine.ReportUsage("n1", [new TaskUsage { TaskId = "t1", MemoryBytes = i }], _state.Now);
-            _state.Now += _options.UsageInterval;
+            _state.Now += UsageMachine.Interval;
             _machine.OnTimer(_state.Now);
         }
 
         Drain();
         Assert.Single(Reports());
-        Wait(_options.UsageInterval);
+        Wait(UsageMachine.Interval);
 
         Assert.Equal([1L, 9L], Reports().Select(static r => r.Message.Tasks[0].MemoryBytes));
     }
@@ -222,32 +196,18 @@ public sealed class NodeRequestsMachineTests
     [Fact]
     public void ReadUsage_TooManyReaders_IsRejected()
     {
-        Read(Reader);
-        Read(Reader + 1);
-        Read(Reader + 2);
+        for (int i = 0; i <= UsageMachine.MaxReaders; i++)
+        {
+            Read(Reader + i);
+        }
 
         MachineOutput.CloseStream closed = Assert.Single(_outputs.OfType<MachineOutput.CloseStream>());
-        Assert.Equal((Reader + 2, SwarmErrorCode.ResourceExhausted), (closed.Stream, closed.Reason!.Code));
+        Assert.Equal((Reader + UsageMachine.MaxReaders, SwarmErrorCode.ResourceExhausted), (closed.Stream, closed.Reason!.Code));
     }
 
-    private List<MachineOutput.Send<NodeRequest>> Requests() => [.. _outputs.OfType<MachineOutput.Send<NodeRequest>>()];
+    private List<string> Sampled() => [.. _outputs.OfType<StartSampling>().Select(static o => o.NodeId)];
 
     private List<MachineOutput.Send<UsageReport>> Reports() => [.. _outputs.OfType<MachineOutput.Send<UsageReport>>()];
-
-    private SwarmException Failure(string id) => _outputs.OfType<ImageCallFailure>().Single(f => f.CallId == id).Reason;
-
-    private string StartImages(string node)
-    {
-        string id = _machine.StartImages(_state.View.Get<Node>(node)!, _state.Now);
-        Drain();
-        return id;
-    }
-
-    private void Follow(long stream, string node)
-    {
-        _machine.Follow(stream, node, _state.Now);
-        Drain();
-    }
 
     private void Read(long stream, ReadUsageRequest? request = null)
     {
@@ -284,11 +244,7 @@ public sealed class NodeRequestsMachineTests
             _outputs.AddRange(outputs);
             foreach (MachineOutput output in outputs)
             {
-                if (output is MachineOutput.Send<NodeRequest> { Stream: var node })
-                {
-                    _machine.OnDrained(node, _state.Now);
-                }
-                else if (output is MachineOutput.Send<UsageReport> { Stream: var reader })
+                if (output is MachineOutput.Send<UsageReport> { Stream: var reader })
                 {
                     _machine.OnDrained(reader, _state.Now);
                 }

@@ -7,9 +7,23 @@ using Swarm.Store;
 
 namespace Swarm.Manager;
 
-/// <content>Collects resource usage from nodes and streams it to readers. Nodes sample only while there are readers.</content>
-internal sealed partial class NodeRequestsMachine
+/// <summary>
+/// The deterministic state machine that merges the nodes' resource usage into reports for readers. Nodes sample only while there are
+/// readers. Active only on the leader. Not thread-safe.
+/// </summary>
+internal sealed class UsageMachine : ILeaderMachine
 {
+    public const int MaxReaders = 100;
+
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
+    /// <summary>How long a reader's first report waits for all nodes.</summary>
+    public static readonly TimeSpan FirstReportTimeout = TimeSpan.FromSeconds(5);
+
+    // Lets a slow node miss a few reports before its tasks are dropped from the results.
+    private static readonly TimeSpan MaxAge = (3 * Interval) + FirstReportTimeout;
+
+    private readonly HashSet<string> _sampledNodes = new(StringComparer.Ordinal);
     private readonly TimerQueue<long> _usageReports = new();
     private readonly SortedDictionary<long, UsageReader> _usageReaders = [];
 
@@ -18,8 +32,53 @@ internal sealed partial class NodeRequestsMachine
         StringComparer.Ordinal
     );
 
-    // Lets a slow node miss a few reports before its tasks are dropped from the results.
-    private TimeSpan MaxAge => (3 * options.UsageInterval) + options.NodeConnectTimeout;
+    private IStoreReader? _view;
+
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
+
+    public DateTimeOffset? NextTimer => _usageReports.Next;
+
+    public MachineOutputs Outputs { get; } = new();
+
+    public void StartLeading(IStoreReader view, DateTimeOffset now)
+    {
+        StopLeading();
+        _view = view;
+    }
+
+    public void StopLeading()
+    {
+        foreach (long stream in _usageReaders.Keys.ToList())
+        {
+            Outputs.Close(stream, LeaderErrors.NotLeader());
+            RemoveReader(stream);
+        }
+
+        _view = null;
+    }
+
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now) => _view = _view is null ? null : view;
+
+    public void OnDrained(long stream, DateTimeOffset now)
+    {
+        if (_usageReaders.TryGetValue(stream, out UsageReader? reader))
+        {
+            reader.Busy = false;
+        }
+    }
+
+    public void OnStreamClosed(long stream, DateTimeOffset now) => RemoveReader(stream);
+
+    public void OnTimer(DateTimeOffset now)
+    {
+        while (_usageReports.TryTakeDue(now, out long stream))
+        {
+            OnUsageTimer(stream, now);
+        }
+    }
+
+    /// <summary>Records that a node's stream has failed. The node is tried again with the next report.</summary>
+    public void OnSamplingFailed(string nodeId) => _sampledNodes.Remove(nodeId);
 
     /// <summary>Subscribes a client to task usage reports.</summary>
     /// <param name="stream">The reader's stream ID.</param>
@@ -28,11 +87,11 @@ internal sealed partial class NodeRequestsMachine
     {
         if (_view is null)
         {
-            Outputs.Close(stream, NotLeading);
+            Outputs.Close(stream, LeaderErrors.NotLeader());
             return;
         }
 
-        if (_usageReaders.Count >= options.MaxUsageReaders)
+        if (_usageReaders.Count >= MaxReaders)
         {
             Outputs.Close(
                 stream,
@@ -44,25 +103,19 @@ internal sealed partial class NodeRequestsMachine
             return;
         }
 
-        _usageReaders.Add(stream, new UsageReader(request));
-        if (_usageReaders.Count == 1)
-        {
-            UpdateSampling();
-        }
-
-        // Limit how long the first report waits for all nodes.
-        _usageReports.Set(stream, now + options.NodeConnectTimeout);
+        var reader = new UsageReader(request);
+        _usageReaders.Add(stream, reader);
+        SampleNodes(reader);
+        _usageReports.Set(stream, now + FirstReportTimeout);
         SendFirstReports(now);
     }
 
     /// <summary>Records a node's usage samples.</summary>
-    /// <param name="nodeId">The node ID from the caller's certificate.</param>
+    /// <param name="nodeId">The node whose stream delivered the samples.</param>
     /// <param name="tasks">The per-task samples.</param>
     /// <param name="machine">The machine-wide usage, or null if unknown.</param>
-    /// <exception cref="SwarmException">This manager is not the leader.</exception>
     public void ReportUsage(string nodeId, IEnumerable<TaskUsage> tasks, DateTimeOffset now, TaskUsage? machine = null)
     {
-        IStoreReader view = _view ?? throw NotLeading;
         if (_usageReaders.Count == 0)
         {
             return;
@@ -72,7 +125,7 @@ internal sealed partial class NodeRequestsMachine
         var known = new List<TaskUsage>();
         foreach (TaskUsage usage in tasks)
         {
-            if (view.Get<ClusterTask>(usage.TaskId) is { } task && task.NodeId == nodeId)
+            if (_view!.Get<ClusterTask>(usage.TaskId) is { } task && task.NodeId == nodeId)
             {
                 usage.NodeId = nodeId;
                 usage.ServiceId = task.ServiceId;
@@ -94,7 +147,8 @@ internal sealed partial class NodeRequestsMachine
     private void OnUsageTimer(long stream, DateTimeOffset now)
     {
         UsageReader reader = _usageReaders[stream];
-        _usageReports.Set(stream, now + options.UsageInterval);
+        SampleNodes(reader);
+        _usageReports.Set(stream, now + Interval);
 
         // Skip this report for a slow reader. The next one will have the latest values.
         if (!reader.Busy)
@@ -116,7 +170,7 @@ internal sealed partial class NodeRequestsMachine
             UsageReport report = CreateReport(reader, now);
             if (report.MissingNodeIds.Count == 0)
             {
-                _usageReports.Set(stream, now + options.UsageInterval);
+                _usageReports.Set(stream, now + Interval);
                 Send(stream, reader, report);
             }
 
@@ -175,16 +229,44 @@ internal sealed partial class NodeRequestsMachine
         return report;
     }
 
-    // Tells nodes to start sampling when the first reader arrives, and to stop when the last one leaves.
-    private void UpdateSampling()
+    private void SampleNodes(UsageReader reader)
     {
-        foreach (RequestedNode node in _nodes.Values)
+        foreach (Node node in _view!.All<Node>())
         {
-            node.IsUsageChanged = true;
-            Flush(node);
+            if (
+                _sampledNodes.Contains(node.Id)
+                || node.Status?.State == NodeStatus.Types.State.Down
+                || NodeSwitchboard.IsUnsupported(node.Description)
+            )
+            {
+                continue;
+            }
+
+            if (reader.Matches(node) || _view.TasksByNode(node.Id).Any(reader.Matches))
+            {
+                _sampledNodes.Add(node.Id);
+                Outputs.Add(new StartSampling(node.Id));
+            }
+        }
+    }
+
+    private void RemoveReader(long stream)
+    {
+        _usageReports.Cancel(stream);
+        if (_usageReaders.Remove(stream) && _usageReaders.Count == 0)
+        {
+            _measurements.Clear();
+            _sampledNodes.Clear();
+            Outputs.Add(new StopSampling());
         }
     }
 }
+
+/// <summary>Opens a usage stream to a node.</summary>
+internal sealed record StartSampling(string NodeId) : MachineOutput;
+
+/// <summary>Closes the usage streams to all nodes.</summary>
+internal sealed record StopSampling : MachineOutput;
 
 /// <summary>A client subscribed to task usage reports.</summary>
 internal sealed class UsageReader(ReadUsageRequest request)
@@ -204,6 +286,9 @@ internal sealed class UsageReader(ReadUsageRequest request)
 
     /// <summary>Checks whether the reader selected a task.</summary>
     public bool Matches(ClusterTask task) => Matches(task.Id, task.ServiceId, task.NodeId);
+
+    /// <summary>Checks whether the reader selected a whole node.</summary>
+    public bool Matches(Node node) => Matches("", "", node.Id);
 
     /// <summary>Checks whether a sample matches the reader's selection.</summary>
     public bool Matches(TaskUsage usage) => Matches(usage.TaskId, usage.ServiceId, usage.NodeId);
