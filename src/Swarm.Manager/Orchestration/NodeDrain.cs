@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 
 /// <summary>Decides when to stop the tasks on a node that is drained, down, removed or shutting down. Not thread-safe.</summary>
 /// <remarks>
-/// A drain has two phases. First, <see cref="DrainedSlot"/> migrates the movable tasks while the rest keep running. Once they have moved or
+/// A drain has two phases. First, <see cref="SlotMove"/> migrates the movable tasks while the rest keep running. Once they have moved or
 /// the deadline passes, this controller starts the second phase, in which the orchestrators stop the remaining tasks. It stops standalone
 /// tasks itself, since they have no orchestrator. If no node is active, all nodes finish the first phase together so that a database
 /// outlives its clients.

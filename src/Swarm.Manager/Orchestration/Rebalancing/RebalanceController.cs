@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// <summary>Carries out requested task moves, a few at a time. Not thread-safe.</summary>
 /// <remarks>
 /// Requests come from users or <see cref="AutomaticMoves"/>. This controller only creates the new task, labeled with the ID of the one it
-/// replaces. The orchestrator stops the old task once the new one is running (see <see cref="SlotPlanner"/>). If a new task fails, no
+/// replaces. The orchestrator stops the old task once the new one is running (see <see cref="SlotMove"/>). If a new task fails, no
 /// further moves are started.
 /// </remarks>
 /// <param name="options">The orchestration options, which supply the start timeout for new tasks.</param>

@@ -42,13 +42,12 @@ internal static class SlotPlanner
             return PlanInactive(slot);
         }
 
-        if (DrainedSlot.FindOldTask(service, slot, head) is { } old)
+        if (SlotMove.Find(service, slot, head) is { } move)
         {
-            return DrainedSlot.Plan(service, key, slot, old, head, time);
+            return move.Plan(service, key, slot, head, time);
         }
 
         ClusterTask main = SelectMain(service, slot, head);
-        ClusterTask? successor = RebalancedSlot.FindSuccessor(service, slot, ref main, head);
         var info = new SlotInfo(SlotState.Active, main.NodeId, main.ObservedState() == TaskState.Running);
         if (main.IsBeingReplaced())
         {
@@ -58,7 +57,7 @@ internal static class SlotPlanner
         bool waits = main.DesiredState < slot.Goal;
         DateTimeOffset due = waits ? RestartSupervisor.GetStartTime(main, slot, head, time, options) : time.Now;
         bool early = due > time.Now;
-        ClusterTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
+        ClusterTask? kept = slot.Runnable.Length == 1 ? null : KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
         {
             ClusterTask stopped = MustWithdraw(service, main, surplus, head) ? main : surplus;

@@ -312,7 +312,7 @@ internal sealed class UpdateSupervisor(
     )
     {
         bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
-        ClusterTask? moving = DrainedSlot.FindOldTask(service, slot, head);
+        ClusterTask? moving = SlotMove.Find(service, slot, head) is { Reason: MoveReason.Drain } drain ? drain.Old : null;
         bool keepOld = rules.StartFirst && runs && moving is null;
         ClusterTask? runsDuringPull = rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot);
         ClusterTask? replaced = moving ?? runsDuringPull;
