@@ -80,9 +80,6 @@ public static class ClaimLimits
     /// <summary>The maximum number of holders and waiters across all locks.</summary>
     public const int MaxLocks = 100_000;
 
-    /// <summary>The number of process crashes after which a job fails or other work is quarantined.</summary>
-    public const int MaxCrashes = 3;
-
     /// <summary>The number of previous graceful shutdowns that a node remembers.</summary>
     public const int MaxStoppedProcesses = 8;
 

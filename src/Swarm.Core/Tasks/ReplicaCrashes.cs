@@ -35,44 +35,16 @@ public enum SuspectPhase
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublings, long LastCrashMs, string LastHost, string Build)
 {
-    /// <summary>The number of crashes after which a slot is quarantined.</summary>
-    public const int MaxCrashes = 3;
-
-    internal const int IsolateAfter = MaxCrashes - 1;
-
     private const string Label = "swarm.ext.v1.crashes";
-    private const uint MaxDoublings = 4;
 
     /// <summary>Gets whether the task must not start yet.</summary>
     public bool IsHeld => Phase is SuspectPhase.Waiting or SuspectPhase.Quarantined;
 
     /// <summary>Gets whether the task must run on a different host from other isolated tasks.</summary>
-    public bool NeedsIsolation => Count >= IsolateAfter;
+    public bool NeedsIsolation => Count >= CrashPolicy.IsolateAfter;
 
     /// <summary>Gets how long a quarantined task is held.</summary>
-    /// <remarks>
-    /// Starts at 15 minutes and quadruples with each further crash. It is halved for each doubling of the probation period.
-    /// </remarks>
-    public TimeSpan Quarantine
-    {
-        get
-        {
-            double minutes = 15 * Math.Pow(4, Count - IsolateAfter - 1.0) / Math.Pow(2, Doublings);
-            return TimeSpan.FromMinutes(Math.Clamp(Math.Round(minutes), 2, TimeSpan.MinutesPerDay));
-        }
-    }
-
-    /// <summary>Gets how long the task must run without a crash: from 15 seconds to 4 minutes.</summary>
-    public TimeSpan Probation => TimeSpan.FromSeconds(15 << (int)Math.Min(Doublings, MaxDoublings));
-
-    /// <summary>Gets whether the last crash was within 10 minutes of now, so that another one is probably related.</summary>
-    public bool IsRecent(long nowMs) => Math.Abs(nowMs - LastCrashMs) < 10 * TimeSpan.MillisecondsPerMinute;
-
-    /// <summary>
-    /// Gets the new <c>Doublings</c> value for a task whose host crashed after it passed probation. A longer probation catches delayed
-    /// crashes.
-    /// </summary>
-    public uint ExtendProbation(long nowMs) => IsRecent(nowMs) ? Math.Min(Doublings + 1, MaxDoublings) : 0;
+    public TimeSpan Quarantine => CrashPolicy.GetQuarantine(Count - CrashPolicy.IsolateAfter, Doublings);
 
     /// <summary>Gets a task's crash history, or null if it has none.</summary>
     public static ReplicaCrashes? Of(ClusterTask task) =>

@@ -204,7 +204,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
             Action.Cancel => job.State == State.Waiting || GetEffectiveState(job) is State.Waiting or State.Running,
             Action.DeleteIfFailed => job.State == State.Failed,
             Action.Retry when job.State == State.Waiting => job is not { DelayMs: 0, Job: { RunAtMs: 0, UnreadableBy.Count: 0 } }
-                || job.CountLostHosts() >= ClaimLimits.MaxCrashes,
+                || job.CountLostHosts() >= CrashPolicy.MaxCrashes,
             _ => job.State != State.Running,
         };
         return changes ? Success : new ClaimResult { Change = ClaimResult.Types.Change.Unchanged };
@@ -444,7 +444,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
         if (stored.State == State.Waiting)
         {
-            if (stored.CountLostHosts() >= ClaimLimits.MaxCrashes)
+            if (stored.CountLostHosts() >= CrashPolicy.MaxCrashes)
             {
                 // The lost hosts may never return. Dropping the oldest allows one more attempt while keeping the job a suspect.
                 stored.Crashes.LostLeaseIds.RemoveAt(0);

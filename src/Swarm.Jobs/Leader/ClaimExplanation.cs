@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Outcome = Swarm.Api.Ext.JobRun.Types.Outcome;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
@@ -75,7 +76,7 @@ internal static class ClaimExplanation
     private static WaitReason FindWaitReason(Claim claim, WorkStatus work, DateTimeOffset now)
     {
         int suspicions = claim.CountLostHosts();
-        if (suspicions >= ClaimLimits.MaxCrashes)
+        if (suspicions >= CrashPolicy.MaxCrashes)
         {
             return WaitReason.LostHosts;
         }

@@ -68,7 +68,7 @@ internal sealed partial class ClaimTransaction
         crashes.LostLeaseIds.Remove(leaseId);
         crashes.CrashedLeaseIds.Add(leaseId);
         UpdateCrashCount(crashes);
-        if (crashes.CrashedLeaseIds.Count < ClaimLimits.MaxCrashes)
+        if (crashes.CrashedLeaseIds.Count < CrashPolicy.MaxCrashes)
         {
             Write(claim);
         }
@@ -80,7 +80,7 @@ internal sealed partial class ClaimTransaction
         {
             Fail(
                 claim,
-                $"{ClaimLimits.MaxCrashes} processes died while holding this job, and at least {crashes.CrashCount} had started it. "
+                $"{CrashPolicy.MaxCrashes} processes died while holding this job, and at least {crashes.CrashCount} had started it. "
                     + "Check whether its handler exits the process, runs out of memory or overflows the stack"
             );
         }
@@ -108,7 +108,7 @@ internal sealed partial class ClaimTransaction
     }
 
     private static bool IsUndecided(Claim claim) =>
-        claim.CountLostHosts() >= ClaimLimits.MaxCrashes && ClaimRules.Of(claim.Work).RunsIndefinitely;
+        claim.CountLostHosts() >= CrashPolicy.MaxCrashes && ClaimRules.Of(claim.Work).RunsIndefinitely;
 
     private static void UpdateCrashCount(CrashRecord crashes) =>
         crashes.CrashCount = (uint)crashes.CrashedLeaseIds.Count(id => id != crashes.UnconfirmedLeaseId);

@@ -136,7 +136,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
         {
             // A task that hangs during startup must not block other suspects' trials.
             suspect.RunningSince ??= task.DesiredState > TaskState.Ready ? context.Now : null;
-            bool hasPassed = suspect.RunningSince + crashes.Probation <= context.Now;
+            bool hasPassed = suspect.RunningSince + CrashPolicy.GetProbation(crashes.Doublings) <= context.Now;
             return hasPassed ? crashes with { Phase = SuspectPhase.Cleared, Count = 0 } : null;
         }
 

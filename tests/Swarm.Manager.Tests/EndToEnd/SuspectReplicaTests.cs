@@ -28,7 +28,7 @@ public sealed class SuspectReplicaTests
     public void Replica_Quarantined_IsReleasedWhenTheQuarantineExpires()
     {
         ManagerWorld world = CreateWorld();
-        string id = AddSuspect(world, "web", SuspectPhase.Quarantined, ReplicaCrashes.MaxCrashes);
+        string id = AddSuspect(world, "web", SuspectPhase.Quarantined, CrashPolicy.MaxCrashes);
         world.JoinedNode();
 
         AssertHeld(world, id, seconds: 14 * 60);
@@ -110,7 +110,7 @@ public sealed class SuspectReplicaTests
         ManagerWorld world,
         string name,
         SuspectPhase phase = SuspectPhase.Waiting,
-        uint count = ReplicaCrashes.IsolateAfter
+        uint count = CrashPolicy.IsolateAfter
     )
     {
         string serviceId = world.CreateService(name, 1).Id;

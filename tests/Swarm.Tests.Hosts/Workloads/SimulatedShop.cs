@@ -164,7 +164,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
         string[] longRunning = ["key/shard/", "leader/"];
         foreach (Api.Objects.Resource resource in longRunning.SelectMany(prefix => state.ResourcesByKind(ClaimRecords.ClaimKind, prefix)))
         {
-            if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == ClaimLimits.MaxCrashes)
+            if (ClaimRecords.ReadClaim(resource) is { } claim && claim.CountLostHosts() == CrashPolicy.MaxCrashes)
             {
                 _explainedCrashes.UnionWith([.. claim.Crashes.CrashedLeaseIds, .. claim.Crashes.LostLeaseIds]);
             }
@@ -189,7 +189,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
     {
         Claim[] claims = [.. state.ResourcesByKind(ClaimRecords.ClaimKind).Select(ClaimRecords.ReadClaim).OfType<Claim>()];
         Claim[] failed = Array.FindAll(claims, static c => c is { Work: "job/order", State: Claim.Types.State.Failed });
-        if (Array.Find(failed, c => _hostsByJob.GetValueOrDefault(c.Key, []).Count(WasKilled) < ClaimLimits.MaxCrashes) is { } innocent)
+        if (Array.Find(failed, c => _hostsByJob.GetValueOrDefault(c.Key, []).Count(WasKilled) < CrashPolicy.MaxCrashes) is { } innocent)
         {
             return $"a healthy job failed even though fewer than three processes crashed while running it: {innocent}";
         }
@@ -440,7 +440,7 @@ internal sealed partial class SimulatedShop(SimulationLoop loop)
             {
                 CrashRecord crashes = ((HostedAttempt)attempt).Run!.Claim.Crashes ?? new();
                 string[] lost = [.. crashes.CrashedLeaseIds, .. crashes.LostLeaseIds];
-                branch.Shop._explainedCrashes.UnionWith(lost.Length + 1 == ClaimLimits.MaxCrashes ? lost : []);
+                branch.Shop._explainedCrashes.UnionWith(lost.Length + 1 == CrashPolicy.MaxCrashes ? lost : []);
                 branch.Shop.Crash(branch.Host);
                 await Task.Delay(Timeout.InfiniteTimeSpan, branch.Host.Time, CancellationToken.None);
             }

@@ -98,7 +98,7 @@ internal sealed partial class ClaimController : ISuspectSource
 
         void Settle(ClaimTransaction claims, Claim claim)
         {
-            if (outcome == ProcessOutcome.Crashed && claim.Crashes.CrashedLeaseIds.Count + 1 == ClaimLimits.MaxCrashes)
+            if (outcome == ProcessOutcome.Crashed && claim.Crashes.CrashedLeaseIds.Count + 1 == CrashPolicy.MaxCrashes)
             {
                 // A new poison job may have caused the crash that quarantines a key, so that crash does not clear other suspects.
                 _attributedCrashes.UnionWith(

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Core;
 using State = Swarm.Api.Ext.Claim.Types.State;
 
 namespace Swarm.Jobs;
@@ -222,7 +223,7 @@ internal sealed class WorkIndex(string id)
         };
 
     private SortedSet<ClaimEntry> GetSuspects(ClaimEntry entry) =>
-        entry.Suspicions < ClaimLimits.MaxCrashes || Rules.RunsIndefinitely ? Suspects : Undecided;
+        entry.Suspicions < CrashPolicy.MaxCrashes || Rules.RunsIndefinitely ? Suspects : Undecided;
 
     private void AddToQueue(ClaimEntry entry)
     {

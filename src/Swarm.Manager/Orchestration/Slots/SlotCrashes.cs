@@ -39,7 +39,7 @@ internal static class SlotCrashes
         Node? node = tx.Get<Node>(replaced.NodeId);
         if (WasLostWithHost(replaced, node))
         {
-            uint doublings = next.Count > 0 ? next.Doublings : next.ExtendProbation(nowMs);
+            uint doublings = next.Count > 0 ? next.Doublings : CrashPolicy.ExtendProbation(next.Doublings, next.LastCrashMs, nowMs);
             next = next with
             {
                 Count = next.Count + 1,
@@ -47,12 +47,12 @@ internal static class SlotCrashes
                 LastCrashMs = nowMs,
                 LastHost = node?.Description?.Hostname ?? "",
             };
-            if (next.Count >= ReplicaCrashes.MaxCrashes)
+            if (next.Count >= CrashPolicy.MaxCrashes)
             {
                 return next with { Phase = SuspectPhase.Quarantined };
             }
         }
-        else if (!next.IsRecent(nowMs))
+        else if (!CrashPolicy.IsRecent(next.LastCrashMs, nowMs))
         {
             return null;
         }

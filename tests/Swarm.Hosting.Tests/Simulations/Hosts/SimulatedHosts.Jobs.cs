@@ -83,8 +83,8 @@ internal sealed partial class SimulatedHosts
 
         // If other work was on trial on the crashed host, either could be the culprit. The job gets the benefit of the doubt once.
         // Without volumes, suspect jobs may share a host, and up to two crashes there blame nobody.
-        int maxCrashes = ClaimLimits.MaxCrashes + Math.Min(_crashesDuringTrials, 1) + (HasVolumes ? 0 : 2);
-        Require(_crashes >= ClaimLimits.MaxCrashes && _crashes <= maxCrashes, $"the job has crashed {_crashes} processes");
+        int maxCrashes = CrashPolicy.MaxCrashes + Math.Min(_crashesDuringTrials, 1) + (HasVolumes ? 0 : 2);
+        Require(_crashes >= CrashPolicy.MaxCrashes && _crashes <= maxCrashes, $"the job has crashed {_crashes} processes");
         Require(Machines.All(m => m.Node.ClusterId == cluster), "a single job destroyed the cluster's state");
 
         Claim? Find() =>

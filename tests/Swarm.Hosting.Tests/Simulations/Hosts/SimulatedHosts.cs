@@ -356,7 +356,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
         {
             // A replica's first quarantine is short enough to wait out.
             if (
-                ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined, Count: > ReplicaCrashes.MaxCrashes } crashes
+                ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined, Count: > CrashPolicy.MaxCrashes } crashes
                 && Application.CountKills(task.ServiceId, task.Slot) >= crashes.Count
             )
             {
@@ -374,7 +374,7 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             {
                 if (
                     ClaimRecords.FindClaim(state, $"{work.Work}/{key}")?.Crashes?.CrashedLeaseIds.Count(Shop.WasKilled)
-                    >= ClaimLimits.MaxCrashes
+                    >= CrashPolicy.MaxCrashes
                 )
                 {
                     _ = leader.Host.Create("operator").RunAsync(() => leader.Node.Client.Work.RetryAsync(work.Work, key));

@@ -1,15 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Jobs;
+using System.Diagnostics.CodeAnalysis;
 
-/// <summary>The crash-loop thresholds and durations for jobs and keys. A test keeps them equal to those for replicas.</summary>
+namespace Swarm.Core;
+
+/// <summary>The crash-loop thresholds and durations for work that runs in the application's process: replicas, jobs and keys.</summary>
 /// <remarks>
 /// Work that loses its host becomes a suspect, and restarts on probation. If it keeps losing hosts, it is isolated, and then quarantined.
 /// Timestamps are Unix time in milliseconds.
 /// </remarks>
-internal static class CrashPolicy
+[Experimental("SWARM001")]
+public static class CrashPolicy
 {
+    /// <summary>The number of process crashes after which a job fails or other work is quarantined.</summary>
+    public const int MaxCrashes = 3;
+
     /// <summary>The number of lost hosts after which a suspect is isolated, so that the next crash identifies the culprit.</summary>
-    public const int IsolateAfter = ClaimLimits.MaxCrashes - 1;
+    public const int IsolateAfter = MaxCrashes - 1;
 
     private const uint MaxDoublings = 4;
     private const long RecentMs = 10 * TimeSpan.MillisecondsPerMinute;
