@@ -152,7 +152,6 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, new(AllNodes), "/swarm.ext.v1.ManagerLocator/", "Exchange");
         Add(table, Read(AllowedCallers.Manager), "/swarm.ext.v1.StateHashes/", "Get");
         Add(table, new(AllNodes), "/swarm.ext.v1.Networks/", "Follow");
-        Add(table, new(AllNodes), "/swarm.ext.v1.NodeRequests/", "Follow", "ServeImages", "ReportUsage");
         Add(table, new(AllNodes), "/swarm.ext.v1.NodeStream/", "Follow");
         Add(table, Retried(Everyone) with { IsCritical = true }, "/swarm.ext.v1.Peer/", "Capabilities");
         Add(table, Critical(AllowedCallers.Manager), "/swarm.ext.v1.RaftLink/", "Messages", "Probe");
@@ -160,7 +159,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Retried(Writers), "/swarm.ext.v1.Rebalancing/", "Start", "Stop");
         Add(table, new(Writers | AllowedCallers.ExceptWorkers), "/swarm.ext.v1.Recovery/", "ForceNewCluster");
         Add(table, Retried(Writers), "/swarm.ext.v1.Revisions/", "RollBack", "Promote");
-        Add(table, new(AllNodes), "/swarm.ext.v1.Scaling/", "Report");
+        Add(table, new(AllNodes), "/swarm.ext.v1.Scaling/", "Follow", "Report");
         Add(table, Critical(AllowedCallers.Manager), "/swarm.ext.v1.ServedNodes/", "Report", "Write");
         Add(table, new(Nodes), "/swarm.ext.v1.SharedData/", "Read");
         Add(table, new(Nodes), "/swarm.ext.v1.SharedKeys/", "Add");
