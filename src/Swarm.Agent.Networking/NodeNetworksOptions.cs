@@ -68,13 +68,13 @@ public sealed class NodeNetworksOptions
 
     /// <summary>How long a starting task waits for the node to receive its networks before the agent retries.</summary>
     /// <value>Must be greater than zero. The default is 10 seconds.</value>
-    public TimeSpan MaxNetworkWait { get; set; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan MaxNetworkWait { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The maximum time to delay stopping a task while other nodes confirm that they no longer route new connections to it.
     /// </summary>
     /// <value>The default is 5 seconds. Zero stops tasks immediately.</value>
-    public TimeSpan MaxDrainWait { get; set; } = TimeSpan.FromSeconds(5);
+    internal TimeSpan MaxDrainWait { get; set; } = TimeSpan.FromSeconds(5);
 
     internal string DockerPluginName => ContainerNetwork.DriverPrefix + Owner;
 

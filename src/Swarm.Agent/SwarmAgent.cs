@@ -107,7 +107,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _observer = observer ?? new NoObserver();
 
         var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
-        _addresses = new ClusterAddressReader(_mailbox, options.RpcTimeout);
+        _addresses = new ClusterAddressReader(_mailbox, SwarmAgentOptions.RpcTimeout);
         _dependencies = CreateDependencies(options);
         _volumes = CreateVolumes(options, mailboxes);
         MonitoredExecutor[] monitored = [.. executors.Select(executor => new MonitoredExecutor(executor, _mailbox.Time, _logger))];

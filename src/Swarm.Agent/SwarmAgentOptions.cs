@@ -88,47 +88,41 @@ public sealed class SwarmAgentOptions
     internal static readonly TimeSpan VolumeCallTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Gets or sets how long a task waits for its cluster volumes before failing. The timer starts once a session is open, because only
+    /// How long a task waits for its cluster volumes before failing, as in SwarmKit. The timer starts once a session is open, because only
     /// managers know whether the volumes will become available.
     /// </summary>
-    /// <value>The default is 5 minutes, as in SwarmKit.</value>
-    public TimeSpan VolumeTimeout { get; set; } = TimeSpan.FromMinutes(5);
+    internal static readonly TimeSpan VolumeTimeout = TimeSpan.FromMinutes(5);
 
     /// <summary>The server name that a manager's certificate must contain.</summary>
     internal const string ManagerServerName = "swarm-manager";
 
-    /// <summary>Gets or sets the maximum random retry delay after the first session failure.</summary>
-    /// <value>The default is 100 milliseconds.</value>
-    public TimeSpan InitialBackoff { get; set; } = TimeSpan.FromMilliseconds(100);
+    /// <summary>The maximum random retry delay after the first session failure.</summary>
+    internal static readonly TimeSpan InitialBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// Gets or sets the maximum random retry delay after repeated session failures. The backoff is also capped at two heartbeat periods
     /// divided by the number of managers, or at <see cref="InitialBackoff"/> if that is greater.
     /// </summary>
     /// <value>The default is 8 seconds. The minimum is <see cref="InitialBackoff"/>.</value>
-    public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(8);
+    internal TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(8);
 
     /// <summary>
-    /// Gets or sets the timeout for manager calls and a session's first message. Heartbeats are allowed at least three quarters of the
-    /// heartbeat period.
+    /// The timeout for manager calls and a session's first message. Heartbeats are allowed at least three quarters of the heartbeat period.
     /// </summary>
-    /// <value>The default is 5 seconds.</value>
-    public TimeSpan RpcTimeout { get; set; } = TimeSpan.FromSeconds(5);
+    internal static readonly TimeSpan RpcTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Gets or sets how often the agent checks the node description. It reopens the session stream to send any changes.</summary>
-    /// <value>The default is 20 seconds.</value>
-    public TimeSpan DescriptionInterval { get; set; } = TimeSpan.FromSeconds(20);
+    /// <summary>How often the agent checks the node description. It reopens the session stream to send any changes.</summary>
+    internal static readonly TimeSpan DescriptionInterval = TimeSpan.FromSeconds(20);
 
     /// <summary>Gets or sets the retry delay for transient task, status reporting and state store errors.</summary>
     /// <value>The default is 1 second.</value>
-    public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
+    internal TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Gets or sets the maximum number of threads that executors can block concurrently, for example while starting processes. All calls
-    /// for a task count as one thread, and asynchronous waits do not occupy one.
+    /// The maximum number of threads that executors can block concurrently, for example while starting processes. All calls for a task
+    /// count as one thread, and asynchronous waits do not occupy one.
     /// </summary>
-    /// <value>From 1 to 256. The default is 8.</value>
-    public int MaxExecutorThreads { get; set; } = 8;
+    internal const int MaxExecutorThreads = 8;
 
     /// <summary>The maximum number of task statuses in one report.</summary>
     internal const int MaxStatusesPerReport = 1000;
@@ -137,18 +131,18 @@ public sealed class SwarmAgentOptions
     /// Gets or sets the maximum number of concurrent log subscriptions. Additional subscriptions receive a notice instead of task output.
     /// </summary>
     /// <value>The default is 256. The minimum is 1.</value>
-    public int MaxLogSubscriptions { get; set; } = 256;
+    internal int MaxLogSubscriptions { get; set; } = 256;
 
     /// <summary>
     /// Gets or sets the number of buffered log lines per subscription at which reading pauses. Lines that are sent as a block count as one.
     /// Reading also pauses at twice <see cref="MaxLogBytesPerMessage"/>.
     /// </summary>
     /// <value>The default is 1024. The minimum is 1.</value>
-    public int MaxBufferedLogLines { get; set; } = 1024;
+    internal int MaxBufferedLogLines { get; set; } = 1024;
 
     /// <summary>Gets or sets the maximum bytes of log data per message to the manager. Longer lines are split across messages.</summary>
     /// <value>From 1 KiB to 1 MiB. The default is 64 KiB.</value>
-    public int MaxLogBytesPerMessage { get; set; } = 64 * 1024;
+    internal int MaxLogBytesPerMessage { get; set; } = 64 * 1024;
 
     /// <summary>
     /// Gets or sets the maximum number of concurrent exec sessions on this node. Zero disables exec. It also disables commands, file
@@ -192,19 +186,14 @@ public sealed class SwarmAgentOptions
     internal void Validate()
     {
         Require(NodeId.Length > 0, nameof(NodeId), "must be set");
-        RequirePositive(InitialBackoff, nameof(InitialBackoff));
         Require(MaxBackoff >= InitialBackoff, nameof(MaxBackoff), $"must be at least {nameof(InitialBackoff)}");
-        RequirePositive(RpcTimeout, nameof(RpcTimeout));
-        RequirePositive(DescriptionInterval, nameof(DescriptionInterval));
         RequirePositive(RetryDelay, nameof(RetryDelay));
         RequirePositive(DrainTimeout, nameof(DrainTimeout));
-        RequirePositive(VolumeTimeout, nameof(VolumeTimeout));
         Require(
             VolumePlugins is null || Path.IsPathRooted(VolumeDirectory),
             nameof(VolumeDirectory),
             $"must be an absolute path when {nameof(VolumePlugins)} is not empty"
         );
-        Require(MaxExecutorThreads is >= 1 and <= 256, nameof(MaxExecutorThreads), "must be between 1 and 256");
         Require(MaxLogSubscriptions >= 1, nameof(MaxLogSubscriptions), "must be at least 1");
         Require(MaxBufferedLogLines >= 1, nameof(MaxBufferedLogLines), "must be at least 1");
         Require(MaxExecs is >= 0 and <= 10_000, nameof(MaxExecs), "must be between 0 and 10000");

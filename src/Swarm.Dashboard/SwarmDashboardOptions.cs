@@ -49,7 +49,7 @@ public sealed class SwarmDashboardOptions
     /// Gets or sets how long to wait for a registry to resolve a new image. On timeout, each node resolves the image itself. Must be
     /// positive and at most 49 days. The default is 5 seconds.
     /// </summary>
-    public TimeSpan RegistryTimeout { get; set; } = TimeSpan.FromSeconds(5);
+    internal TimeSpan RegistryTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>

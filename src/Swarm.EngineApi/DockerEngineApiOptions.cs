@@ -26,7 +26,7 @@ public sealed class DockerEngineApiOptions
 
     /// <summary>Gets or sets the maximum JSON body size in bytes. Does not apply to forwarded requests, such as image uploads.</summary>
     /// <value>The default is 4 MiB. Must be at least 1.</value>
-    public int MaxBodyBytes { get; set; } = SwarmDefaults.MaxMessageSize;
+    internal int MaxBodyBytes { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>
     /// Gets or sets the group allowed to connect to the web server's Unix sockets. Its members can run arbitrary code as root.

@@ -606,7 +606,7 @@ public sealed class SwarmManager : IAsyncDisposable
             Ext.NodeStream.BindService(new NodeStreamService(manager.NodeRequests, networks, mailbox))
         );
         manager.LeaderServices.Add("docker.swarmkit.v1.ResourceAllocator", () =>
-            ResourceAllocator.BindService(new ResourceAllocatorService(Writer, manager.Options.MaxNetworkAttachments))
+            ResourceAllocator.BindService(new ResourceAllocatorService(Writer, SwarmManagerOptions.MaxNetworkAttachments))
         );
         return networks;
     }

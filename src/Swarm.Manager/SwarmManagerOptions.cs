@@ -74,19 +74,14 @@ public sealed class SwarmManagerOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action? ForceNewCluster { get; set; }
 
-    /// <summary>
-    /// Gets or sets the timeout for a storage plugin call, after which the leader retries it. Must be positive. The default is 1 minute.
-    /// </summary>
-    public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
+    /// <summary>The timeout for a storage plugin call, after which the leader retries it.</summary>
+    internal static readonly TimeSpan VolumeCallTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>Gets or sets the options for helping Docker Engines discover each other. Ignored by in-memory managers.</summary>
     public WorkerIntroductionOptions WorkerIntroduction { get; set; } = new();
 
-    /// <summary>
-    /// Gets or sets the maximum number of containers per node that users can attach to cluster networks. Must be at least 1. The default is
-    /// 1,000.
-    /// </summary>
-    public int MaxNetworkAttachments { get; set; } = 1_000;
+    /// <summary>The maximum number of containers per node that users can attach to cluster networks.</summary>
+    internal const int MaxNetworkAttachments = 1_000;
 
     /// <summary>
     /// Gets or sets the factories for custom controllers, which are called at the start of each leadership term. The controllers run in
@@ -204,8 +199,6 @@ public sealed class SwarmManagerOptions
         Ca.Validate();
         LogBroker.Validate();
         NodeRequests.Validate();
-        OptionCheck.Positive(VolumeCallTimeout, nameof(VolumeCallTimeout));
-        OptionCheck.AtLeast(MaxNetworkAttachments, 1, nameof(MaxNetworkAttachments));
         WorkerIntroduction.Validate();
     }
 }

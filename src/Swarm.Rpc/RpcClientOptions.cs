@@ -16,7 +16,7 @@ public sealed class RpcClientOptions
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets the maximum outgoing message size, in bytes. The default is 4 MiB, the most that managers accept.</summary>
-    public int MaxSendSize { get; set; } = SwarmDefaults.MaxMessageSize;
+    internal int MaxSendSize { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>Gets or sets the clock used to validate certificates. The default is the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;

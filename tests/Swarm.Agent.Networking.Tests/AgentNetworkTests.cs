@@ -90,7 +90,7 @@ public sealed class AgentNetworkTests
 
         _networks.DescriptionChanged();
 
-        _world.For(_world.Options.DescriptionInterval / 2);
+        _world.For(SwarmAgentOptions.DescriptionInterval / 2);
         Assert.Equal(2, _manager.Sessions.Count);
     }
 

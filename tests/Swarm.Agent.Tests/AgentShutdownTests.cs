@@ -68,7 +68,7 @@ public sealed class AgentShutdownTests
 
         _world.Stop(drain: true);
 
-        Assert.InRange(_world.Loop.Now - before, _world.Options.RpcTimeout, 2 * _world.Options.RpcTimeout);
+        Assert.InRange(_world.Loop.Now - before, SwarmAgentOptions.RpcTimeout, 2 * SwarmAgentOptions.RpcTimeout);
     }
 
     [Fact]

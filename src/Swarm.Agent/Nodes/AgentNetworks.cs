@@ -35,7 +35,7 @@ internal sealed partial class AgentNetworks
         _networks = options.Networks is { } networks
             ? new(networks, networksMailbox, mailbox.Time, (what, reason) => LogFailed(logger, what, reason))
             : null;
-        _timeout = options.RpcTimeout;
+        _timeout = SwarmAgentOptions.RpcTimeout;
         _mailbox = mailbox;
         _description = new LatestValue<NodeDescription>(ReadDescriptionAsync);
     }

@@ -37,7 +37,7 @@ internal sealed partial class ExecutorSet(
             new(executor.Executor, executorMailboxes.Next(), mailbox.Time, (what, reason) =>
                 LogFailed(logger, executor.Name, what, reason)
             ),
-            options.RpcTimeout * DescribeTimeoutFactor
+            SwarmAgentOptions.RpcTimeout * DescribeTimeoutFactor
         )),
     ];
 
@@ -83,7 +83,7 @@ internal sealed partial class ExecutorSet(
         Array.ForEach(_entries, static entry => entry.Calls.RetryFailedChanges());
 
         // The session also needs a part of this time.
-        using var limit = new CancellationTokenSource(options.RpcTimeout / 2, mailbox.Time);
+        using var limit = new CancellationTokenSource(SwarmAgentOptions.RpcTimeout / 2, mailbox.Time);
         Task<string?>[] calls = [.. _entries.Select(entry => entry.Describing.GetAsync(limit.Token))];
         Task<NodeDescription?> networks = DescribeNetworks(limit.Token);
         Task<NodeDescription?> volumes = DescribeVolumes(limit.Token);
@@ -139,7 +139,7 @@ internal sealed partial class ExecutorSet(
     internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) =>
         BoundedWait.ForAllAsync(
             [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, attempt: 1, stopping))],
-            options.RpcTimeout,
+            SwarmAgentOptions.RpcTimeout,
             mailbox.Time
         );
 
@@ -254,8 +254,12 @@ internal sealed partial class ExecutorSet(
 
     private void Change(string what, Func<IExecutor, CancellationToken, Task> call)
     {
-        Array.ForEach(_entries, entry => entry.Calls.Change(what, call, options.RpcTimeout));
-        _configured = BoundedWait.ForAllAsync([.. _entries.Select(static entry => entry.Calls.Changes)], options.RpcTimeout, mailbox.Time);
+        Array.ForEach(_entries, entry => entry.Calls.Change(what, call, SwarmAgentOptions.RpcTimeout));
+        _configured = BoundedWait.ForAllAsync(
+            [.. _entries.Select(static entry => entry.Calls.Changes)],
+            SwarmAgentOptions.RpcTimeout,
+            mailbox.Time
+        );
     }
 
     [LoggerMessage(

@@ -89,7 +89,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     /// Gets the heartbeat timeout. It grows with the heartbeat period in large clusters, because a reconnect costs a busy manager far more
     /// than a late heartbeat.
     /// </summary>
-    internal TimeSpan HeartbeatTimeout => _period * 0.75 > options.RpcTimeout ? _period * 0.75 : options.RpcTimeout;
+    internal TimeSpan HeartbeatTimeout => _period * 0.75 > SwarmAgentOptions.RpcTimeout ? _period * 0.75 : SwarmAgentOptions.RpcTimeout;
 
     /// <summary>Gets the ID of the current or previous session, or an empty string if there is none.</summary>
     internal string SessionId => _sessionId;
@@ -114,7 +114,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 Tick(ticked.MaySleep, now);
                 break;
             case SessionInput.Woken when _isAsleep && _phase == Phase.Open:
-                _describeAt = Earliest(_describeAt, now + options.DescriptionInterval);
+                _describeAt = Earliest(_describeAt, now + SwarmAgentOptions.DescriptionInterval);
                 SendHeartbeat(now);
                 break;
             case SessionInput.Reopen when _phase == Phase.Open:
@@ -168,7 +168,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         {
             SessionPart part = SessionPart.Session;
             string what = _phase == Phase.Describing ? "an executor did not describe the node" : "the manager did not respond";
-            FailAttempt(part, StatusCode.DeadlineExceeded, $"{what} within {options.RpcTimeout.TotalSeconds:0.###} s", now);
+            FailAttempt(part, StatusCode.DeadlineExceeded, $"{what} within {SwarmAgentOptions.RpcTimeout.TotalSeconds:0.###} s", now);
         }
 
         if (_heartbeatDeadline <= now)
@@ -188,7 +188,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
         if (_describeAt <= now)
         {
-            _describeAt = now + (options.DescriptionInterval * (_isAsleep && HasStableDescription ? DescriptionIntervalsAsleep : 1));
+            _describeAt =
+                now + (SwarmAgentOptions.DescriptionInterval * (_isAsleep && HasStableDescription ? DescriptionIntervalsAsleep : 1));
             _outputs.Add(new SessionOutput.ReadDescription());
         }
     }
@@ -236,7 +237,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private void Describe(DateTimeOffset now)
     {
         _phase = Phase.Describing;
-        _responseDeadline = now + options.RpcTimeout;
+        _responseDeadline = now + SwarmAgentOptions.RpcTimeout;
         _outputs.Add(new SessionOutput.ReadDescription());
     }
 
@@ -258,7 +259,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         {
             // The manager accepts a description only on a new stream. Keep the old one open in the meantime so that the node stays READY.
             _lastDescription = description;
-            _responseDeadline = now + options.RpcTimeout;
+            _responseDeadline = now + SwarmAgentOptions.RpcTimeout;
             _outputs.Add(new SessionOutput.ReplaceStream(_epoch, _sessionId, description));
         }
     }
@@ -290,7 +291,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         _phase = Phase.Opening;
         _lastDescription = description;
         _manager = manager;
-        _responseDeadline = now + options.RpcTimeout;
+        _responseDeadline = now + SwarmAgentOptions.RpcTimeout;
         _outputs.Add(new SessionOutput.Open(_epoch, manager.Address, _sessionId, description));
     }
 
@@ -333,7 +334,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
             _outputs.Add(new SessionOutput.OpenAssignments(_epoch, _sessionId));
 
             // An incomplete description can now be filled in from the managers' stored copy.
-            _describeAt = _lastDescription is null ? now : now + options.DescriptionInterval;
+            _describeAt = _lastDescription is null ? now : now + SwarmAgentOptions.DescriptionInterval;
             RetryExecutorSoon(now);
         }
     }
@@ -415,7 +416,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         _openSince = null;
 
         // As in SwarmKit, each step doubles the backoff and adds the initial delay: 100 ms, 300 ms, 700 ms.
-        _backoff = options.InitialBackoff + ExponentialBackoff.GetNext(_backoff, GetMaxBackoff() - options.InitialBackoff);
+        _backoff =
+            SwarmAgentOptions.InitialBackoff + ExponentialBackoff.GetNext(_backoff, GetMaxBackoff() - SwarmAgentOptions.InitialBackoff);
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
         _phase = Phase.Waiting;
         _retryAt = now + wait;
@@ -426,7 +428,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     {
         TimeSpan period = _period > TimeSpan.Zero ? _period : SwarmDefaults.HeartbeatPeriod;
         TimeSpan share = period * PeriodsPerRound / Math.Max(managers.Peers.Count, 1);
-        return TimeSpan.FromTicks(Math.Clamp(share.Ticks, options.InitialBackoff.Ticks, options.MaxBackoff.Ticks));
+        return TimeSpan.FromTicks(Math.Clamp(share.Ticks, SwarmAgentOptions.InitialBackoff.Ticks, options.MaxBackoff.Ticks));
     }
 
     private void CloseAttempt()

@@ -102,7 +102,7 @@ internal sealed partial class SessionRunner
             return;
         }
 
-        DateTime deadline = (_mailbox.Time.GetUtcNow() + _options.RpcTimeout).UtcDateTime;
+        DateTime deadline = (_mailbox.Time.GetUtcNow() + SwarmAgentOptions.RpcTimeout).UtcDateTime;
         try
         {
             await announce(connection, new CallOptions(deadline: deadline, cancellationToken: connection.Closed));
@@ -301,7 +301,7 @@ internal sealed partial class SessionRunner
         // Without the probe, each retry would keep such a node from going DOWN, and its tasks would never be rescheduled.
         if (_mustProbe)
         {
-            await MtuProbe.SendAsync(connection.Invoker, _mailbox.Time.GetUtcNow() + _options.RpcTimeout, connection.Closed);
+            await MtuProbe.SendAsync(connection.Invoker, _mailbox.Time.GetUtcNow() + SwarmAgentOptions.RpcTimeout, connection.Closed);
         }
 
         using AsyncServerStreamingCall<SessionMessage> call = connection.Dispatcher.Session(request, cancellationToken: connection.Closed);

@@ -130,7 +130,7 @@ internal sealed partial class StatusReporter
         RpcException? error = null;
         try
         {
-            DateTime deadline = (_mailbox.Time.GetUtcNow() + _options.RpcTimeout).UtcDateTime;
+            DateTime deadline = (_mailbox.Time.GetUtcNow() + SwarmAgentOptions.RpcTimeout).UtcDateTime;
             await connection.Dispatcher.UpdateTaskStatusAsync(request, deadline: deadline, cancellationToken: connection.Closed);
         }
         catch (RpcException e)
@@ -172,7 +172,7 @@ internal sealed partial class StatusReporter
                 _machine.BatchFailed();
                 _waitsForRetry = true;
                 _retry.Set(_clock.Now + _options.RetryDelay);
-                if (_clock.Now - _waitingSince >= _options.RpcTimeout)
+                if (_clock.Now - _waitingSince >= SwarmAgentOptions.RpcTimeout)
                 {
                     EndWait();
                 }

@@ -14,7 +14,10 @@ internal sealed class ExecutorMailboxes
 
     internal ExecutorMailboxes(SwarmAgentOptions options, IMailboxFactory factory)
     {
-        _mailboxes = [.. Enumerable.Range(0, options.MaxExecutorThreads).Select(i => factory.Create($"executors-{options.NodeId}-{i}"))];
+        _mailboxes =
+        [
+            .. Enumerable.Range(0, SwarmAgentOptions.MaxExecutorThreads).Select(i => factory.Create($"executors-{options.NodeId}-{i}")),
+        ];
     }
 
     /// <summary>Selects, round-robin, the mailbox that a task or executor uses for all its calls.</summary>

@@ -52,7 +52,7 @@ internal sealed partial class NodeVolumes
             Remove(volume, isAwaited: false);
         }
 
-        await WaitUntilAsync(() => FindUnused().Count == 0, _options.RpcTimeout);
+        await WaitUntilAsync(() => FindUnused().Count == 0, SwarmAgentOptions.RpcTimeout);
     }
 
     private List<VolumeAssignment> FindUnused() => [.. _machine.Volumes.Where(v => !IsUsed(v.Id))];
@@ -92,7 +92,7 @@ internal sealed partial class NodeVolumes
             );
             try
             {
-                DateTime deadline = (_mailbox.Time.GetUtcNow() + _options.RpcTimeout).UtcDateTime;
+                DateTime deadline = (_mailbox.Time.GetUtcNow() + SwarmAgentOptions.RpcTimeout).UtcDateTime;
                 await connection.Dispatcher.UpdateVolumeStatusAsync(request, deadline: deadline, cancellationToken: connection.Closed);
                 _released.ExceptWith(ids);
                 SignalChange();

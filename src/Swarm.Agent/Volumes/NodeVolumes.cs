@@ -71,7 +71,7 @@ internal sealed partial class NodeVolumes
             return [];
         }
 
-        using var limit = new CancellationTokenSource(_options.RpcTimeout, _mailbox.Time);
+        using var limit = new CancellationTokenSource(SwarmAgentOptions.RpcTimeout, _mailbox.Time);
         try
         {
             IReadOnlyList<VolumeAssignment> stored = await ReadRecordsAsync().WaitAsync(limit.Token);
@@ -166,7 +166,9 @@ internal sealed partial class NodeVolumes
     private async Task<NodeCSIInfo?> ReadDescriptionAsync(string name)
     {
         NodeCSIInfo? info = null;
-        string error = await CallAsync(name, _options.RpcTimeout, async (plugin, token) => info = await plugin.DescribeAsync(token));
+        string error = await CallAsync(name, SwarmAgentOptions.RpcTimeout, async (plugin, token) =>
+            info = await plugin.DescribeAsync(token)
+        );
         if (info is null)
         {
             LogNotDescribed(_logger, name, error);
@@ -208,7 +210,7 @@ internal sealed partial class NodeVolumes
     {
         // Time out only while connected, because without a manager the node cannot tell whether the volume will become available.
         SessionConnection? connection = _connection;
-        TimeSpan GetLimit() => connection is null ? Timeout.InfiniteTimeSpan : _options.VolumeTimeout;
+        TimeSpan GetLimit() => connection is null ? Timeout.InfiniteTimeSpan : SwarmAgentOptions.VolumeTimeout;
         using var limit = new CancellationTokenSource(GetLimit(), _mailbox.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken, _stopping);
         while (task.GetVolumes().FirstOrDefault(v => GetPath(v.Id) is null) is { } missing)

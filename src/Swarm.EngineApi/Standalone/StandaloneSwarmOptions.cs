@@ -23,18 +23,18 @@ public sealed class StandaloneSwarmOptions
 
     /// <summary>Gets or sets the interval between engine health checks.</summary>
     /// <value>Must be positive. The default is 10 seconds.</value>
-    public TimeSpan CheckInterval { get; set; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan CheckInterval { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets how long to wait for an engine to answer a health check or list request.</summary>
     /// <value>Must be positive. The default is 10 seconds.</value>
-    public TimeSpan ResponseTimeout { get; set; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan ResponseTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// Gets or sets the initial delay before reconnecting to an unreachable engine. The delay doubles with each attempt, up to
     /// <see cref="CheckInterval"/>.
     /// </summary>
     /// <value>Must be positive. The default is 2 seconds.</value>
-    public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
+    internal TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns the first validation error, or null if the options are valid.</summary>
     internal string? FindError()

@@ -350,7 +350,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
         IReadOnlyDictionary<ulong, RaftPeerKind> kinds = Members.Kinds;
         return Members.All.All(m => m.RaftId == self || kinds.GetValueOrDefault(m.RaftId) == RaftPeerKind.Native)
             ? Options.TickInterval
-            : Options.SwarmKitTickInterval;
+            : ManagerConsensusOptions.SwarmKitTickInterval;
     }
 
     private void OnMembersChanged(object? sender, EventArgs e)

@@ -16,7 +16,7 @@ public sealed class ManagerConsensusOptions
     public RaftNodeOptions Node { get; set; } = new();
 
     /// <summary>Gets or sets the options for forwarding calls to the leader.</summary>
-    public LeaderForwardingOptions Forwarding { get; set; } = new();
+    internal LeaderForwardingOptions Forwarding { get; set; } = new();
 
     /// <summary>
     /// Gets or sets the Raft tick interval used when all members run this implementation, from 1 ms to 60 seconds. With
@@ -24,11 +24,8 @@ public sealed class ManagerConsensusOptions
     /// </summary>
     public TimeSpan TickInterval { get; set; } = FailoverBudget.Tick;
 
-    /// <summary>
-    /// Gets or sets the Raft tick interval used when any member runs SwarmKit or an unknown implementation, from 1 ms to 60 seconds. The
-    /// default is 1 second, as in SwarmKit.
-    /// </summary>
-    public TimeSpan SwarmKitTickInterval { get; set; } = TimeSpan.FromSeconds(1);
+    /// <summary>The Raft tick interval used when any member runs SwarmKit or an unknown implementation. It matches SwarmKit's.</summary>
+    internal static readonly TimeSpan SwarmKitTickInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
@@ -38,6 +35,5 @@ public sealed class ManagerConsensusOptions
     {
         Forwarding.Validate();
         OptionCheck.Range(TickInterval.TotalMilliseconds, 1, 60_000, nameof(TickInterval) + " in ms");
-        OptionCheck.Range(SwarmKitTickInterval.TotalMilliseconds, 1, 60_000, nameof(SwarmKitTickInterval) + " in ms");
     }
 }

@@ -47,7 +47,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
         _managerNodeId = managerNodeId;
         _heartbeats = new Heartbeats(options, random);
         _sessions = new NodeSessions(options, ids, _outputs);
-        _secrets = new DriverSecrets(options, managerNodeId, _outputs);
+        _secrets = new DriverSecrets(managerNodeId, _outputs);
         _assignments = new AssignmentStreams(options, _outputs, _secrets);
         _taskStatuses = new TaskStatusReports(options, managerNodeId, _outputs);
         _portWaits = new GossipPortWaits(DispatcherOptions.GossipPortDelay);

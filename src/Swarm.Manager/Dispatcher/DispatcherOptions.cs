@@ -7,34 +7,33 @@ namespace Swarm.Manager;
 public sealed class DispatcherOptions
 {
     /// <summary>Gets or sets the jitter applied to each heartbeat period, as a fraction from 0 to 0.5. The default is 0.1.</summary>
-    public double HeartbeatJitter { get; set; } = 0.1;
+    internal double HeartbeatJitter { get; set; } = 0.1;
 
     /// <summary>
     /// Gets or sets how many heartbeat periods a node can miss before it is marked DOWN. Above 2,500 nodes, the period scales with the node
     /// count. Must be at least 2. The default is 3.
     /// </summary>
-    public int HeartbeatGraceMultiplier { get; set; } = SwarmDefaults.HeartbeatGraceMultiplier;
+    internal int HeartbeatGraceMultiplier { get; set; } = SwarmDefaults.HeartbeatGraceMultiplier;
 
     /// <summary>
-    /// Gets or sets how many heartbeat periods a node can miss after a leader change, while it looks for another manager. Once at most 1%
-    /// of the nodes plus one are missing, they revert to <see cref="HeartbeatGraceMultiplier"/>, with at least two more periods to connect.
-    /// Must be at least <see cref="HeartbeatGraceMultiplier"/>. The default is 6.
+    /// How many heartbeat periods a node can miss after a leader change, while it looks for another manager. Once at most 1% of the nodes
+    /// plus one are missing, they revert to <see cref="HeartbeatGraceMultiplier"/>, with at least two more periods to connect.
     /// </summary>
-    public int NewLeaderGraceMultiplier { get; set; } = 6;
+    internal const int NewLeaderGraceMultiplier = 6;
 
     /// <summary>
-    /// Gets or sets how long a node that announced a restart has to reconnect before it is marked DOWN. The heartbeat timeout applies
-    /// instead if it is longer. Must not be negative. The default is 1 minute.
+    /// How long a node that announced a restart has to reconnect before it is marked DOWN. The heartbeat timeout applies instead if it is
+    /// longer.
     /// </summary>
-    public TimeSpan RestartTimeout { get; set; } = TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan RestartTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Gets or sets how many sessions a node can open within <see cref="RegistrationWindow"/>. Must be at least 1. The default is 3.
     /// </summary>
-    public int MaxRegistrations { get; set; } = 3;
+    internal int MaxRegistrations { get; set; } = 3;
 
     /// <summary>Gets or sets the time window for <see cref="MaxRegistrations"/>. Must be positive. The default is 8 seconds.</summary>
-    public TimeSpan RegistrationWindow { get; set; } = TimeSpan.FromSeconds(8);
+    internal TimeSpan RegistrationWindow { get; set; } = TimeSpan.FromSeconds(8);
 
     /// <summary>The minimum interval between assignment messages to a node. Once it has elapsed, changes are sent immediately.</summary>
     internal static readonly TimeSpan AssignmentBatchDelay = TimeSpan.FromMilliseconds(100);
@@ -55,10 +54,9 @@ public sealed class DispatcherOptions
 
     /// <summary>
     /// Gets or sets the maximum assignment message size in bytes, from 64 KiB to 4 MiB. The default is 3 MiB. A node's first message may be
-    /// larger because it must list all of the node's tasks. Agents accept such messages, but the server must allow them through
-    /// <c>RpcServerOptions.MaxSendSize</c>.
+    /// larger because it must list all of the node's tasks. Agents accept such messages.
     /// </summary>
-    public int AssignmentMessageBytes { get; set; } = 3 * 1024 * 1024;
+    internal int AssignmentMessageBytes { get; set; } = 3 * 1024 * 1024;
 
     /// <summary>How long a task status can be held for batching while another write is in progress.</summary>
     internal static readonly TimeSpan StatusBatchDelay = TimeSpan.FromMilliseconds(100);
@@ -68,22 +66,22 @@ public sealed class DispatcherOptions
     /// beyond this limit, or while the queued statuses and their tasks exceed 512 MiB. A rejection costs more than a write because the node
     /// retries. Must be at least 1. The default is 200,000.
     /// </summary>
-    public int MaxStatusQueue { get; set; } = 200_000;
+    internal int MaxStatusQueue { get; set; } = 200_000;
 
     /// <summary>Gets or sets the maximum number of objects per write. Must be at least 1. The default is 500.</summary>
-    public int MaxWriteItems { get; set; } = 500;
+    internal int MaxWriteItems { get; set; } = 500;
 
     /// <summary>The maximum size of the objects in one write, in bytes.</summary>
     internal const int MaxWriteBytes = 512 * 1024;
 
     /// <summary>Gets or sets the maximum number of task status writes in flight. Must be at least 1. The default is 32.</summary>
-    public int MaxWritesInFlight { get; set; } = 32;
+    internal int MaxWritesInFlight { get; set; } = 32;
 
     /// <summary>
     /// Gets or sets how many times a failed node status write is retried as part of a batch. After that, it is retried alone so that it
     /// cannot block other nodes. Retries run every second until the write succeeds. Must not be negative. The default is 10.
     /// </summary>
-    public int NodeWriteRetries { get; set; } = 10;
+    internal int NodeWriteRetries { get; set; } = 10;
 
     /// <summary>
     /// How long network keys and tasks are withheld from a new Docker Engine, giving the managers time to open the worker introduction port
@@ -100,17 +98,11 @@ public sealed class DispatcherOptions
     /// <summary>The timeout for a <see cref="SecretDriver"/> request.</summary>
     internal static readonly TimeSpan SecretTimeout = TimeSpan.FromSeconds(30);
 
-    /// <summary>
-    /// Gets or sets the maximum number of concurrent <see cref="SecretDriver"/> requests. Additional requests are queued. Must be at least
-    /// 1. The default is 16.
-    /// </summary>
-    public int MaxSecretRequests { get; set; } = 16;
+    /// <summary>The maximum number of concurrent <see cref="SecretDriver"/> requests. Additional requests are queued.</summary>
+    internal const int MaxSecretRequests = 16;
 
-    /// <summary>
-    /// Gets or sets the delay before retrying a failed <see cref="SecretDriver"/> request for a task that may already be running. Must be
-    /// positive. The default is 10 seconds.
-    /// </summary>
-    public TimeSpan SecretRetryDelay { get; set; } = TimeSpan.FromSeconds(10);
+    /// <summary>The delay before retrying a failed <see cref="SecretDriver"/> request for a task that may already be running.</summary>
+    internal static readonly TimeSpan SecretRetryDelay = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a node can be DOWN before its tasks are marked ORPHANED.</summary>
     internal static readonly TimeSpan OrphanDelay = TimeSpan.FromHours(24);
@@ -121,8 +113,6 @@ public sealed class DispatcherOptions
     {
         OptionCheck.Range(HeartbeatJitter, 0, 0.5, nameof(HeartbeatJitter));
         OptionCheck.AtLeast(HeartbeatGraceMultiplier, 2, nameof(HeartbeatGraceMultiplier));
-        OptionCheck.AtLeast(NewLeaderGraceMultiplier, HeartbeatGraceMultiplier, nameof(NewLeaderGraceMultiplier));
-        OptionCheck.NotNegative(RestartTimeout, nameof(RestartTimeout));
         OptionCheck.AtLeast(MaxRegistrations, 1, nameof(MaxRegistrations));
         OptionCheck.Positive(RegistrationWindow, nameof(RegistrationWindow));
         OptionCheck.AtLeast(AssignmentBatchChanges, 1, nameof(AssignmentBatchChanges));
@@ -132,7 +122,5 @@ public sealed class DispatcherOptions
         OptionCheck.AtLeast(MaxWriteItems, 1, nameof(MaxWriteItems));
         OptionCheck.AtLeast(MaxWritesInFlight, 1, nameof(MaxWritesInFlight));
         OptionCheck.AtLeast(NodeWriteRetries, 0, nameof(NodeWriteRetries));
-        OptionCheck.AtLeast(MaxSecretRequests, 1, nameof(MaxSecretRequests));
-        OptionCheck.Positive(SecretRetryDelay, nameof(SecretRetryDelay));
     }
 }

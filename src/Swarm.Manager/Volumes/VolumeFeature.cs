@@ -11,7 +11,13 @@ internal sealed class VolumeFeature : BuiltInFeature
         SwarmManagerOptions options = manager.Options;
         ILogger logger = manager.CreateLogger<VolumeManager>();
         manager.Parts.Add(
-            new VolumeManager(manager.Writer, options.VolumePlugins, options.VolumeCallTimeout, manager.CreateMailbox("volumes"), logger)
+            new VolumeManager(
+                manager.Writer,
+                options.VolumePlugins,
+                SwarmManagerOptions.VolumeCallTimeout,
+                manager.CreateMailbox("volumes"),
+                logger
+            )
         );
     }
 }

@@ -26,7 +26,7 @@ public sealed class BlockingExecutorTests
         _world.Start();
         _world.Until(() => starts > 0, "the first start");
         _world.For(TimeSpan.FromSeconds(0.9));
-        Assert.Equal(_world.Options.MaxExecutorThreads, starts);
+        Assert.Equal(SwarmAgentOptions.MaxExecutorThreads, starts);
 
         _world.Until(() => _world.Executor.World.Values.All(static work => work.IsRunning), "all tasks to run", TimeSpan.FromMinutes(10));
 

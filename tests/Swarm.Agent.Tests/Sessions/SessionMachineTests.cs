@@ -97,7 +97,7 @@ public sealed class SessionMachineTests
         Assert.Empty(Step(new SessionInput.ManagerReady("own:1")));
 
         Lost(epoch, out SessionOutput.Lost lost);
-        Assert.InRange(lost.Wait, TimeSpan.Zero, Samples.Options().InitialBackoff);
+        Assert.InRange(lost.Wait, TimeSpan.Zero, SwarmAgentOptions.InitialBackoff);
         Assert.Equal("own:1", NextOpen().Manager);
     }
 

@@ -173,7 +173,7 @@ public sealed class AgentVolumeTests
             CancellationToken.None
         );
         _world.Start();
-        _world.For(_world.Options.VolumeTimeout * 3);
+        _world.For(SwarmAgentOptions.VolumeTimeout * 3);
 
         _manager.IsUp = true;
 

@@ -112,7 +112,7 @@ public sealed class DriverSecretTests
 
         _h.Provide(_h.SecretRequests[0], "", "the vault is locked");
         Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("t1")!.Status.State);
-        _h.Advance(new DispatcherOptions().SecretRetryDelay);
+        _h.Advance(DispatcherOptions.SecretRetryDelay);
         _h.Provide(_h.SecretRequests[1], "password");
         _h.Advance(TimeSpan.FromSeconds(1));
 
@@ -129,7 +129,7 @@ public sealed class DriverSecretTests
         _h.Provide(_h.SecretRequests[0], "", "the vault is locked");
         Assert.Equal(TaskState.Assigned, _h.State.Get<ClusterTask>("t1")!.Status.State);
         _h.Report(1, "n1", session, ("t1", new ClusterTaskStatus { State = TaskState.Running }));
-        _h.Advance(new DispatcherOptions().SecretRetryDelay);
+        _h.Advance(DispatcherOptions.SecretRetryDelay);
         _h.Provide(_h.SecretRequests[1], "", "the vault is locked");
 
         Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("t1")!.Status.State);
@@ -164,7 +164,7 @@ public sealed class DriverSecretTests
         _h.Report(1, "n1", session, ("t1", new ClusterTaskStatus { State = reported }));
         Assert.Equal(reported, _h.State.Get<ClusterTask>("t1")!.Status.State);
 
-        _h.Advance(new DispatcherOptions().SecretRetryDelay);
+        _h.Advance(DispatcherOptions.SecretRetryDelay);
         _h.Provide(_h.SecretRequests[1], "", "the vault is locked");
         _h.Advance(TimeSpan.FromSeconds(1));
 
@@ -206,7 +206,7 @@ public sealed class DriverSecretTests
     [Fact]
     public void ManyTasks_AreRequestedInTurn()
     {
-        int limit = new DispatcherOptions().MaxSecretRequests;
+        int limit = DispatcherOptions.MaxSecretRequests;
         for (int i = 0; i < limit + 3; i++)
         {
             _h.State.Put(TestObjects.Task($"t{i:00}", "n1", TaskState.Assigned, "s1"));

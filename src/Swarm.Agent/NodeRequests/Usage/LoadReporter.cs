@@ -186,11 +186,11 @@ internal sealed partial class LoadReporter(
         IReadOnlyList<ScaledService> services = _services;
         try
         {
-            using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
+            using var limit = new CancellationTokenSource(SwarmAgentOptions.RpcTimeout, mailbox.Time);
             using CancellationTokenRegistration registration = stopping.Register(limit.Cancel);
             if (await measure(limit.Token) is { Count: > 0 } loads)
             {
-                DateTime deadline = (mailbox.Time.GetUtcNow() + options.RpcTimeout).UtcDateTime;
+                DateTime deadline = (mailbox.Time.GetUtcNow() + SwarmAgentOptions.RpcTimeout).UtcDateTime;
                 await new Scaling.ScalingClient(_connection!.Invoker).ReportAsync(
                     new ReportLoadRequest { Services = { loads } },
                     deadline: deadline,

@@ -78,7 +78,7 @@ internal sealed partial class UsageReporter(
 
     private async Task ReportAsync(SessionConnection connection, List<TaskUsage> usages, TaskUsage? machine)
     {
-        DateTime deadline = (mailbox.Time.GetUtcNow() + options.RpcTimeout).UtcDateTime;
+        DateTime deadline = (mailbox.Time.GetUtcNow() + SwarmAgentOptions.RpcTimeout).UtcDateTime;
         try
         {
             await connection.Requests.ReportUsageAsync(
@@ -101,10 +101,10 @@ internal sealed partial class UsageReporter(
     )
     {
         var measured = new Dictionary<string, (TaskResourceUsage Value, DateTimeOffset At)>(StringComparer.Ordinal);
-        using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
+        using var limit = new CancellationTokenSource(SwarmAgentOptions.RpcTimeout, mailbox.Time);
         using CancellationTokenRegistration registration = end.Register(limit.Cancel);
         TaskRunner[] running = [.. tasks.Where(static task => task.Controller is ITaskUsageSource)];
-        foreach (TaskRunner[] chunk in running.Chunk(options.MaxExecutorThreads))
+        foreach (TaskRunner[] chunk in running.Chunk(SwarmAgentOptions.MaxExecutorThreads))
         {
             Task[] calls = [.. chunk.Select(task => MeasureAsync(task, measured, limit.Token))];
             foreach (Task call in calls)

@@ -29,14 +29,14 @@ internal static class NetworkCheckPlan
         if (options.Networks.Count == 0)
         {
             HashSet<string> ofEngines = [.. state.DockerEngineNetworks.Select(static n => n.Id)];
-            return [.. state.UsedNetworks.Where(n => !ofEngines.Contains(n.Id)).Take(options.MaxNetworks)];
+            return [.. state.UsedNetworks.Where(n => !ofEngines.Contains(n.Id)).Take(NetworkDoctorOptions.MaxNetworks)];
         }
 
         return
         [
             .. options
                 .Networks.Distinct(StringComparer.Ordinal)
-                .Take(options.MaxNetworks)
+                .Take(NetworkDoctorOptions.MaxNetworks)
                 .Select(name =>
                     state.Networks.FirstOrDefault(n => (n.Spec?.Annotations?.Name == name || n.Id == name) && !n.IsNodeLocal())
                     ?? throw new SwarmException(

@@ -5,12 +5,11 @@ namespace Swarm.Client;
 public sealed class NetworkDoctorOptions
 {
     /// <summary>Gets the names of the networks to check.</summary>
-    /// <value>The default is empty, which checks all networks used by running tasks, up to <see cref="MaxNetworks"/>.</value>
+    /// <value>The default is empty, which checks all networks used by running tasks, up to 32.</value>
     public IList<string> Networks { get; } = [];
 
-    /// <summary>Gets or sets the maximum number of networks to check. Each node's probe task joins all of them.</summary>
-    /// <value>From 1 to 256. The default is 32.</value>
-    public int MaxNetworks { get; set; } = 32;
+    /// <summary>The maximum number of networks to check. Each node's probe task joins all of them.</summary>
+    internal const int MaxNetworks = 32;
 
     /// <summary>Gets or sets how long the check waits for the nodes.</summary>
     /// <value>The default is 2 minutes. Must be greater than zero.</value>
@@ -20,11 +19,6 @@ public sealed class NetworkDoctorOptions
     /// <exception cref="ArgumentException">An option is out of range. The message names it.</exception>
     internal void Validate()
     {
-        if (MaxNetworks is < 1 or > 256)
-        {
-            throw new ArgumentException($"{nameof(MaxNetworks)} must be from 1 to 256, not {MaxNetworks}.");
-        }
-
         if (Timeout <= TimeSpan.Zero)
         {
             throw new ArgumentException($"{nameof(Timeout)} must be greater than 0, not {Timeout}.");

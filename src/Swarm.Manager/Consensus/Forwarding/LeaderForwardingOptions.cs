@@ -5,7 +5,7 @@ using Swarm.Manager.Internal;
 namespace Swarm.Manager;
 
 /// <summary>Options for <see cref="LeaderForwarding"/>.</summary>
-public sealed class LeaderForwardingOptions
+internal sealed class LeaderForwardingOptions
 {
     /// <summary>The maximum time a call waits for a leader, unless its deadline comes sooner.</summary>
     internal static readonly TimeSpan LeaderWaitTimeout = TimeSpan.FromSeconds(10);

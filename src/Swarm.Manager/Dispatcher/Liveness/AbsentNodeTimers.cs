@@ -50,11 +50,11 @@ internal sealed class AbsentNodeTimers(DispatcherOptions options, string manager
         }
         else if (node.Status.GetReason() == StatusReason.NodeRestarting)
         {
-            _absent.Set(node.Id, now + heartbeats.GetRestartTime(options.NewLeaderGraceMultiplier));
+            _absent.Set(node.Id, now + heartbeats.GetRestartTime(DispatcherOptions.NewLeaderGraceMultiplier));
         }
         else
         {
-            _absent.Set(node.Id, now + (heartbeats.Period * options.NewLeaderGraceMultiplier));
+            _absent.Set(node.Id, now + (heartbeats.Period * DispatcherOptions.NewLeaderGraceMultiplier));
             _expected.Add(node.Id);
             _watched = _watched + 1;
             _leadingSince = now;

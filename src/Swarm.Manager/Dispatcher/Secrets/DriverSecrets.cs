@@ -12,10 +12,9 @@ namespace Swarm.Manager;
 /// first. Values are held only in memory on the node's manager, for as long as the task needs them. Deterministic, with no clock or I/O.
 /// Not thread-safe.
 /// </summary>
-/// <param name="options">The validated options.</param>
 /// <param name="managerNodeId">This manager's node ID, recorded in the task statuses it writes.</param>
 /// <param name="outputs">Receives driver requests and writes.</param>
-internal sealed class DriverSecrets(DispatcherOptions options, string managerNodeId, DispatcherOutputs outputs)
+internal sealed class DriverSecrets(string managerNodeId, DispatcherOutputs outputs)
 {
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<string>> _keysByTask = new(StringComparer.Ordinal);
@@ -139,7 +138,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         // The task still needs the secret if the write failed or the node has since started it.
         if (_rejections.Remove(write, out string? key) && _entries.ContainsKey(key))
         {
-            _retries.Set(key, now + options.SecretRetryDelay);
+            _retries.Set(key, now + DispatcherOptions.SecretRetryDelay);
         }
     }
 
@@ -183,7 +182,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
 
     private void RequestNext(IStoreReader view)
     {
-        while (_inFlight.Count < options.MaxSecretRequests && _waiting.TryDequeue(out string? key))
+        while (_inFlight.Count < DispatcherOptions.MaxSecretRequests && _waiting.TryDequeue(out string? key))
         {
             if (
                 _entries.TryGetValue(key, out Entry? entry)
@@ -208,7 +207,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         }
         else
         {
-            _retries.Set(key, now + options.SecretRetryDelay);
+            _retries.Set(key, now + DispatcherOptions.SecretRetryDelay);
         }
     }
 

@@ -82,7 +82,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
 
     /// <summary>Gets how long a restarting node has to reconnect, which is at least the given number of heartbeat periods.</summary>
     public TimeSpan GetRestartTime(int minPeriods) =>
-        Period * minPeriods > options.RestartTimeout ? Period * minPeriods : options.RestartTimeout;
+        Period * minPeriods > DispatcherOptions.RestartTimeout ? Period * minPeriods : DispatcherOptions.RestartTimeout;
 
     /// <summary>Processes a heartbeat.</summary>
     /// <param name="isConnected">Whether the node's session stream is open. If not, the heartbeat does not extend the deadline.</param>

@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Limits for callers without a cluster certificate. Such callers can only join the cluster, which takes few resources. They are limited
 /// separately so that they cannot exhaust the connections available to nodes. Do not change the limits after the server is created.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AnonymousCallerLimits
+internal sealed class AnonymousCallerLimits
 {
     /// <summary>
     /// Gets or sets the maximum number of connections. When it is exceeded, the server closes the oldest connection from the address that

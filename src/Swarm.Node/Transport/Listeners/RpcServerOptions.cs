@@ -63,13 +63,13 @@ public sealed class RpcServerOptions : CallerRules
     public IReadOnlyList<ServerServiceDefinition> LocalServices { get; set; } = [];
 
     /// <summary>Gets or sets the clock used to validate certificates. The default is the system clock.</summary>
-    public TimeProvider Time { get; set; } = TimeProvider.System;
+    internal TimeProvider Time { get; set; } = TimeProvider.System;
 
     /// <summary>
     /// Gets or sets the maximum number of connections per listener. On the remote API, only node connections count. The default is 16,384
     /// or three quarters of the process's open file limit, whichever is less.
     /// </summary>
-    public long MaxConnections { get; set; } = Math.Min(16_384, FileDescriptorBudget.ForNodes);
+    internal long MaxConnections { get; set; } = Math.Min(16_384, FileDescriptorBudget.ForNodes);
 
     /// <summary>
     /// Gets or sets the maximum number of pending TLS handshakes on the remote API. When it is exceeded, the server closes the oldest
@@ -78,13 +78,13 @@ public sealed class RpcServerOptions : CallerRules
     internal int MaxHandshakes { get; set; } = FileDescriptorBudget.ForListener;
 
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
-    public AnonymousCallerLimits AnonymousCallers { get; set; } = new();
+    internal AnonymousCallerLimits AnonymousCallers { get; set; } = new();
 
     /// <summary>Gets or sets the TLS handshake timeout. The default is 10 seconds.</summary>
-    public TimeSpan HandshakeTimeout { get; set; } = TimeSpan.FromSeconds(10);
+    internal TimeSpan HandshakeTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>Gets or sets how long shutdown waits for in-flight calls before aborting them. The default is 2 seconds.</summary>
-    public TimeSpan StopGracePeriod { get; set; } = TimeSpan.FromSeconds(2);
+    internal TimeSpan StopGracePeriod { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>

@@ -34,7 +34,7 @@ public sealed class JoinOptions
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>Gets or sets the per-call timeout. Must be positive. The default is 5 seconds.</summary>
-    public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
+    internal TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// Gets or sets the maximum number of status polls before the operation fails. Must be at least 1. The default is 60, or five minutes
