@@ -551,7 +551,7 @@ internal static partial class SwarmdCommand
             networks.StateDirectory = GetNetworksDirectory(stateDirectory);
             networks.Uplinks = CheckUplinks(parsed.GetValue(Uplinks)!);
             networks.HasDockerPlugin = executors.Contains(RuntimePlugins.Docker);
-            networks.DockerGossip.IsEnabled = parsed.GetValue(DockerGossip);
+            networks.HasDockerGossip = parsed.GetValue(DockerGossip);
         });
 
     private static string CheckUplinks(string text) =>

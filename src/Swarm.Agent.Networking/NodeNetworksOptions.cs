@@ -56,9 +56,14 @@ public sealed class NodeNetworksOptions
     /// <value>The default is <c>/etc/docker/plugins</c>.</value>
     public string DockerPluginSpecDirectory { get; set; } = "/etc/docker/plugins";
 
-    /// <summary>Options for sharing networks with Docker Engine workers in the same cluster.</summary>
-    /// <value>Disabled by default.</value>
-    public DockerGossipOptions DockerGossip { get; set; } = new();
+    /// <summary>
+    /// Whether the node participates in Docker's gossip protocol, on UDP and TCP port 7946. Enable it on every node whose tasks share a
+    /// network with Docker Engine workers.
+    /// </summary>
+    /// <value>The default is false, in which case the scheduler keeps each network's tasks on one kind of worker.</value>
+    public bool HasDockerGossip { get; set; }
+
+    internal DockerGossipOptions DockerGossip { get; set; } = new();
 
     /// <summary>
     /// How often the node checks the kernel configuration for drift and repairs it. With the default, drift is repaired within 5 seconds.

@@ -67,25 +67,24 @@ internal sealed class DockerEndpointExchange : IAsyncDisposable
     }
 
     /// <summary>Creates an instance in the calling thread's network namespace, if gossip is enabled.</summary>
-    /// <param name="directory">The directory where the node's gossip name is stored.</param>
+    /// <param name="options">The options. The node's gossip name is stored in the state directory.</param>
     /// <param name="changed">Called on an arbitrary thread when the result of <see cref="GetItems"/> changes. Must not block.</param>
     /// <param name="mailboxes">Provides the mailbox and the clock.</param>
     /// <param name="loggers">Creates the logger.</param>
     /// <returns>The instance, or null if gossip is disabled.</returns>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public static DockerEndpointExchange? Create(
-        DockerGossipOptions options,
-        string directory,
+        NodeNetworksOptions options,
         Action changed,
         IMailboxFactory mailboxes,
         ILoggerFactory loggers
     )
     {
-        options.Validate();
-        return options.IsEnabled
+        options.DockerGossip.Validate();
+        return options.HasDockerGossip
             ? new DockerEndpointExchange(
-                options,
-                directory,
+                options.DockerGossip,
+                options.StateDirectory,
                 changed,
                 mailboxes.Create("docker-gossip"),
                 loggers.CreateLogger<DockerEndpointExchange>()

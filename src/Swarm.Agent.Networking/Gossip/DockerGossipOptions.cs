@@ -4,14 +4,8 @@ using Swarm.Core.Internal;
 namespace Swarm.Agent.Networking;
 
 /// <summary>Options for sharing networks with Docker Engines in swarm mode by participating in their gossip protocol.</summary>
-public sealed class DockerGossipOptions
+internal sealed class DockerGossipOptions
 {
-    /// <summary>
-    /// Whether the node participates in Docker's gossip protocol. Enable it on every node whose tasks share a network with Docker Engine
-    /// workers. The default is false, in which case the scheduler keeps each network's tasks on one kind of worker.
-    /// </summary>
-    public bool IsEnabled { get; set; }
-
     /// <summary>The UDP and TCP port, from 1 to 65,535. The default is 7946, which Docker Engine always uses.</summary>
     public int Port { get; set; } = DockerWorkers.GossipPort;
 

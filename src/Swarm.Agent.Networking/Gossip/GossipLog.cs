@@ -19,7 +19,7 @@ internal static partial class GossipLog
         EventName = "EnginesPortInUse",
         Level = LogLevel.Warning,
         Message = "cannot open port {Port} to exchange endpoints with Docker Engines: {Reason}. If a Docker Engine on this machine is "
-            + "also a worker in the cluster, set DockerGossipOptions.IsEnabled to false. Retrying every 5 s"
+            + "also a worker in the cluster, set NodeNetworksOptions.HasDockerGossip to false. Retrying every 5 s"
     )]
     public static partial void PortNotOpened(ILogger logger, int port, string reason);
 

@@ -64,7 +64,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
             NetworksLog.GossipFailed(logger, e.Exception);
             _gossipFailures = [$"unexpected error in Docker Engine gossip: {e.Exception.Message}"];
         };
-        _engines = DockerEndpointExchange.Create(options.DockerGossip, options.StateDirectory, OnEnginesChanged, mailboxes, loggers);
+        _engines = DockerEndpointExchange.Create(options, OnEnginesChanged, mailboxes, loggers);
         Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
         {
             OnStopping = () =>

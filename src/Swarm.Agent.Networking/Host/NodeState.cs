@@ -129,7 +129,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
             var managers = new NetworkChanges { Number = 1, IsComplete = true };
             managers.Changes.AddRange(content.Changes.Where(static c => !DockerTables.IsEngine(c)));
             _content.Update(managers);
-            _content.SetEngines(options.DockerGossip.IsEnabled ? content.Changes.Where(DockerTables.IsEngine) : []);
+            _content.SetEngines(options.HasDockerGossip ? content.Changes.Where(DockerTables.IsEngine) : []);
         }
     }
 

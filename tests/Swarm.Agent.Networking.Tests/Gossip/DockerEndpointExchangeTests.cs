@@ -12,8 +12,7 @@ public sealed class DockerEndpointExchangeTests
         var loop = new SimulationLoop(1);
         SimulatedHost host = loop.AddHost("node");
         DockerEndpointExchange engines = DockerEndpointExchange.Create(
-            new DockerGossipOptions { IsEnabled = true },
-            "unused",
+            new NodeNetworksOptions { StateDirectory = "unused", HasDockerGossip = true },
             static () => { },
             host,
             NullLoggerFactory.Instance

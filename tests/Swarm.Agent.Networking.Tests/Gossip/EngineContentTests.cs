@@ -74,7 +74,7 @@ public sealed class EngineContentTests
 
     private static NodeState CreateState(int node, bool isEnabled)
     {
-        var options = new NodeNetworksOptions { StateDirectory = "/unused", DockerGossip = { IsEnabled = isEnabled } };
+        var options = new NodeNetworksOptions { StateDirectory = "/unused", HasDockerGossip = isEnabled };
         var state = new NodeState(options, TimeProvider.System);
         state.Configure(
             new Node

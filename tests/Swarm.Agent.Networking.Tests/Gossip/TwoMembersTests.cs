@@ -23,7 +23,7 @@ public sealed class TwoMembersTests : IAsyncDisposable
 {
     private static readonly IPAddress VirtualAddress = IPAddress.Parse("10.0.1.2");
     private static readonly IPAddress SecondTask = IPAddress.Parse("10.0.1.12");
-    private readonly TestHosts _hosts = new(static o => o.DockerGossip.IsEnabled = true);
+    private readonly TestHosts _hosts = new(static o => o.HasDockerGossip = true);
     private readonly EncryptionKey _key = new()
     {
         Subsystem = "networking:gossip",
