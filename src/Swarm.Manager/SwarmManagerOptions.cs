@@ -77,8 +77,11 @@ public sealed class SwarmManagerOptions
     /// <summary>The timeout for a storage plugin call, after which the leader retries it.</summary>
     internal static readonly TimeSpan VolumeCallTimeout = TimeSpan.FromMinutes(1);
 
-    /// <summary>Gets or sets the options for helping Docker Engines discover each other. Ignored by in-memory managers.</summary>
-    public WorkerIntroductionOptions WorkerIntroduction { get; set; } = new();
+    /// <summary>
+    /// Gets or sets whether this manager helps Docker Engine workers discover each other, by forwarding their connections on TCP port 7946.
+    /// Has no effect if it listens only on loopback or the cluster has no such workers. The default is true.
+    /// </summary>
+    public bool IntroducesDockerWorkers { get; set; } = true;
 
     /// <summary>The maximum number of containers per node that users can attach to cluster networks.</summary>
     internal const int MaxNetworkAttachments = 1_000;
@@ -199,6 +202,5 @@ public sealed class SwarmManagerOptions
         Ca.Validate();
         LogBroker.Validate();
         NodeRequests.Validate();
-        WorkerIntroduction.Validate();
     }
 }

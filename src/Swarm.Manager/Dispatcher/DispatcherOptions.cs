@@ -85,7 +85,7 @@ public sealed class DispatcherOptions
 
     /// <summary>
     /// How long network keys and tasks are withheld from a new Docker Engine, giving the managers time to open the worker introduction port
-    /// or release it on the engine's machine (see <see cref="WorkerIntroductionOptions"/>).
+    /// or release it on the engine's machine (see <see cref="SwarmManagerOptions.IntroducesDockerWorkers"/>).
     /// </summary>
     internal static readonly TimeSpan GossipPortDelay = TimeSpan.FromSeconds(2);
 

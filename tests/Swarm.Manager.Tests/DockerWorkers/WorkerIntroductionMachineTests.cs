@@ -3,6 +3,7 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
+using Swarm.Hosting;
 using Swarm.Manager.Internal;
 using Swarm.Store;
 

@@ -7,6 +7,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting;
 using Swarm.Manager.Internal;
 using Swarm.Manager.Tests.Orchestration.Support;
 using Swarm.Rpc.Internal;

@@ -80,15 +80,15 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     /// <returns>The introducer, or null if none is needed.</returns>
     public static WorkerIntroducer? Start(NodeContext context, ManagerAddress address, SwarmManager manager)
     {
-        WorkerIntroductionOptions options = context.Dependencies.Manager.WorkerIntroduction;
+        bool isEnabled = context.Dependencies.Manager.IntroducesDockerWorkers;
         IPAddress listen = RpcAddress.ParseListen(address.Listen).Address;
-        if (!options.IsEnabled || context.Dependencies.Transport is not KestrelNodeTransport || IPAddress.IsLoopback(listen))
+        if (!isEnabled || context.Dependencies.Transport is not KestrelNodeTransport || IPAddress.IsLoopback(listen))
         {
             return null;
         }
 
         var introducer = new WorkerIntroducer(
-            options,
+            new WorkerIntroductionOptions(),
             manager.Writer,
             context.Dependencies.Mailboxes.Create("introduction"),
             listen,
@@ -309,7 +309,7 @@ internal static partial class WorkerIntroducerLog
         Level = LogLevel.Warning,
         Message = "cannot listen on port {Port} to introduce Docker Engines to each other: {Reason}. "
             + "Their networks work only if another manager can introduce them. "
-            + "If a Docker Engine in another swarm is using the port, set SwarmManagerOptions.WorkerIntroduction.IsEnabled to false. "
+            + "If a Docker Engine in another swarm is using the port, set SwarmManagerOptions.IntroducesDockerWorkers to false. "
             + "Retrying every 10 s"
     )]
     public static partial void CannotListen(ILogger logger, int port, string reason);

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>Specifies how to handle a connection to a manager's gossip port.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum IntroductionResult
+internal enum IntroductionResult
 {
     /// <summary>Forward the connection, and call <see cref="WorkerIntroduction.Close"/> when it closes.</summary>
     Accepted,

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Decides which Docker Engines a manager introduces to each other, and when it must release the gossip port to a local engine.
@@ -15,10 +14,9 @@ namespace Swarm.Manager.Internal;
 /// Connections are forwarded only between the cluster's workers. A lone worker is forwarded to itself so that its attempt succeeds instead
 /// of logging an error every minute.
 /// </remarks>
-/// <param name="options">The validated options.</param>
+/// <param name="options">The connection limits.</param>
 /// <param name="seed">The seed for choosing workers at random.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
+internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
 {
     /// <summary>The maximum number of peers to try per connection.</summary>
     private const int MaxCandidates = 3;
