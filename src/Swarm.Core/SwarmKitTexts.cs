@@ -30,6 +30,11 @@ public static class SwarmKitTexts
     /// <summary>The error for a message from a removed Raft member.</summary>
     public const string MemberRemoved = "raft: member was removed from the cluster";
 
+    /// <summary>The error for a call that needs a leader while there is none.</summary>
+    public const string NoLeader =
+        "The swarm does not have a leader. It's possible that too few managers are online. "
+        + "Make sure more than half of the managers are online.";
+
     /// <summary>The error prefix for a call forwarded to a manager that is not the leader.</summary>
     public const string SecondRedirect = "more than one redirect to leader from";
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Grpc.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>Provides the route to the current leader for calls that originate on this manager. Thread-safe.</summary>
 internal interface ILeaderRoutes
@@ -21,8 +21,7 @@ internal interface ILeaderRoutes
 /// <summary>
 /// The route to the leader for one leadership term, either local or over a dedicated connection to another manager. Thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LeaderRoute : IAsyncDisposable
+internal sealed class LeaderRoute : IAsyncDisposable
 {
     private readonly CancellationTokenSource _streams = new();
     private readonly CancellationTokenSource _calls = new();

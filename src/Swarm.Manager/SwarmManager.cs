@@ -30,6 +30,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly DispatcherService _dispatcher;
     private readonly NetworksService _networks;
     private readonly ManagerGroup _group;
+    private readonly SecondClusterWarning _secondCluster;
     private readonly FeatureRoles _roles;
     private readonly CallLimiter _limiter;
     private readonly SortedDictionary<string, FeatureContext> _features = new(StringComparer.Ordinal);
@@ -100,6 +101,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context);
+        _secondCluster = new SecondClusterWarning(Writer, mailboxes.Time, loggers.CreateLogger<SwarmManager>());
 
         BuiltInContext features = CreateFeatureContext(context);
         AddDispatcher(features);
@@ -151,9 +153,7 @@ public sealed class SwarmManager : IAsyncDisposable
     public ManagerConsensus Consensus { get; }
 
     /// <summary>Gets the membership API, which adds and removes managers while this one is the leader.</summary>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IManagerMembership Membership => _group.Membership;
+    internal ManagerMembership Membership => _group.Membership;
 
     /// <summary>Gets the cluster's managers and their status.</summary>
     public ManagerStatusList ManagerStatuses { get; } = new();
@@ -349,6 +349,21 @@ public sealed class SwarmManager : IAsyncDisposable
     /// stopping, or too many reads are pending.
     /// </exception>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken = default) => _group.ReadAsync(cancellationToken);
+
+    /// <summary>Adds a manager to the Raft group or updates its address. Succeeds only on the leader.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task AddMemberAsync(string nodeId, string address) => Membership.AddAsync(nodeId, address);
+
+    /// <summary>Hands leadership to another voter, and returns whether one took over.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Task<bool> TransferLeadershipAsync() => Membership.TransferLeadershipAsync();
+
+    /// <summary>Warns if the unverified subject of a rejected certificate suggests that this node created a second cluster.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void OnCertificateRejected(CertificateSubject caller) => _secondCluster.OnRejected(caller);
 
     /// <summary>Aborts the streams between clients and tasks so that they don't delay server shutdown.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>

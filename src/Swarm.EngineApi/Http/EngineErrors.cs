@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Core;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.EngineApi.Http;
 
@@ -42,7 +43,7 @@ internal static class EngineErrors
                 StatusCode.FailedPrecondition,
                 $"network {network} is in use by {kind} {user}"
             ),
-            _ when error.Code == SwarmErrorCode.OutOfSequence || error.Reason == LeaderForwarding.NoLeaderReason => Create(
+            _ when error.Code == SwarmErrorCode.OutOfSequence || error.Reason == RetryProtocol.NoLeaderReason => Create(
                 StatusCode.Unknown,
                 error.Message
             ),

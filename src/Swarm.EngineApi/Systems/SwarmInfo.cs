@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Clusters;
 using Swarm.Hosting;
 using Swarm.Manager;
@@ -17,7 +18,7 @@ namespace Swarm.EngineApi.Systems;
 /// </summary>
 internal static class SwarmInfo
 {
-    private const string NoLeader = "rpc error: code = Unknown desc = " + LeaderForwarding.NoLeader;
+    private const string NoLeader = "rpc error: code = Unknown desc = " + SwarmKitTexts.NoLeader;
 
     /// <summary>Describes a node.</summary>
     public static DockerSwarmInfo Create(SwarmNode node)

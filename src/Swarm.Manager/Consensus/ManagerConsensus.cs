@@ -19,6 +19,12 @@ namespace Swarm.Manager;
 /// </summary>
 public sealed class ManagerConsensus : IAsyncDisposable
 {
+    /// <summary>Recovery instructions for when the missing managers are permanently lost.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public const string HowToRecover =
+        "If they have lost their state, run 'swarmctl cluster recover' on one remaining manager (in C#: SwarmNode.ForceNewClusterAsync)";
+
     private readonly Mailbox _mailbox;
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
@@ -89,11 +95,11 @@ public sealed class ManagerConsensus : IAsyncDisposable
 
     /// <summary>
     /// Gets or sets a callback that runs in a mailbox after the unlock key protecting the log keys changes. Use it to re-encrypt the node's
-    /// private key.
+    /// private key. Its argument is true if the manager was not locked before.
     /// </summary>
     /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Action<UnlockKeyChange> UnlockKeyChanged { get; set; } = static _ => { };
+    public Action<bool> UnlockKeyChanged { get; set; } = static _ => { };
 
     /// <summary>
     /// Gets or sets a callback that discovers manager addresses (HOST:PORT) to try, besides those in the log, while there is no leader. It
@@ -110,6 +116,11 @@ public sealed class ManagerConsensus : IAsyncDisposable
     /// <inheritdoc cref="RaftNode.OldestWriteAge"/>
     public TimeSpan OldestWriteAge => Node.OldestWriteAge;
 
+    /// <summary>Gets the error that stopped the local Raft node, or null if it has not failed.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public Exception? Failure => Proposer.Failure;
+
     /// <summary>Gets the members of the Raft group.</summary>
     /// <remarks>This API is intended only for other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -118,9 +129,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
     internal RaftNode Node { get; }
 
     /// <summary>Gets the proposer that connects the store to the replicated log.</summary>
-    /// <remarks>This API is intended only for other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public RaftProposer Proposer { get; }
+    internal RaftProposer Proposer { get; }
 
     /// <summary>Sends Raft messages to other members.</summary>
     internal RaftTransport Transport { get; }
@@ -194,6 +203,11 @@ public sealed class ManagerConsensus : IAsyncDisposable
         }
     }
 
+    /// <summary>Registers an action that runs when <see cref="Failure"/> is set. It must stop the manager immediately.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void OnFailure(Action action) => Proposer.HasFailed += (_, _) => action();
+
     /// <summary>Steps down if this manager is the leader, triggering an election that it may win again.</summary>
     public void StepDown() => Node.StepDown(Node.Term);
 
@@ -243,7 +257,7 @@ public sealed class ManagerConsensus : IAsyncDisposable
     /// <summary>Handles an unlock key change and rotates the log's data key.</summary>
     internal void OnUnlockKey(UnlockKeyChange change)
     {
-        UnlockKeyChanged(change);
+        UnlockKeyChanged(!change.WasLocked && change.IsLocked);
         _storage.BeginRotation();
     }
 

@@ -69,7 +69,7 @@ internal sealed class ManagerGroup : IOtherManagers
         AddRoleManager(context);
     }
 
-    public IManagerMembership Membership => _membership;
+    public ManagerMembership Membership => _membership;
 
     public Rpc.IRpcConnector Connector => _consensus.Connector;
 
@@ -95,7 +95,7 @@ internal sealed class ManagerGroup : IOtherManagers
     public bool IsInstallingSnapshot => _consensus.Node.IsInstallingSnapshot;
 
     /// <summary>Registers a callback to run if the log fails. The callback must not block.</summary>
-    public void OnFailure(Action action) => _consensus.Proposer.HasFailed += (_, _) => action();
+    public void OnFailure(Action action) => _consensus.OnFailure(action);
 
     public void OnStarted() => _consensus.OnStarted();
 

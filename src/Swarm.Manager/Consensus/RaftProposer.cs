@@ -1,23 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Raft;
+using Swarm.Rpc.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Connects the store to the replicated log. The store becomes writable once this manager is the leader and all earlier entries have been
 /// applied. Entries and snapshots use SwarmKit's formats (<c>InternalRaftRequest</c> and <c>Snapshot</c>), so SwarmKit managers can be
 /// members. This type is thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
+internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 {
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;
@@ -223,7 +224,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
     private static SwarmException ToReadError(RaftException error) =>
         error.Code == RaftErrorCode.NotLeader
-            ? new SwarmException(SwarmErrorCode.NotLeader, LeaderForwarding.NoLeader, error) { Reason = LeaderForwarding.NoLeaderReason }
+            ? new SwarmException(SwarmErrorCode.NotLeader, SwarmKitTexts.NoLeader, error) { Reason = RetryProtocol.NoLeaderReason }
             : new SwarmException(SwarmErrorCode.Unavailable, error.Message, error);
 
     private async Task CompleteReadAsync(TaskCompletionSource<StoreView> view)

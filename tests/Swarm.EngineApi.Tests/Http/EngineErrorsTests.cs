@@ -5,6 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Rpc;
@@ -64,9 +65,7 @@ public sealed class EngineErrorsTests
     [InlineData(SwarmErrorCode.Unavailable)]
     public void Find_NoLeader_HasDockersStatusAndText(SwarmErrorCode code)
     {
-        EngineApiException found = EngineErrors.Find(
-            new SwarmException(code, Swarm.Manager.Internal.LeaderForwarding.NoLeader) { Reason = "no-leader" }
-        )!;
+        EngineApiException found = EngineErrors.Find(new SwarmException(code, SwarmKitTexts.NoLeader) { Reason = "no-leader" })!;
 
         Assert.Equal(
             (

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Forwards calls to the leader so that clients can use any manager, or runs them locally if this manager is the leader. The caller's
@@ -18,26 +19,8 @@ namespace Swarm.Manager.Internal;
 /// the call fails with <see cref="SwarmErrorCode.OutcomeUnknown"/>. When the leader changes, open streams fail with
 /// <see cref="SwarmErrorCode.Unavailable"/>.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
+internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 {
-    /// <summary>The error message used when there is no leader. It matches SwarmKit's.</summary>
-    public const string NoLeader =
-        "The swarm does not have a leader. It's possible that too few managers are online. "
-        + "Make sure more than half of the managers are online.";
-
-    /// <summary>The <see cref="SwarmException.Reason"/> of an error with the message <see cref="NoLeader"/>.</summary>
-    public const string NoLeaderReason = RetryProtocol.NoLeaderReason;
-
-    /// <summary>
-    /// The <see cref="SwarmException.Reason"/> used when the managers have lost quorum. The error message explains how to recover.
-    /// </summary>
-    public const string NoQuorumReason = RetryProtocol.NoQuorumReason;
-
-    /// <summary>Recovery instructions for when the missing managers are permanently lost.</summary>
-    public const string HowToRecover =
-        "If they have lost their state, run 'swarmctl cluster recover' on one remaining manager (in C#: SwarmNode.ForceNewClusterAsync)";
-
     private readonly Lock _gate = new();
     private readonly ILeaderResolver _resolver;
     private readonly IRpcConnector _connector;
@@ -253,8 +236,11 @@ public sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     /// <summary>Creates the no-leader error, including recovery advice if available.</summary>
     internal SwarmException CreateNoLeaderError(Exception? cause = null) =>
         GetQuorumAdvice() is { Length: > 0 } advice
-            ? new SwarmException(SwarmErrorCode.Unavailable, $"{NoLeader} {advice}", cause) { Reason = NoQuorumReason }
-            : new SwarmException(SwarmErrorCode.Unavailable, NoLeader, cause) { Reason = NoLeaderReason };
+            ? new SwarmException(SwarmErrorCode.Unavailable, $"{SwarmKitTexts.NoLeader} {advice}", cause)
+            {
+                Reason = RetryProtocol.NoQuorumReason,
+            }
+            : new SwarmException(SwarmErrorCode.Unavailable, SwarmKitTexts.NoLeader, cause) { Reason = RetryProtocol.NoLeaderReason };
 
     /// <summary>Registers a waiter to be signaled on the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api.Objects;
 using Swarm.Store;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>Describes a change that <see cref="UnlockKeyWatch"/> made to a manager's keys.</summary>
 /// <param name="WasLocked">True if the manager was locked before the change.</param>
@@ -13,5 +12,4 @@ namespace Swarm.Manager.Internal;
 /// True if the manager is now locked. A newly locked manager should renew its certificate, because its private keys were previously stored
 /// unencrypted.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);
+internal readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);

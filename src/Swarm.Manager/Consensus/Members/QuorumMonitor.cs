@@ -116,7 +116,7 @@ internal sealed class QuorumMonitor(ManagerConsensus consensus, StoreWriter writ
             advice += $"Start these managers or restore their network connectivity: {missing}. ";
         }
 
-        return advice + LeaderForwarding.HowToRecover;
+        return advice + ManagerConsensus.HowToRecover;
     }
 
     private async Task<bool> IsRepairingAsync(RaftMember member) =>

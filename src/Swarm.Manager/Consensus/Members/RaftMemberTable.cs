@@ -84,8 +84,15 @@ public sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
+    RaftPeer? IRaftPeerResolver.Find(ulong id) => Find(id);
+
+    void IRaftPeerResolver.SetKind(ulong id, RaftPeerKind kind) => SetKind(id, kind);
+
+    /// <summary>Returns a member's latest known address, which may be newer than the one in the log.</summary>
+    public string GetAddress(RaftMember member) => Find(member.RaftId)?.Address ?? member.Addr;
+
     /// <summary>Returns the specified member, or null if it is unknown.</summary>
-    public RaftPeer? Find(ulong id)
+    internal RaftPeer? Find(ulong id)
     {
         lock (_gate)
         {
@@ -173,7 +180,7 @@ public sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>Records which implementation a member runs.</summary>
-    public void SetKind(ulong id, RaftPeerKind kind)
+    internal void SetKind(ulong id, RaftPeerKind kind)
     {
         lock (_gate)
         {

@@ -1,21 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Warns when a single-node cluster is called by what looks like another cluster's manager. That happens when a manager loses its state
 /// directory and restarts with options that create a cluster. Thread-safe.
 /// </summary>
 /// <remarks>Anyone can forge such a certificate, so it must never affect more than the log.</remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class SecondClusterWarning(StoreWriter writer, TimeProvider time, ILogger logger)
+internal sealed class SecondClusterWarning(StoreWriter writer, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
 

@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>Identifies which implementation a Raft member runs.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum RaftPeerKind
+internal enum RaftPeerKind
 {
     /// <summary>Not yet detected. The transport queries the member before sending the first message.</summary>
     Unknown,

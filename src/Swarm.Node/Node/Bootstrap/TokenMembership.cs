@@ -2,8 +2,10 @@
 using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Hosting.Lifecycle;
+using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Hosting;
 
@@ -54,7 +56,7 @@ internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string>
                 $"the node could not join at {shown} within {timeout.TotalSeconds:0} s{problem}"
             );
         }
-        catch (SwarmException e) when (e.Reason == LeaderForwarding.NoLeaderReason)
+        catch (SwarmException e) when (e.Reason == RetryProtocol.NoLeaderReason)
         {
             throw AddRecovery(e);
         }
@@ -63,12 +65,12 @@ internal sealed class TokenMembership(NodeContext context, IReadOnlyList<string>
     // A new node can't tell a leader election from a loss of quorum.
     private static SwarmException AddRecovery(SwarmException error)
     {
-        if (error.Reason != LeaderForwarding.NoLeaderReason)
+        if (error.Reason != RetryProtocol.NoLeaderReason)
         {
             return error;
         }
 
-        return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", error);
+        return new SwarmException(error.Code, $"{error.Message.TrimEnd('.')}. {ManagerConsensus.HowToRecover}", error);
     }
 
     // All managers may share one address list. Skip this node's address, since it isn't listening yet.

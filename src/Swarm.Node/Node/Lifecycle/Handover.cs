@@ -139,6 +139,6 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         }
 
         return "If the other managers have a quorum, they will replace it. Otherwise, the cluster has no leader. "
-            + $"{LeaderForwarding.HowToRecover}";
+            + $"{ManagerConsensus.HowToRecover}";
     }
 }

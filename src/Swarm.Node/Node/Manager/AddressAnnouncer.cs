@@ -77,15 +77,10 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
 
     private async Task AnnounceAsync(int turn)
     {
-        string[] others =
-        [
-            .. consensus
-                .Members.All.Where(m => m.RaftId != consensus.RaftId)
-                .Select(m => consensus.Members.Find(m.RaftId)?.Address ?? m.Addr),
-        ];
+        string[] others = [.. consensus.Members.All.Where(m => m.RaftId != consensus.RaftId).Select(consensus.Members.GetAddress)];
         if (manager.Writer.IsLeading || others.Length == 0)
         {
-            await manager.Membership.AddAsync(context.Current.NodeId, _address);
+            await manager.AddMemberAsync(context.Current.NodeId, _address);
             return;
         }
 

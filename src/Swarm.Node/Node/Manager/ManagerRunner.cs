@@ -200,7 +200,7 @@ internal sealed class ManagerRunner(
 
         // This wrapper completes on the node's mailbox. Calling WaitAsync directly on another mailbox's task would continue on the thread
         // pool.
-        async Task TransferAsync() => await leader.Membership.TransferLeadershipAsync();
+        async Task TransferAsync() => await leader.TransferLeadershipAsync();
     }
 
     /// <summary>Stops the local manager. The agent and certificate renewal fail over to the other managers.</summary>
@@ -336,11 +336,7 @@ internal sealed class ManagerRunner(
             HasNewerCertificate = manager.HasNewerCertificate,
             IsLatestCertificate = manager.IsLatestCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
-            CertificateRejected = new SecondClusterWarning(
-                manager.Writer,
-                context.Time,
-                Dependencies.Loggers.CreateLogger<SwarmManager>()
-            ).OnRejected,
+            CertificateRejected = manager.OnCertificateRejected,
             Time = context.Time,
             Mailboxes = Dependencies.Mailboxes,
         };
@@ -367,7 +363,7 @@ internal sealed class ManagerRunner(
         var part = new StartedManager(manager, consensus, local, new AddressAnnouncer(context, address, manager, consensus));
         consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
         consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
-        consensus.Proposer.HasFailed += (_, _) => Post(part, OnLogFailed);
+        consensus.OnFailure(() => Post(part, OnLogFailed));
         manager.ManagerStatuses.Changed += (_, _) => Post(part, OnStatusesChanged);
         return part;
     }
@@ -377,7 +373,7 @@ internal sealed class ManagerRunner(
         var connector = new LocalRedirectConnector(context.CreateCriticalConnector(), address);
         return new ManagerConsensus(Dependencies.Consensus, disk, connector, Dependencies.Mailboxes, seed, Dependencies.Loggers)
         {
-            UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
+            UnlockKeyChanged = isNewlyLocked => context.Mailbox.Post(() => keys.Reprotect(isNewlyLocked, stopping)),
             FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
         };
     }
@@ -417,7 +413,7 @@ internal sealed class ManagerRunner(
     // If the manager is still starting, StartAsync fails and reports the error instead.
     private void OnLogFailed(StartedManager part)
     {
-        Exception reason = part.Consensus.Proposer.Failure!;
+        Exception reason = part.Consensus.Failure!;
         bool isRunning = _running == part;
         part.RequestStop(reason);
         if (isRunning)
@@ -486,7 +482,7 @@ internal sealed class StartedManager(SwarmManager manager, ManagerConsensus cons
     public IReadOnlyList<string> GetOthers(string nodeId)
     {
         RaftMemberTable members = consensus.Members;
-        return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)];
+        return [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(members.GetAddress)];
     }
 
     /// <summary>Signals the manager to stop and cancels everything waiting on it.</summary>

@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
@@ -95,7 +96,7 @@ public sealed class ForwardedUnaryTests
         var world = new ForwardingWorld();
         DateTimeOffset began = world.Loop.Now;
         RpcException failure = world.Rejected(world.Client(0), "x");
-        Assert.Equal((StatusCode.Unavailable, LeaderForwarding.NoLeader), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal((StatusCode.Unavailable, SwarmKitTexts.NoLeader), (failure.StatusCode, failure.Status.Detail));
         Assert.InRange((world.Loop.Now - began).TotalSeconds, 9.9, 10.2);
     }
 
@@ -148,11 +149,7 @@ public sealed class ForwardedUnaryTests
         var world = new ForwardingWorld();
         world.Managers[0].Forwarding.GetQuorumAdvice = static () => "Start m3";
 
-        Assert.EndsWith(
-            LeaderForwarding.NoLeader + " Start m3",
-            world.Rejected(world.Client(0), "x").Status.Detail,
-            StringComparison.Ordinal
-        );
+        Assert.EndsWith(SwarmKitTexts.NoLeader + " Start m3", world.Rejected(world.Client(0), "x").Status.Detail, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -160,7 +157,7 @@ public sealed class ForwardedUnaryTests
     {
         var world = new ForwardingWorld();
         RpcException failure = world.Rejected(world.Client(0), "x", new CallOptions(deadline: world.Loop.Now.UtcDateTime.AddSeconds(2)));
-        Assert.Equal((StatusCode.Unavailable, LeaderForwarding.NoLeader), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal((StatusCode.Unavailable, SwarmKitTexts.NoLeader), (failure.StatusCode, failure.Status.Detail));
     }
 
     [Theory]
@@ -318,7 +315,7 @@ public sealed class ForwardedUnaryTests
         world.Managers[0].Directory.Set(ForwardingWorld.Peer(1));
         world.Managers[1].Directory.Set(ForwardingWorld.Peer(0));
         RpcException failure = world.Rejected(world.Client(0), "x");
-        Assert.Equal((StatusCode.Unavailable, LeaderForwarding.NoLeader), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal((StatusCode.Unavailable, SwarmKitTexts.NoLeader), (failure.StatusCode, failure.Status.Detail));
 
         CallInvoker client = world.Client(0);
         Task<string> said = world.Start(async () => await client.AsyncUnaryCall(TalkService.Say, null, default, "y"));

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Core.Internal;
 using Swarm.Jobs;
 using Swarm.Manager.Internal;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
@@ -58,7 +59,7 @@ public sealed class ManagerReadTests
         RpcException failure = group.Get(() =>
             Assert.ThrowsAsync<RpcException>(async () => await control.ListSecretsAsync(new ListSecretsRequest()))
         );
-        Assert.Equal((StatusCode.Unavailable, LeaderForwarding.NoLeader), (failure.StatusCode, failure.Status.Detail));
+        Assert.Equal((StatusCode.Unavailable, SwarmKitTexts.NoLeader), (failure.StatusCode, failure.Status.Detail));
     }
 
     [Fact]
