@@ -222,12 +222,8 @@ public sealed class SwarmManager : IAsyncDisposable
     /// <summary>Gets statistics for the nodes that this manager serves.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;
-
-    /// <summary>Gets statistics for the streams that deliver network state to nodes.</summary>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public NetworkStreamStatistics NetworkStreamStatistics => _networks.Statistics;
+    public ManagerStatistics Statistics =>
+        new(_dispatcher.ConnectedNodes, _dispatcher.LostNodes, _dispatcher.HeldNodes, _networks.FollowingNodes, _networks.ChangesSent);
 
     /// <summary>Gets the gRPC services exposed to other nodes. Every method checks the caller's role.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; }

@@ -72,9 +72,11 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, Execute) { AfterStep = UpdateStatistics };
     }
 
-    /// <summary>Gets the number of connected, lost and held nodes.</summary>
-    public DispatcherStatistics Statistics =>
-        new(Volatile.Read(ref _connectedNodes), Volatile.Read(ref _lostNodes), Volatile.Read(ref _heldNodes));
+    public int ConnectedNodes => Volatile.Read(ref _connectedNodes);
+
+    public long LostNodes => Volatile.Read(ref _lostNodes);
+
+    public int HeldNodes => Volatile.Read(ref _heldNodes);
 
     /// <summary>Enables this manager to serve nodes as a follower. Call this before starting the service.</summary>
     /// <returns>The service that receives reports from other managers.</returns>

@@ -47,8 +47,9 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger) { AfterStep = UpdateStatistics };
     }
 
-    /// <summary>Gets the current stream statistics.</summary>
-    public NetworkStreamStatistics Statistics => new(Volatile.Read(ref _subscribedNodes), Volatile.Read(ref _changesSent));
+    public int FollowingNodes => Volatile.Read(ref _subscribedNodes);
+
+    public long ChangesSent => Volatile.Read(ref _changesSent);
 
     /// <summary>Starts processing store changes.</summary>
     public void Start() => _runner.Start();

@@ -55,10 +55,7 @@ public sealed class LeaderLinkTests
             stores.Loop.RunFor(Get(async () => await client.HeartbeatAsync(new HeartbeatRequest { SessionId = id })).Period.ToTimeSpan());
         }
 
-        Assert.Equal(
-            (onLeader, onFollower),
-            (dispatchers[leader].Statistics.ConnectedNodes, dispatchers[follower].Statistics.ConnectedNodes)
-        );
+        Assert.Equal((onLeader, onFollower), (dispatchers[leader].ConnectedNodes, dispatchers[follower].ConnectedNodes));
         Assert.Equal(NodeStatus.Types.State.Ready, leader.Writer.Committed.Get<Node>("node4")!.Status.State);
     }
 

@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Checks the capacity of a cluster's address pools. Thread-safe.</summary>
-public static class AddressPools
+internal static class AddressPools
 {
     /// <summary>Checks whether the pools have enough free subnets for a new network.</summary>
     /// <remarks>Scans all networks, so use it for individual user requests, not in controllers.</remarks>

@@ -31,31 +31,31 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         );
         meter.CreateObservableGauge(
             "swarm.manager.nodes.connected",
-            () => OfManager(static m => m.DispatcherStatistics.ConnectedNodes),
+            () => OfManager(static m => m.Statistics.ConnectedNodes),
             "{node}",
             "Nodes that have a session with this manager"
         );
         meter.CreateObservableCounter(
             "swarm.manager.nodes.lost",
-            () => OfManager(static m => m.DispatcherStatistics.LostNodes),
+            () => OfManager(static m => m.Statistics.LostNodes),
             "{node}",
             "Nodes marked DOWN after missing heartbeats"
         );
         meter.CreateObservableGauge(
             "swarm.manager.nodes.held",
-            () => OfManager(static m => m.DispatcherStatistics.HeldNodes),
+            () => OfManager(static m => m.Statistics.HeldNodes),
             "{node}",
             "Overdue nodes that are not yet marked DOWN, because many went missing together"
         );
         meter.CreateObservableGauge(
             "swarm.manager.networks.nodes",
-            () => OfManager(static m => m.NetworkStreamStatistics.FollowingNodes),
+            () => OfManager(static m => m.Statistics.FollowingNodes),
             "{node}",
             "Nodes subscribed to network updates; only the leader sends them"
         );
         meter.CreateObservableCounter(
             "swarm.manager.networks.changes",
-            () => OfManager(static m => m.NetworkStreamStatistics.ChangesSent),
+            () => OfManager(static m => m.Statistics.NetworkChangesSent),
             "{change}",
             "Task, service, node and network changes sent to nodes by this manager"
         );
