@@ -36,13 +36,8 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the certificate service.</summary>
     internal CaOptions Ca { get; set; } = new();
 
-    /// <summary>
-    /// Gets or sets the client for any external CAs in the cluster settings. The default is null, in which case <c>SwarmNode</c> uses the
-    /// CFSSL protocol.
-    /// </summary>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IExternalCaClient? ExternalCaClient { get; set; }
+    /// <summary>Gets or sets the client for any external CAs in the cluster settings, or null if they are not supported.</summary>
+    internal IExternalCaClient? ExternalCaClient { get; set; }
 
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
@@ -172,6 +167,12 @@ public sealed class SwarmManagerOptions
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
+
+    /// <summary>Lets the manager request certificates from the external CAs in the cluster settings, using the CFSSL protocol.</summary>
+    /// <param name="credentials">Returns the node's current credentials, with which it authenticates to the CA.</param>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void UseExternalCas(Func<NodeCredentials?> credentials) => ExternalCaClient ??= new CfsslCaClient(credentials);
 
     /// <summary>Lists the features for one manager.</summary>
     internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];

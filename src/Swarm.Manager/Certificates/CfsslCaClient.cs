@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma warning disable RS0030 // This I/O adapter calls a CA over HTTPS.
 using System.Buffers;
-using System.ComponentModel;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -11,11 +10,12 @@ using System.Text.Json;
 using Google.Protobuf;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Requests certificates through the CFSSL API (<c>api/v1/cfssl/sign</c>), as SwarmKit does. Presents this node's TLS certificate so that
@@ -23,8 +23,7 @@ namespace Swarm.Manager.Internal;
 /// </summary>
 /// <param name="credentials">Returns this node's current credentials, or null to connect without a client certificate.</param>
 /// <param name="time">The clock used to validate server certificates. Defaults to the system clock.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class CfsslCaClient(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalCaClient
+internal sealed class CfsslCaClient(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalCaClient
 {
     /// <summary>The request timeout: 5 seconds, as in SwarmKit.</summary>
     internal static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);

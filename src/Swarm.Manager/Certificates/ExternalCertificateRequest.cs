@@ -1,19 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>A request to an <see cref="IExternalCaClient"/>.</summary>
 /// <param name="RequestPem">The certificate request, which supplies the public key.</param>
 /// <param name="Subject">The new certificate's subject, or null to use the subject in the request.</param>
 /// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
 /// <param name="IsCa">True if the new certificate must be able to sign other certificates.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ExternalCertificateRequest(
+internal sealed record ExternalCertificateRequest(
     ByteString RequestPem,
     CertificateSubject? Subject,
     IReadOnlyList<string> ServerNames,

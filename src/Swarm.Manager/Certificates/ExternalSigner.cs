@@ -161,6 +161,6 @@ internal sealed class ExternalSigner(IExternalCaClient? caClient, CertificateIss
         caClient
         ?? throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
-            $"this manager cannot use external CAs. Set SwarmManagerOptions.{nameof(SwarmManagerOptions.ExternalCaClient)}"
+            $"this manager cannot use external CAs. Call SwarmManagerOptions.{nameof(SwarmManagerOptions.UseExternalCas)}"
         );
 }

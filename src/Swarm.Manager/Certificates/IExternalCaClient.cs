@@ -1,16 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Core;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>
 /// Requests certificates from an external certificate authority (CA), so that managers don't need the root's private key. Implementations
 /// must be thread-safe.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IExternalCaClient
+internal interface IExternalCaClient
 {
     /// <summary>Checks that a CA server is reachable and trusted.</summary>
     /// <param name="address">The CA address from the cluster settings.</param>

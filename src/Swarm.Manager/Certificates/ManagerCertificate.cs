@@ -18,7 +18,7 @@ public static class ManagerCertificate
 {
     /// <summary>Issues a certificate to a manager. Must be called only from that manager's process.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>
-    /// <param name="external">The client for external CAs, or null if they are not supported.</param>
+    /// <param name="options">The manager's options, which determine whether it can use external CAs.</param>
     /// <param name="state">The cluster state from the manager's log.</param>
     /// <param name="expired">The manager's most recent credentials.</param>
     /// <param name="cancellationToken">Cancels calls to external CAs.</param>
@@ -29,7 +29,7 @@ public static class ManagerCertificate
     /// </exception>
     public static async Task<NodeCredentials> IssueAsync(
         CertificateIssuer issuer,
-        IExternalCaClient? external,
+        SwarmManagerOptions options,
         StoreView state,
         NodeCredentials expired,
         DateTimeOffset now,
@@ -53,7 +53,7 @@ public static class ManagerCertificate
         }
 
         CertificateKeyPair request = issuer.CreateRequest();
-        ByteString certificate = await new ExternalSigner(external, issuer).SignAsync(
+        ByteString certificate = await new ExternalSigner(options.ExternalCaClient, issuer).SignAsync(
             cluster,
             FormerRoots.Read(state),
             ExternalCertificateRequest.ForNode(request.CertificatePem, expired.NodeId, NodeRole.Manager, cluster.Id),

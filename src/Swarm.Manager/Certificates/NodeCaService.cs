@@ -199,7 +199,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         }
         catch (Exception e)
         {
-            // A custom IExternalCaClient can throw anything, and there is no caller to propagate it to.
+            // There is no caller to propagate an unexpected exception to.
             RootsLog.SigningFailed(_logger, request.NodeId, e.Message);
             _runner.Step(now => _machine.OnSignatureDelayed(request, now));
         }

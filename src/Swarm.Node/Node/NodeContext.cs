@@ -37,7 +37,7 @@ internal sealed class NodeContext
         Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);
         UnlockKey = options.Storage.UnlockKey ?? "";
         ForcesNewCluster = options.Recovery.ForceNewCluster;
-        dependencies.Manager.ExternalCaClient ??= new CfsslCaClient(() => Credentials.Current);
+        dependencies.Manager.UseExternalCas(() => Credentials.Current);
         _membership = Membership.Of(this);
         Discovery = dependencies.Discovery ?? _membership.Discovery;
         IsEphemeral = _membership.IsEphemeral;

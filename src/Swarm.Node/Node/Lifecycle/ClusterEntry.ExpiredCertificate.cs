@@ -73,7 +73,7 @@ internal sealed partial class ClusterEntry
         {
             NodeCredentials issued = await ManagerCertificate.IssueAsync(
                 Dependencies.Issuer,
-                Dependencies.Manager.ExternalCaClient,
+                Dependencies.Manager,
                 store,
                 known,
                 Now,

@@ -2,6 +2,7 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
