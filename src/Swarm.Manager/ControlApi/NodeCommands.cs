@@ -100,11 +100,11 @@ internal static class NodeCommands
     {
         if (tx.All<Cluster>().FirstOrDefault() is { } cluster)
         {
-            CertificateBlacklist.AddNode(tx, cluster, node.Id, NotAfter(node, cluster, issuer));
+            CertificateBlacklist.AddNode(tx, cluster, node.Id, NotAfter(node, issuer));
         }
     }
 
-    private static DateTimeOffset? NotAfter(Node node, Cluster cluster, CertificateIssuer issuer)
+    private static DateTimeOffset? NotAfter(Node node, CertificateIssuer issuer)
     {
         if (node.Certificate is not { Certificate_.IsEmpty: false } stored)
         {
@@ -113,7 +113,7 @@ internal static class NodeCommands
 
         try
         {
-            return issuer.Read(stored.Certificate_, cluster.RootCa?.CaCert ?? ByteString.Empty).NotAfter;
+            return issuer.ReadSubject(stored.Certificate_).NotAfter;
         }
         catch (SwarmException)
         {

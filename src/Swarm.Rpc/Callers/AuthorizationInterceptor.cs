@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// A server interceptor that authenticates and authorizes callers. Services get the caller's identity from
@@ -15,8 +15,7 @@ namespace Swarm.Rpc.Internal;
 /// is rechecked mid-call only for clients. A forwarded call carries the original caller's identity, which is trusted only if a manager sent
 /// it. Thread-safe.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
+internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
 {
     /// <inheritdoc/>
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(

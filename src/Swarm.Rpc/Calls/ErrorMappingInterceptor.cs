@@ -1,20 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Rpc;
 
 /// <summary>
 /// A server interceptor that maps service exceptions to gRPC statuses. Unexpected exceptions become Internal; their details are logged but
 /// not sent to the caller.
 /// </summary>
 /// <param name="logger">Receives the details of unexpected exceptions.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
+internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 

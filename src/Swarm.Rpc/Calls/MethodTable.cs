@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Swarm.Rpc.Internal;
 
@@ -30,17 +31,20 @@ internal sealed class MethodTable(int maxResponseSize, bool passesObjects) : Ser
     /// <summary>Adds services, wrapping them with authorization and error mapping.</summary>
     public void AddAll(IEnumerable<ServerServiceDefinition> services, CallerAuthorizer authorizer, ILogger logger)
     {
-        var authorization = new AuthorizationInterceptor(authorizer, static context => ((ServerContext)context).PeerIdentity);
-        var errors = new ErrorMappingInterceptor(logger);
+        Interceptor[] interceptors = ServiceInterception.CreateServerInterceptors(
+            authorizer,
+            static context => ((ServerContext)context).PeerIdentity,
+            logger
+        );
         if (services is IMethodCatalog catalog)
         {
-            _bindOnFirstCall += method => catalog.BindMethod(method)?.With(errors, authorization).BindService(this);
+            _bindOnFirstCall += method => catalog.BindMethod(method)?.With(interceptors).BindService(this);
             return;
         }
 
         foreach (ServerServiceDefinition service in services)
         {
-            service.With(errors, authorization).BindService(this);
+            service.With(interceptors).BindService(this);
         }
     }
 

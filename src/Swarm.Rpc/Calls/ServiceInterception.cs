@@ -2,6 +2,7 @@
 using System.ComponentModel;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Microsoft.Extensions.Logging;
 
 namespace Swarm.Rpc.Internal;
 
@@ -24,6 +25,16 @@ public static class ServiceInterception
 
         return wrapped;
     }
+
+    /// <summary>Creates the interceptors that every server applies: error mapping, then authorization.</summary>
+    /// <param name="authorizer">Decides who may call each method.</param>
+    /// <param name="getPeer">Returns the identity that the transport verified for a call.</param>
+    /// <param name="logger">Logs unexpected exceptions.</param>
+    public static Interceptor[] CreateServerInterceptors(
+        CallerAuthorizer authorizer,
+        Func<ServerCallContext, PeerIdentity> getPeer,
+        ILogger logger
+    ) => [new ErrorMappingInterceptor(logger), new AuthorizationInterceptor(authorizer, getPeer)];
 
     private sealed class Binder(Interceptor interceptor) : ServiceBinderBase
     {

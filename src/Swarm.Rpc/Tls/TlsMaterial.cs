@@ -47,7 +47,9 @@ public sealed class TlsMaterial
     public IReadOnlyList<X509Certificate2> Roots { get; }
 
     /// <summary>Gets the TLS objects for these credentials.</summary>
-    public static TlsMaterial Of(IPeerCredentials credentials) => Opened.GetValue(credentials, static c => new TlsMaterial(c));
+    public static TlsMaterial Of(NodeCredentials credentials) => Of((IPeerCredentials)credentials);
+
+    internal static TlsMaterial Of(IPeerCredentials credentials) => Opened.GetValue(credentials, static c => new TlsMaterial(c));
 
     /// <summary>Parses PEM-encoded root certificates. The results are shared and must not be disposed.</summary>
     public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>

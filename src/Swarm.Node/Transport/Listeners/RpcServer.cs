@@ -271,7 +271,7 @@ public sealed class RpcServer : IAsyncDisposable
         Func<ServerCallContext, PeerIdentity> peer
     )
     {
-        Interceptor[] interceptors = [new ErrorMappingInterceptor(CreateCallLogger()), new AuthorizationInterceptor(_authorizer, Accept)];
+        Interceptor[] interceptors = ServiceInterception.CreateServerInterceptors(_authorizer, Accept, CreateCallLogger());
         return [.. services.Select(s => s.With(interceptors))];
 
         PeerIdentity Accept(ServerCallContext context)
@@ -281,7 +281,7 @@ public sealed class RpcServer : IAsyncDisposable
         }
     }
 
-    private ILogger CreateCallLogger() => ServerLoggerFactory.HideCancellations(_loggers.CreateLogger<ErrorMappingInterceptor>());
+    private ILogger CreateCallLogger() => ServerLoggerFactory.HideCancellations(_loggers.CreateLogger(typeof(ServiceInterception)));
 
     private TlsHandshakeCallbackOptions Handshake(bool askClient) =>
         new()

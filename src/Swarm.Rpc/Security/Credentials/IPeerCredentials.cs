@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Rpc;
 
 /// <summary>The immutable credentials of a node or client.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public interface IPeerCredentials
+internal interface IPeerCredentials
 {
     /// <summary>Gets the certificate and its key.</summary>
     CertificateKeyPair Pair { get; }

@@ -62,9 +62,7 @@ public abstract class CertificateIssuer
     /// <param name="rootPem">The cluster's root certificates, which are searched along with the intermediates to find the issuer.</param>
     /// <returns>The certificate details.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the input is not a node certificate.</exception>
-    /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public abstract NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem);
+    internal abstract NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem);
 
     /// <summary>Reads the subject and validity period of a certificate for any role, without checking whether it is trusted.</summary>
     /// <param name="certificatePem">The certificate, optionally followed by intermediates.</param>

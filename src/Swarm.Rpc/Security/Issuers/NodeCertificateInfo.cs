@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Rpc;
 
 /// <summary>The public details of a node certificate.</summary>
 /// <param name="NodeId">The node ID, from the common name.</param>
@@ -16,8 +15,7 @@ namespace Swarm.Rpc.Internal;
 /// <param name="IssuerPublicKey">
 /// The issuer's public key as a DER-encoded SubjectPublicKeyInfo, or empty if the issuer is not among the given roots or intermediates.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record NodeCertificateInfo(
+internal sealed record NodeCertificateInfo(
     string NodeId,
     NodeRole Role,
     string Organization,

@@ -99,7 +99,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
         IReadOnlyList<X509Certificate2> roots = [];

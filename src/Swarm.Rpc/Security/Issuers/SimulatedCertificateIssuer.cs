@@ -75,7 +75,7 @@ public class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
     }
 
     /// <inheritdoc/>
-    public override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "node certificate");
         if (!SwarmRoleNames.TryParse(fields[3], out NodeRole role))

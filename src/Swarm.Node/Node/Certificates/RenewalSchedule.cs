@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Core;
 using Swarm.Core.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>Pure functions that calculate when a node renews its certificate.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class RenewalSchedule
+internal static class RenewalSchedule
 {
     /// <summary>The earliest renewal time, as a fraction of the certificate's lifetime.</summary>
     internal const double Earliest = 0.5;

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Swarm.Core.Internal;
-using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Tests;
+namespace Swarm.Hosting.Tests;
 
 public class RenewalScheduleTests
 {
+    private static readonly DateTimeOffset Now = new(2030, 5, 17, 12, 0, 0, TimeSpan.Zero);
+
     [Fact]
     public void Next_AnyLifetime_IsWithinFiftyAndEightyPercent() =>
         Gen.Select(Gen.ULong, Gen.Long[3600, 864_000_00])
@@ -14,8 +15,8 @@ public class RenewalScheduleTests
             .Sample(
                 (seed, seconds) =>
                 {
-                    DateTimeOffset end = TestTime.Now.AddSeconds(seconds);
-                    double part = (RenewalSchedule.Next(TestTime.Now, end, new SeededRandom(seed)) - TestTime.Now) / (end - TestTime.Now);
+                    DateTimeOffset end = Now.AddSeconds(seconds);
+                    double part = (RenewalSchedule.Next(Now, end, new SeededRandom(seed)) - Now) / (end - Now);
                     return part is >= 0.5 and <= 0.8;
                 }
             );
@@ -26,9 +27,7 @@ public class RenewalScheduleTests
         var random = new SeededRandom(1);
         double[] parts =
         [
-            .. Enumerable
-                .Range(0, 1000)
-                .Select(_ => (RenewalSchedule.Next(TestTime.Now, TestTime.Now.AddDays(90), random) - TestTime.Now) / TimeSpan.FromDays(90)),
+            .. Enumerable.Range(0, 1000).Select(_ => (RenewalSchedule.Next(Now, Now.AddDays(90), random) - Now) / TimeSpan.FromDays(90)),
         ];
         Assert.True(parts.Min() < 0.51 && parts.Max() > 0.79);
     }
