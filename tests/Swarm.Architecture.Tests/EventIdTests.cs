@@ -13,7 +13,7 @@ public sealed partial class EventIdTests
     // Package → the first ID of each of its blocks.
     private static readonly SortedDictionary<string, int[]> Blocks = new(StringComparer.Ordinal)
     {
-        ["Swarm.Node"] = [0],
+        ["Swarm.Node"] = [0, 400],
         ["Swarm.Jobs"] = [0, 200],
         ["Swarm.Agent"] = [100],
         ["Swarm.Agent.Networking"] = [900],

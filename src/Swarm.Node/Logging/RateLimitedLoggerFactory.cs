@@ -52,7 +52,7 @@ internal sealed class RateLimitedLoggerFactory(ILoggerFactory inner, TimeProvide
 
             // An unauthenticated caller chooses its certificate's subject, and could vary it to flood the log.
             LogDecision use = lines.Record(
-                eventId.Name is nameof(RpcLog.CertificateRejected) ? eventId.Name : $"{eventId.Id} {formatter(state, exception)}"
+                eventId.Name is nameof(RpcServerLog.CertificateRejected) ? eventId.Name : $"{eventId.Id} {formatter(state, exception)}"
             );
             if (use != LogDecision.Suppress)
             {

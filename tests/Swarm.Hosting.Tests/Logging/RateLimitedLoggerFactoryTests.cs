@@ -47,7 +47,7 @@ public sealed class RateLimitedLoggerFactoryTests : IDisposable
     {
         for (int i = 0; i < 100; i++)
         {
-            RpcLog.CertificateRejected(_logger, $"CN=forged{i}", "unknown issuer");
+            RpcServerLog.CertificateRejected(_logger, $"CN=forged{i}", "unknown issuer");
         }
 
         Assert.Equal(LogRateLimiter.Burst, _lines.Lines.Count(static l => l.Contains("CN=forged", StringComparison.Ordinal)));

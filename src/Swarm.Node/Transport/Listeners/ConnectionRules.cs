@@ -113,7 +113,7 @@ internal sealed class ConnectionRules : IDisposable
         {
             RpcServerMeter.CertificateRejected();
             _options.CertificateRejected(CertificateSubject.Read((X509Certificate2)certificate));
-            RpcLog.CertificateRejected(_logger, certificate.Subject, problem);
+            RpcServerLog.CertificateRejected(_logger, certificate.Subject, problem);
         }
 
         return problem is null;

@@ -175,7 +175,7 @@ public sealed class RpcServer : IAsyncDisposable
             await ServeRemoteAsync(_port, cancellationToken);
         }
 
-        RpcLog.RemoteListening(_logger, _options.RemoteApiName, RemoteEndPoint);
+        RpcServerLog.RemoteListening(_logger, _options.RemoteApiName, RemoteEndPoint);
     }
 
     private async Task ServeOnDemandAsync(OpenPort port)
@@ -249,7 +249,7 @@ public sealed class RpcServer : IAsyncDisposable
             throw Explain(e, $"cannot create the control socket {path}", _options.ControlSocketPathSetting);
         }
 
-        RpcLog.ControlListening(_logger, path);
+        RpcServerLog.ControlListening(_logger, path);
     }
 
     private static SwarmException Explain(Exception error, string problem, string setting)
@@ -346,7 +346,7 @@ public sealed class RpcServer : IAsyncDisposable
     private IDisposable Enter(ConnectionQuota quota, EndPoint? peer, Action close) => quota.Enter(peer, () =>
         {
             RpcServerMeter.LimitExceeded();
-            RpcLog.ExcessConnection(_logger, peer);
+            RpcServerLog.ExcessConnection(_logger, peer);
             close();
         });
 

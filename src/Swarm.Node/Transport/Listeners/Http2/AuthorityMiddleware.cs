@@ -56,7 +56,7 @@ internal sealed class AuthorityMiddleware(ConnectionDelegate next, ILogger logge
         }
         catch (HpackException e)
         {
-            RpcLog.ConnectionClosed(logger, e.Message);
+            RpcServerLog.ConnectionClosed(logger, e.Message);
             failure = new ConnectionAbortedException(e.Message);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or InvalidOperationException or ConnectionAbortedException)
