@@ -17,7 +17,7 @@ public static class SwarmSignalRBuilderExtensions
     public static ISignalRServerBuilder AddSwarmBackplane(this ISignalRServerBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        BroadcastRegistration.AddTo(builder.Services).AddSingleton(typeof(HubLifetimeManager<>), typeof(SwarmHubLifetimeManager<>));
+        SwarmBuilderBroadcastExtensions.AddBroadcastServices(builder.Services).AddSingleton(typeof(HubLifetimeManager<>), typeof(SwarmHubLifetimeManager<>));
         return builder;
     }
 }

@@ -25,7 +25,7 @@ internal static class RestrictedUnixSocket
     {
         string path = endPoint.ToString()!;
         CreateDirectory(path);
-        using var pathLock = ControlSocketLock.Acquire(endPoint, Setting);
+        using IDisposable pathLock = PrivateSocket.LockPath(endPoint, Setting);
         Socket socket = PrivateSocket.Bind(endPoint);
         try
         {

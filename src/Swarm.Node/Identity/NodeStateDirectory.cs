@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Unix.Internal;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// A node's state directory, locked for exclusive use by this instance. Not thread-safe. It contains:
@@ -30,8 +30,7 @@ namespace Swarm.Hosting.Internal;
 /// If this instance created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it so that a failed start leaves
 /// nothing behind.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
+internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 {
     // Other users may traverse the directory but not list it, because tasks that run as another user have subdirectories here.
     private const UnixFileMode TraverseOnly = UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net.Sockets;
 using Swarm.Core;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Unix;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Hosting;
 
 /// <summary>
 /// Locks a control socket path while a manager creates the socket, using an adjacent lock file that <see cref="Dispose"/> deletes.
@@ -14,8 +14,7 @@ namespace Swarm.Hosting.Internal;
 /// Without the lock, two managers starting concurrently could both find a stale socket, and one could delete the socket that the other just
 /// created.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ControlSocketLock : IDisposable
+internal sealed class ControlSocketLock : IDisposable
 {
     private const string Suffix = ".lock";
 

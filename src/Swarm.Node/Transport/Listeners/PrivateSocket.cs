@@ -11,6 +11,9 @@ namespace Swarm.Hosting.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class PrivateSocket
 {
+    /// <inheritdoc cref="ControlSocketLock.Acquire"/>
+    public static IDisposable LockPath(UnixDomainSocketEndPoint endPoint, string setting) => ControlSocketLock.Acquire(endPoint, setting);
+
     /// <summary>
     /// Creates and binds a socket that only its owner can open. The socket is not listening yet, so no one can connect before the
     /// permissions are set.

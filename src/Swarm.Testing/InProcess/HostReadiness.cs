@@ -1,14 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Swarm.Core;
+using Swarm.Hosting;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Testing;
 
-/// <summary>Waits for a started host to become ready. Intended for use by other Swarm packages only.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class HostReadiness
+/// <summary>Waits for a started host to become ready.</summary>
+internal static class HostReadiness
 {
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(5);
 
