@@ -34,7 +34,7 @@ namespace Swarm.Agent;
 public sealed class SwarmAgent : IAsyncDisposable
 {
     private readonly Mailbox _mailbox;
-    private readonly ITaskStateStore _store;
+    private readonly TaskStateStore _store;
     private readonly ExecutorSet _executors;
     private readonly AgentNetworks _networks;
     private readonly ClusterAddressReader _addresses;
@@ -79,7 +79,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     public SwarmAgent(
         SwarmAgentOptions options,
         IReadOnlyList<IExecutor> executors,
-        ITaskStateStore store,
+        TaskStateStore store,
         IRpcConnector connector,
         ManagerPicker managers,
         IMailboxFactory mailboxes,

@@ -76,7 +76,7 @@ public static class SwarmNodeServiceCollectionExtensions
                 ApplicationWithoutNode.Configure(services, tool);
             }
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
-            services.TryAddSingleton<ITaskStateStore>(s => new FileTaskStateStore(
+            services.TryAddSingleton<TaskStateStore>(s => new FileTaskStateStore(
                 s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
                 s.GetRequiredService<IMailboxFactory>(),
                 s.GetRequiredService<RateLimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()
@@ -172,7 +172,7 @@ public static class SwarmNodeServiceCollectionExtensions
         var dependencies = new SwarmNodeDependencies
         {
             Identity = identity,
-            Tasks = services.GetRequiredService<ITaskStateStore>(),
+            Tasks = services.GetRequiredService<TaskStateStore>(),
             Transport = transport,
             Issuer = services.GetRequiredService<CertificateIssuer>(),
             Mailboxes = services.GetRequiredService<IMailboxFactory>(),

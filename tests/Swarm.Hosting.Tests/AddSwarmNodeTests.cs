@@ -210,7 +210,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         services.AddLogging().AddFixedIds();
         services.AddSingleton<INodeIdentityStore>(identity);
         services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(1)));
-        services.AddSingleton<Agent.ITaskStateStore, Agent.InMemoryTaskStateStore>();
+        services.AddSingleton<Agent.TaskStateStore, Agent.InMemoryTaskStateStore>();
         services
             .AddSwarmNode(o =>
             {

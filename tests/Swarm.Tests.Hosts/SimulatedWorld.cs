@@ -283,7 +283,7 @@ internal abstract class SimulatedWorld<TMachine> : ILinkPolicy, IDisposable
         TMachine machine,
         Func<SimulatedHost, IReadOnlyList<IExecutor>>? executors = null,
         INodeIdentityStore? identity = null,
-        ITaskStateStore? tasks = null
+        TaskStateStore? tasks = null
     )
     {
         Note($"{machine.Name} starts at {machine.Address}");

@@ -21,7 +21,7 @@ public static class ApplicationWithoutNode
     {
         services.AddSingleton(tool);
         services.Replace(ServiceDescriptor.Singleton<INodeIdentityStore>(new InMemoryNodeIdentityStore()));
-        services.Replace(ServiceDescriptor.Singleton<ITaskStateStore>(static _ => new InMemoryTaskStateStore()));
+        services.Replace(ServiceDescriptor.Singleton<TaskStateStore>(static _ => new InMemoryTaskStateStore()));
         services.PostConfigure<SwarmNodeOptions>(InspectionTool.Simplify);
     }
 }

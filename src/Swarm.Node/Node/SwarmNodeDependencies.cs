@@ -27,7 +27,7 @@ public sealed class SwarmNodeDependencies
     public required INodeIdentityStore Identity { get; init; }
 
     /// <summary>Gets the agent's task store, which the node disposes when it stops.</summary>
-    public required ITaskStateStore Tasks { get; init; }
+    public required TaskStateStore Tasks { get; init; }
 
     /// <summary>Gets the transport to other nodes. The default is gRPC over mutual TLS.</summary>
     public INodeTransport Transport { get; init; } = new KestrelNodeTransport();

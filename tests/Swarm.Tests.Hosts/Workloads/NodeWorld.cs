@@ -76,7 +76,7 @@ internal sealed class NodeWorld : SimulatedWorld<SimulatedMachine>
         SimulatedMachine machine,
         Action<SwarmNodeOptions>? configure = null,
         INodeIdentityStore? identity = null,
-        ITaskStateStore? tasks = null
+        TaskStateStore? tasks = null
     )
     {
         var options = new SwarmNodeOptions { Hostname = machine.Name, Addresses = { Listen = machine.Endpoint } };

@@ -40,7 +40,7 @@ internal sealed class AgentWorld
 
     internal SwarmAgent Agent { get; private set; } = null!;
 
-    internal ITaskStateStore? OtherStore { get; set; }
+    internal TaskStateStore? OtherStore { get; set; }
 
     internal ILogger? Logger { get; set; }
 

@@ -15,7 +15,7 @@ namespace Swarm.Agent;
 /// disk, and the file is compacted once it has doubled in size. Blocking I/O runs in a separate mailbox. The file is locked, so a second
 /// process cannot open it. A corrupt file is renamed with a <c>.corrupt</c> suffix and replaced with a new one.
 /// </summary>
-public sealed partial class FileTaskStateStore : ITaskStateStore
+public sealed partial class FileTaskStateStore : TaskStateStore
 {
     // Prevents a small file from being compacted every few writes.
     private const int MinGrowth = 1024 * 1024;
@@ -51,12 +51,12 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
 
     /// <inheritdoc/>
     /// <remarks>Holds up to 8 GiB, in a directory next to the file with the suffix <c>.blobs</c>.</remarks>
-    public ITaskBlobStore Blobs { get; }
+    internal override ITaskBlobStore Blobs { get; }
 
     private string DirectoryPath => Path.GetDirectoryName(_path)!;
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>
+    internal override Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>
         _mailbox.InvokeAsync<IReadOnlyList<StoredTask>>(() =>
         {
             cancellationToken.ThrowIfCancellationRequested();
@@ -65,7 +65,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
         });
 
     /// <inheritdoc/>
-    public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken)
+    internal override Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(writes);
         return _mailbox.InvokeAsync(() =>
@@ -76,7 +76,7 @@ public sealed partial class FileTaskStateStore : ITaskStateStore
     }
 
     /// <inheritdoc/>
-    public async ValueTask DisposeAsync() =>
+    public override async ValueTask DisposeAsync() =>
         await _mailbox.InvokeAsync(() =>
         {
             _lock?.Dispose();

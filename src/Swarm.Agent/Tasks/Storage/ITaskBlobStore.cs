@@ -7,7 +7,7 @@ namespace Swarm.Agent;
 /// Stores bulk data for tasks, such as captured output. The agent calls it from its mailbox, which must not be blocked. Calls can overlap,
 /// must take effect in order, and report failures as <see cref="SwarmException"/>.
 /// </summary>
-public interface ITaskBlobStore
+internal interface ITaskBlobStore
 {
     /// <summary>Gets the names of a task's blobs, with their lengths in bytes.</summary>
     Task<IReadOnlyDictionary<string, long>> ListAsync(string taskId, CancellationToken cancellationToken = default);

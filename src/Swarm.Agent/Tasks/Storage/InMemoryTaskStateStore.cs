@@ -7,23 +7,23 @@ namespace Swarm.Agent;
 /// Stores tasks in memory, for tests, simulations and hosts whose tasks do not outlive the process. To simulate a disk that survives a
 /// crash, pass the same instance to a second agent. This class is not thread-safe.
 /// </summary>
-public sealed class InMemoryTaskStateStore : ITaskStateStore
+public sealed class InMemoryTaskStateStore : TaskStateStore
 {
     private readonly SortedDictionary<string, StoredTask> _tasks = new(StringComparer.Ordinal);
 
     /// <summary>Gets the stored tasks, ordered by ID.</summary>
-    public IReadOnlyCollection<StoredTask> Tasks => _tasks.Values;
+    internal IReadOnlyCollection<StoredTask> Tasks => _tasks.Values;
 
     /// <inheritdoc/>
     /// <remarks>Holds up to 1 GiB.</remarks>
-    public ITaskBlobStore Blobs { get; } = new InMemoryTaskBlobStore();
+    internal override ITaskBlobStore Blobs { get; } = new InMemoryTaskBlobStore();
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>
+    internal override Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>
         Task.FromResult<IReadOnlyList<StoredTask>>([.. _tasks.Values]);
 
     /// <inheritdoc/>
-    public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken)
+    internal override Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(writes);
         foreach (TaskStateWrite write in writes)
@@ -42,5 +42,5 @@ public sealed class InMemoryTaskStateStore : ITaskStateStore
     }
 
     /// <inheritdoc/>
-    public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+    public override ValueTask DisposeAsync() => ValueTask.CompletedTask;
 }

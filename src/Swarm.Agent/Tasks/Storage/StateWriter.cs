@@ -9,7 +9,7 @@ namespace Swarm.Agent.Tasks;
 /// Persists task states, batching concurrent writes to minimize disk syncs. A task must not proceed until its state is durable, so failed
 /// writes are retried indefinitely and reported in <see cref="Problem"/>. Runs only in the agent's mailbox.
 /// </summary>
-internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox, TimeSpan retryDelay, ILogger logger)
+internal sealed partial class StateWriter(TaskStateStore store, Mailbox mailbox, TimeSpan retryDelay, ILogger logger)
 {
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(10);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Agent;
 
-/// <summary>One write to an <see cref="ITaskStateStore"/>.</summary>
+/// <summary>One write to a <see cref="TaskStateStore"/>.</summary>
 /// <param name="TaskId">The task ID.</param>
 /// <param name="Value">The new value, or null to delete the task.</param>
-public sealed record TaskStateWrite(string TaskId, StoredTask? Value);
+internal sealed record TaskStateWrite(string TaskId, StoredTask? Value);

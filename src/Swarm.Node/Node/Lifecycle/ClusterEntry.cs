@@ -184,9 +184,7 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
     // Delete the certificate last, because it identifies which cluster any remaining data belongs to.
     public async Task DeleteClusterStateAsync()
     {
-        IReadOnlyList<StoredTask> tasks = await Dependencies.Tasks.LoadAsync(CancellationToken.None);
-        await Dependencies.Tasks.WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], CancellationToken.None);
-        await Dependencies.Tasks.Blobs.PruneAsync([], CancellationToken.None);
+        await Dependencies.Tasks.ClearAsync(CancellationToken.None);
         Dependencies.ManagerState.Remove();
         await RemoveWorkAsync(Dependencies.Executors);
         if (Dependencies.Agent.Networks is { } networks)

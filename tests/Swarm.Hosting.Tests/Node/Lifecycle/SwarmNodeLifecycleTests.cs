@@ -195,20 +195,21 @@ public sealed class SwarmNodeLifecycleTests : IDisposable
         }
     }
 
-    private sealed class DisposalCountingStore : ITaskStateStore
+    private sealed class DisposalCountingStore : TaskStateStore
     {
         private readonly InMemoryTaskStateStore _inner = new();
 
-        public ITaskBlobStore Blobs => _inner.Blobs;
+        internal override ITaskBlobStore Blobs => _inner.Blobs;
 
         public int Disposals { get; private set; }
 
-        public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) => _inner.LoadAsync(cancellationToken);
+        internal override Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>
+            _inner.LoadAsync(cancellationToken);
 
-        public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken) =>
+        internal override Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken) =>
             _inner.WriteAsync(writes, cancellationToken);
 
-        public ValueTask DisposeAsync()
+        public override ValueTask DisposeAsync()
         {
             Disposals++;
             return _inner.DisposeAsync();

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Agent;
+
+/// <summary>
+/// Persists the agent's tasks so that a node can resume them after a crash, even if no manager is reachable. Use
+/// <see cref="FileTaskStateStore"/> or <see cref="InMemoryTaskStateStore"/>.
+/// </summary>
+/// <remarks>The agent calls one method at a time from its mailbox, so blocking I/O must run elsewhere.</remarks>
+public abstract class TaskStateStore : IAsyncDisposable
+{
+    internal TaskStateStore() { }
+
+    /// <summary>Gets the store for the tasks' input and captured output. The agent uses it only after <see cref="LoadAsync"/>.</summary>
+    internal abstract ITaskBlobStore Blobs { get; }
+
+    /// <summary>Opens the store and reads all tasks.</summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The tasks, ordered by ID.</returns>
+    /// <exception cref="SwarmException">The store cannot be read. The message gives its location and a suggested fix.</exception>
+    internal abstract Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken);
+
+    /// <summary>Atomically writes a batch of tasks. Once the call succeeds, the data survives a machine crash.</summary>
+    /// <param name="writes">The writes to apply. If a task appears more than once, the last write wins.</param>
+    /// <param name="cancellationToken">Cancels the wait. The writes may still happen.</param>
+    /// <returns>A task that completes when the data is durable.</returns>
+    /// <exception cref="SwarmException">The writes failed. Nothing was written.</exception>
+    internal abstract Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken);
+
+    /// <summary>Deletes all tasks, with their input and output. Call it only while no agent is using the store.</summary>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="SwarmException">The store cannot be read or written.</exception>
+    public async Task ClearAsync(CancellationToken cancellationToken = default)
+    {
+        IReadOnlyList<StoredTask> tasks = await LoadAsync(cancellationToken);
+        await WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], cancellationToken);
+        await Blobs.PruneAsync([], cancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public abstract ValueTask DisposeAsync();
+}
