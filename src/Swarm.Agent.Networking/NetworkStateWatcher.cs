@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent.Internal;
 using Swarm.Api.Ext;
+using Swarm.Rpc;
 
 namespace Swarm.Agent.Networking;
 
@@ -77,7 +78,7 @@ internal sealed partial class NetworkStateWatcher(TimeProvider time, TimeSpan re
                 error = e;
                 if (!closed.IsCancellationRequested)
                 {
-                    LogInterrupted(_logger, ErrorText.Of(e));
+                    LogInterrupted(_logger, e is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : e.Message);
                 }
             }
 

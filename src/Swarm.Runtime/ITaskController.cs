@@ -6,7 +6,7 @@ namespace Swarm.Runtime;
 
 /// <summary>
 /// Controls a task's lifecycle: update, prepare, start, wait, shutdown, terminate, remove and close
-/// (<see cref="IAsyncDisposable.DisposeAsync"/>). <see cref="TaskStateMachine"/> determines the call order.
+/// (<see cref="IAsyncDisposable.DisposeAsync"/>). The agent determines the call order.
 /// </summary>
 /// <remarks>
 /// <para>Any call may be retried, including on a new controller after a crash. <see cref="PrepareAsync"/> fails with

@@ -9,7 +9,7 @@ public enum TaskControllerErrorKind
     /// <summary>The task cannot run as specified, or its runtime failed permanently. Retrying will not help.</summary>
     Fatal,
 
-    /// <summary>A transient error. The agent retries the call after <see cref="TaskStateMachine.RetryDelay"/>.</summary>
+    /// <summary>A transient error. The agent retries the call after one second.</summary>
     Temporary,
 
     /// <summary>The task was already prepared. Callers should treat this as success.</summary>

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
@@ -45,4 +47,23 @@ public sealed class TaskControllerException : Exception
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static TaskControllerException Closed(string taskId) =>
         new(TaskControllerErrorKind.Closed, $"the controller of task {taskId} is closed");
+
+    /// <summary>Classifies the result of a controller call. Unrecognized exceptions are treated as permanent failures.</summary>
+    /// <param name="error">The exception thrown, or null if the call succeeded.</param>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static TaskOutcomeKind Classify(Exception? error) =>
+        error switch
+        {
+            null => TaskOutcomeKind.Succeeded,
+            OperationCanceledException => TaskOutcomeKind.Canceled,
+            TaskExitException => TaskOutcomeKind.Exited,
+            TaskControllerException { Kind: TaskControllerErrorKind.AlreadyPrepared } => TaskOutcomeKind.Succeeded,
+            TaskControllerException { Kind: TaskControllerErrorKind.AlreadyStarted } => TaskOutcomeKind.Succeeded,
+            TaskControllerException { Kind: TaskControllerErrorKind.Temporary } => TaskOutcomeKind.Temporary,
+            TaskControllerException { Kind: TaskControllerErrorKind.Closed } => TaskOutcomeKind.Canceled,
+            SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.Aborted or SwarmErrorCode.DeadlineExceeded } =>
+                TaskOutcomeKind.Temporary,
+            _ => TaskOutcomeKind.Failed,
+        };
 }

@@ -106,8 +106,7 @@ public sealed class BadInputTests : IAsyncDisposable
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
         Assert.StartsWith(reason, error.Message);
         Assert.Equal(reason.StartsWith("command ", StringComparison.Ordinal), error.Reason == Core.Internal.StatusReason.CommandNotFound);
-        TaskOutcome outcome = TaskOutcome.From(TaskOperation.Prepare, error);
-        Assert.Equal(TaskState.Rejected, TaskStateMachine.After(TaskState.Preparing, TaskState.Running, outcome).State);
+        Assert.Equal(TaskOutcomeKind.Failed, TaskControllerException.Classify(error));
         Assert.Empty(Directory.GetFileSystemEntries(_fixture.TasksDirectory));
     }
 

@@ -228,7 +228,7 @@ internal sealed class TaskStepExecutor(
             TaskRunnerLog.RemoveFailed(logger, Id, error.Message);
         }
 
-        machine.RemoveCompleted(error is null, clock.Stamp, TaskOutcome.From(TaskOperation.None, error).Kind is TaskOutcomeKind.Temporary);
+        machine.RemoveCompleted(error is null, clock.Stamp, TaskControllerException.Classify(error) is TaskOutcomeKind.Temporary);
     }
 
     private async Task DeleteAsync()

@@ -19,7 +19,7 @@ internal sealed partial class DockerTaskController
     private bool IsReplaceable => _container.IsReplaceable && !_hasUploadedFiles && (_wasPrepared || _container.Id is not null);
 
     private static bool IsPermanent(Exception error) =>
-        TaskOutcome.From(TaskOperation.Start, error).Kind is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
+        TaskControllerException.Classify(error) is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
 
     // A prune can remove the image after its pull, or the container before it is fully prepared. The next attempt starts over.
     private async Task ThrowIfPrunedAsync(TaskControllerException notFound, CancellationToken stop)

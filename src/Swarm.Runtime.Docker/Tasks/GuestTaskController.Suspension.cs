@@ -106,8 +106,7 @@ internal sealed partial class GuestTaskController
             await SuspendAsync(stop);
         }
 
-        static bool IsFinal(Exception error) =>
-            TaskOutcome.From(TaskOperation.Wait, error).Kind is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
+        static bool IsFinal(Exception error) => TaskControllerException.Classify(error) is TaskOutcomeKind.Exited or TaskOutcomeKind.Failed;
     }
 
     // Returns whether the container still exists.

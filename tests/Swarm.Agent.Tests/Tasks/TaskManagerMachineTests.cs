@@ -335,7 +335,7 @@ public sealed class TaskManagerMachineTests
     [InlineData("", TaskOperation.Prepare, TaskState.Shutdown)]
     [InlineData("", TaskOperation.Start, TaskState.Starting)]
     [InlineData("service-1", TaskOperation.Prepare, TaskState.Preparing)]
-    public void Stop_ExecutorUnreachable_CompletesOnlyForARunThatNeverStarted(string serviceId, TaskOperation stuck, TaskState expected)
+    internal void Stop_ExecutorUnreachable_CompletesOnlyForARunThatNeverStarted(string serviceId, TaskOperation stuck, TaskState expected)
     {
         ClusterTask task = Samples.Task("t1", serviceId: serviceId);
         task.ServiceAnnotations = new Annotations();

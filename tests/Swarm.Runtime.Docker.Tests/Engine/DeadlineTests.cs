@@ -158,6 +158,6 @@ public class DeadlineTests
             )
         );
 
-        Assert.Equal(TaskOutcomeKind.Failed, TaskOutcome.From(TaskOperation.Wait, error).Kind);
+        Assert.Equal(TaskOutcomeKind.Failed, TaskControllerException.Classify(error));
     }
 }

@@ -245,7 +245,7 @@ internal sealed class MainProgram(
         isOverdue = !await scope.UntilAsync(() => starting.IsCompleted, record.Timeout + StartAllowance) && !scope.IsStopped;
         scope.Notify();
         Exception? error = await starting;
-        if (TaskOutcome.From(TaskOperation.Start, error).Kind != TaskOutcomeKind.Succeeded)
+        if (TaskControllerException.Classify(error) != TaskOutcomeKind.Succeeded)
         {
             _mayHaveRun |= isOverdue || ProgramWatchdog.IsTransient(error);
             Exit = isOverdue ? TaskExits.Create(Outcome.TimedOut, ProgramWatchdog.DescribeTimeout(record)) : null;

@@ -49,7 +49,7 @@ internal sealed class ProgramWatchdog(TaskScope scope, ProgramRecord record, Tim
     public Exception? Error { get; private set; }
 
     public static bool IsTransient(Exception? error) =>
-        TaskOutcome.From(TaskOperation.Wait, error).Kind is TaskOutcomeKind.Temporary or TaskOutcomeKind.Canceled;
+        TaskControllerException.Classify(error) is TaskOutcomeKind.Temporary or TaskOutcomeKind.Canceled;
 
     public static string DescribeTimeout(ProgramRecord timedOut) =>
         $"timed out after {GoDuration.Format(timedOut.Timeout.GetValueOrDefault())}";

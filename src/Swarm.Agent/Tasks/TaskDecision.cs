@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 
-namespace Swarm.Runtime.Internal;
+namespace Swarm.Agent.Tasks;
 
 /// <summary>The output of <see cref="TaskStateMachine"/>: the state to report and the operation to run next.</summary>
 /// <param name="State">The new observed state, which never moves backward.</param>
@@ -12,8 +11,7 @@ namespace Swarm.Runtime.Internal;
 /// <param name="Delay">
 /// How long to wait before <paramref name="Operation"/>. Nonzero when retrying after a temporary error or cancellation.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct TaskDecision(
+internal readonly record struct TaskDecision(
     TaskState State,
     string Message,
     string Error,

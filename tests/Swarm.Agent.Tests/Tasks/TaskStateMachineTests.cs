@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Tasks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime;
 using Swarm.Runtime.Internal;
 
-namespace Swarm.Runtime.Tests;
+namespace Swarm.Agent.Tests;
 
 public sealed class TaskStateMachineTests
 {
@@ -23,7 +25,7 @@ public sealed class TaskStateMachineTests
     [Theory]
     [InlineData(TaskState.Preparing, TaskOperation.Prepare)]
     [InlineData(TaskState.Running, TaskOperation.Wait)]
-    public void After_FatalErrorWithAReason_HasItInTheMessage_AndKeepsTheError(TaskState observed, TaskOperation operation)
+    internal void After_FatalErrorWithAReason_HasItInTheMessage_AndKeepsTheError(TaskState observed, TaskOperation operation)
     {
         var error = new TaskControllerException("any words") { Reason = StatusReason.DataGone };
 

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
-namespace Swarm.Runtime.Internal;
+namespace Swarm.Agent.Tasks;
 
 /// <summary>
 /// Determines a task's state transitions on a node. All methods are pure functions of the observed state, the desired state and the last
@@ -26,8 +27,7 @@ namespace Swarm.Runtime.Internal;
 /// <see cref="TaskDecision.Operation"/> and pass the result to <see cref="After"/>. For <see cref="TaskOperation.Advance"/>, call
 /// <see cref="Next"/> instead. If the desired state changes, cancel the current operation and call <see cref="Next"/>.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class TaskStateMachine
+internal static class TaskStateMachine
 {
     /// <summary>The delay before retrying after a temporary error (1 second).</summary>
     internal static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);

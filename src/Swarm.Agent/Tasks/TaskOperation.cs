@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using Swarm.Runtime;
 
-namespace Swarm.Runtime.Internal;
+namespace Swarm.Agent.Tasks;
 
 /// <summary>The next operation for a task.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum TaskOperation
+internal enum TaskOperation
 {
     /// <summary>Do nothing until the desired state changes.</summary>
     None,
