@@ -372,7 +372,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     }
 
     private NodeDependencies CreateDependencies(SwarmAgentOptions options) =>
-        new((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes.GetPath(id))
+        new((ITaskNetworks?)options.Networks ?? ITaskNetworks.None, id => _volumes.GetPath(id))
         {
             ReadNodeAddresses = _addresses.ReadAsync,
             WhenVolumesAvailable = (task, token) => _volumes.WaitAsync(task, token),

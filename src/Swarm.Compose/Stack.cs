@@ -27,7 +27,7 @@ public sealed class Stack
     public IReadOnlyList<ServiceSpec> Services { get; internal init; } = [];
 
     /// <summary>Gets the objects that must exist before the stack is deployed.</summary>
-    public IReadOnlyList<StackReference> External { get; internal init; } = [];
+    internal IReadOnlyList<StackReference> External { get; init; } = [];
 
     /// <summary>
     /// Gets the names of all networks the file defines, including those no service uses, because standalone containers can attach to them.

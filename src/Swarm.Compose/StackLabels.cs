@@ -6,7 +6,7 @@ namespace Swarm.Compose;
 /// <summary>
 /// The labels that identify a stack's objects. <c>docker stack</c> uses the same labels, so both tools can manage the same stacks.
 /// </summary>
-public static class StackLabels
+internal static class StackLabels
 {
     /// <summary>The label that holds the stack name. It is set on every object in the stack.</summary>
     public const string Namespace = ObjectNaming.StackLabel;

@@ -29,7 +29,7 @@ public interface ITaskDependencies
     /// <value>The default is <see cref="NoTaskNetworks"/>, which rejects tasks that require cluster networks.</value>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    ITaskNetworks Networks => NoTaskNetworks.Instance;
+    ITaskNetworks Networks => ITaskNetworks.None;
 
     /// <summary>
     /// Asks a manager for the public addresses of all nodes. The default implementation, for executors outside a cluster, returns an empty

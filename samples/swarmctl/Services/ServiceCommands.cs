@@ -211,7 +211,7 @@ internal static class ServiceCommands
         {
             ListServicesRequest.Types.Filters? ofStack = stack is null
                 ? null
-                : new() { Labels = { [StackLabels.Namespace] = run.Get(stack) } };
+                : new() { Labels = { [ObjectNaming.StackLabel] = run.Get(stack) } };
             IReadOnlyList<Service> all = await run.Client.Services.ListAsync(ofStack, run.Cancellation);
             if (stack is not null && all.Count == 0)
             {

@@ -42,7 +42,7 @@ internal static class PsCommand
         return Create(cli, "List the tasks in stacks, including each slot's previous tasks", names, async (run, name, filters) =>
         {
             IReadOnlyList<Service> services = await run.Client.Services.ListAsync(
-                new() { Labels = { [StackLabels.Namespace] = name } },
+                new() { Labels = { [ObjectNaming.StackLabel] = name } },
                 run.Cancellation
             );
             Cli.Require(services.Count > 0, $"nothing found in stack: {name}");

@@ -22,7 +22,7 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
 
     private readonly Func<NetworkCheck, NetworkCheckResult> _checkNode;
     private readonly InProcessExecutor _work;
-    private ITaskNetworks _networks = NoTaskNetworks.Instance;
+    private ITaskNetworks _networks = ITaskNetworks.None;
 
     /// <summary>Creates an executor.</summary>
     /// <param name="mailboxes">Creates the mailboxes in which the tasks run.</param>

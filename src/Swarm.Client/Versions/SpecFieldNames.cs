@@ -1,11 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
-
-namespace Swarm.Client.Internal;
+namespace Swarm.Client;
 
 /// <summary>Converts field paths to display names. Thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public static class SpecFieldNames
+internal static class SpecFieldNames
 {
     // The first matching prefix is replaced with its name, and the rest of the path is split into words.
     private static readonly (string Start, string Name)[] Starts =

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
 using Swarm.Client.Internal;
 
 namespace Swarm.Dashboard.Contract;
@@ -49,7 +50,7 @@ internal sealed record ServiceDetails(
 internal sealed record Setting(string Name, string Value)
 {
     /// <summary>Gets the display name, such as "image".</summary>
-    public string Label => SpecFieldNames.Of(Name);
+    public string Label => new SpecChange(Name, null, Value).Name;
 }
 
 /// <summary>A past or current revision of a service's settings.</summary>
@@ -73,7 +74,7 @@ internal sealed record Revision(ulong Number, bool IsCurrent, DateTimeOffset? At
 internal sealed record SettingChange(string Name, string? Before, string? After)
 {
     /// <summary>Gets the display name, such as "image".</summary>
-    public string Label => SpecFieldNames.Of(Name);
+    public string Label => new SpecChange(Name, Before, After).Name;
 }
 
 /// <summary>

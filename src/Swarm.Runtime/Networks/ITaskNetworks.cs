@@ -12,6 +12,9 @@ namespace Swarm.Runtime.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ITaskNetworks
 {
+    /// <summary>Gets the implementation for nodes without cluster networking.</summary>
+    static ITaskNetworks None { get; } = new NoTaskNetworks();
+
     /// <summary>Gets the networks that standalone containers can join.</summary>
     /// <value>The networks, or null (the default) if standalone containers cannot join cluster networks.</value>
     IAttachableNetworks? Attachable => null;

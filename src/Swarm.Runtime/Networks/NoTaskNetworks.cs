@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Internal;
 
-namespace Swarm.Runtime.Internal;
+namespace Swarm.Runtime;
 
 /// <summary>The implementation for nodes without cluster networking. This type is thread-safe.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class NoTaskNetworks : ITaskNetworks
+internal sealed class NoTaskNetworks : ITaskNetworks
 {
-    private NoTaskNetworks() { }
-
-    /// <summary>Gets the singleton instance.</summary>
-    public static NoTaskNetworks Instance { get; } = new();
-
     /// <inheritdoc/>
     public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {

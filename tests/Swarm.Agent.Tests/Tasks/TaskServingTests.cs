@@ -223,7 +223,7 @@ public sealed class TaskServingTests
         _tasks = new TaskSet(
             options,
             [new MonitoredExecutor(_executor, _host.Time, NullLogger.Instance)],
-            new NodeDependencies(NoTaskNetworks.Instance, static _ => ""),
+            new NodeDependencies(ITaskNetworks.None, static _ => ""),
             new StateWriter(_disk, _mailbox, options.RetryDelay, NullLogger.Instance),
             _mailbox,
             new ExecutorMailboxes(options, _host),

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#pragma warning disable CA1416 // SocketTaskConnection is portable, although its package supports only Linux.
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
@@ -10,6 +11,7 @@ using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Internal;
+using Swarm.Runtime.Process;
 using Reason = Swarm.Api.Ext.EgressRefusal.Types.Reason;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;

@@ -13,7 +13,7 @@ public sealed class TaskDependenciesTests
     [Fact]
     public void GetSecret_WithDataForTheTask_PrefersIt()
     {
-        var node = new NodeDependencies(NoTaskNetworks.Instance, static _ => null);
+        var node = new NodeDependencies(ITaskNetworks.None, static _ => null);
         node.Put(Secret("s1", "for all"));
         node.Put(Secret("s1.t1", "for t1"));
 

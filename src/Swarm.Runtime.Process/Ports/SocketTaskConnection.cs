@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net.Sockets;
 using Swarm.Core;
 
-namespace Swarm.Runtime.Internal;
+namespace Swarm.Runtime.Process;
 
 /// <summary>A task connection over a socket. It owns the stream.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Naming", "CA1710", Justification = "Named after its base class.")]
-public sealed class SocketTaskConnection(NetworkStream stream) : TaskConnection
+internal sealed class SocketTaskConnection(NetworkStream stream) : TaskConnection
 {
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
