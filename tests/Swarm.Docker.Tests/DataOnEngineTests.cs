@@ -112,6 +112,6 @@ public sealed class DataOnEngineTests
     private static async Task<string?> ReadVolumesAsync(ITaskController controller)
     {
         await ((IContainerStatusSource)controller).GetContainerStatusAsync(Cancel);
-        return ((IMountedVolumesSource)controller).Volumes;
+        return ((IContainerStatusSource)controller).Volumes;
     }
 }

@@ -25,13 +25,9 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
             if (controller is IContainerStatusSource container)
             {
                 runtimeStatus = runtimeStatus with { Container = await container.GetContainerStatusAsync(cancellationToken) };
+                runtimeStatus = runtimeStatus with { Volumes = container.Volumes, Names = container.Names };
             }
 
-            runtimeStatus = runtimeStatus with
-            {
-                Volumes = (controller as IMountedVolumesSource)?.Volumes,
-                Names = (controller as IContainerNamesSource)?.Names,
-            };
             if (controller is IPortStatusSource ports)
             {
                 runtimeStatus = runtimeStatus with { Ports = await ports.GetPortStatusAsync(cancellationToken) };

@@ -13,7 +13,6 @@ namespace Swarm.Runtime.Docker.Attachments;
 internal sealed class AttachmentController(ClusterTask task, AttachedContainers containers)
     : TaskControllerBase(task),
         IContainerStatusSource,
-        IContainerNamesSource,
         ITaskStatusNotifier
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -27,7 +27,6 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
         ITaskUsageSource,
         ITaskProgressSource,
         IContainerStatusSource,
-        IMountedVolumesSource,
         IPortStatusSource
 {
     // A task that exits on its own within this time counts as an early exit.

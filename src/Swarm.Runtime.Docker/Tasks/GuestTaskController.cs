@@ -27,8 +27,7 @@ internal sealed partial class GuestTaskController
         ITaskAttachSource,
         ITaskUsageSource,
         ITaskProgressSource,
-        IContainerStatusSource,
-        IMountedVolumesSource
+        IContainerStatusSource
 {
     private const int MaxGuestStarts = 3;
 

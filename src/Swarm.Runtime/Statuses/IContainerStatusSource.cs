@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using Swarm.Api;
 
 namespace Swarm.Runtime;
@@ -13,4 +14,20 @@ public interface IContainerStatusSource
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A new status object, or null if the task has no container or process yet.</returns>
     Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Gets the mounted volumes, formatted by <see cref="Swarm.Core.Internal.MountedVolumes.Format"/>, as of the last
+    /// <see cref="GetContainerStatusAsync"/> call, or null if unknown.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    string? Volumes => null;
+
+    /// <summary>
+    /// Gets a standalone container's DNS names, formatted by <see cref="Swarm.Core.Internal.ContainerNames.Format"/>, or null if unknown,
+    /// in which case previously reported names remain in effect.
+    /// </summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    string? Names => null;
 }

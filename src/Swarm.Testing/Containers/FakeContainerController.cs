@@ -14,7 +14,6 @@ namespace Swarm.Testing;
 internal sealed class FakeContainerController(ClusterTask task, FakeContainerEngine engine, FakeImage? image, NodeDescription? node)
     : TaskControllerBase(task),
         IDomainFilter,
-        IMountedVolumesSource,
         ITaskAttachSource,
         ITaskCommandSource,
         ITaskConnectionSource,

@@ -59,7 +59,7 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
 
     internal sealed class Container(ClusterTask task, EngineDisk disk, TimeProvider time, Action<ClusterTask, EngineDisk> onStart)
         : ITaskController,
-            IMountedVolumesSource
+            IContainerStatusSource
     {
         private static readonly TimeSpan Delay = TimeSpan.FromSeconds(4);
 
@@ -68,6 +68,9 @@ internal sealed class SimulatedEngine(EngineDisk disk, TimeProvider time, Action
         public ClusterTask Owner => task;
 
         public string? Volumes { get; private set; }
+
+        public Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default) =>
+            Task.FromResult<ContainerStatus?>(null);
 
         public void End()
         {
