@@ -42,7 +42,7 @@ public class InProcessTaskBenchmarks
         var controllers = new ITaskController[Tasks];
         for (int i = 0; i < Tasks; i++)
         {
-            controllers[i] = _executor.CreateController(_tasks[i], NoTaskDependencies.Instance);
+            controllers[i] = _executor.CreateController(_tasks[i], ITaskDependencies.None);
             await controllers[i].PrepareAsync();
             await controllers[i].StartAsync();
         }

@@ -27,7 +27,7 @@ try
 {
     // Remove any container left behind by a killed run.
     await executor.ReconcileAsync(knownTaskIds: []);
-    await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+    await using ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
     try
     {
         await controller.PrepareAsync();

@@ -10,6 +10,9 @@ namespace Swarm.Runtime;
 /// <summary>Provides the secrets, configs and cluster volumes assigned to this node. Implementations are thread-safe.</summary>
 public interface ITaskDependencies
 {
+    /// <summary>Gets an empty set of dependencies, for tasks that run outside a cluster.</summary>
+    static ITaskDependencies None { get; } = new NoTaskDependencies();
+
     /// <summary>Gets a secret.</summary>
     /// <param name="id">The secret ID.</param>
     /// <returns>The secret, or null if it is not currently available on this node. Do not modify it.</returns>
@@ -26,7 +29,7 @@ public interface ITaskDependencies
     string? GetVolumePath(string id) => null;
 
     /// <summary>Gets the service that attaches tasks to networks.</summary>
-    /// <value>The default is <see cref="NoTaskNetworks"/>, which rejects tasks that require cluster networks.</value>
+    /// <value>The default is <see cref="ITaskNetworks.None"/>, which rejects tasks that require cluster networks.</value>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     ITaskNetworks Networks => ITaskNetworks.None;

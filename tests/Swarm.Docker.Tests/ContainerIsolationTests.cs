@@ -45,7 +45,7 @@ public sealed class ContainerIsolationTests
             ClusterTask task = EngineUnderTest.TaskOf($"task{count++}", spec =>
                 configure(new ContainerBuilder(spec).Command("sh", "-c", script).DropCapability("ALL").Security("no-new-privileges"))
             );
-            await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+            await using ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
             await controller.PrepareAsync(Cancel);
             await controller.StartAsync(Cancel);
             await controller.WaitAsync(Cancel);

@@ -63,7 +63,7 @@ internal sealed class EngineUnderTest : IAsyncDisposable
         };
     }
 
-    public ITaskController Controller(ClusterTask task) => Executor.CreateController(task, NoTaskDependencies.Instance);
+    public ITaskController Controller(ClusterTask task) => Executor.CreateController(task, ITaskDependencies.None);
 
     public async Task<ITaskController> RunAsync(ClusterTask task)
     {

@@ -248,8 +248,8 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         small.Id = "task2";
         await (await on.RunAsync(large)).DisposeAsync();
         await (await on.RunAsync(small)).DisposeAsync();
-        await using ITaskController innocent = executor.CreateController(small, NoTaskDependencies.Instance);
-        await using ITaskController writer = executor.CreateController(large, NoTaskDependencies.Instance);
+        await using ITaskController innocent = executor.CreateController(small, ITaskDependencies.None);
+        await using ITaskController writer = executor.CreateController(large, ITaskDependencies.None);
         Task running = innocent.WaitAsync(Cancel);
 
         TaskExitException exit = await Assert.ThrowsAsync<TaskExitException>(() => writer.WaitAsync(Cancel));
@@ -268,7 +268,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         await using var executor = new DockerExecutor(options);
         ClusterTask task = Sandbox("head -c 10000000 /dev/zero >/large; sleep 999");
         new ContainerBuilder(task.Spec.Container).HealthCheck("true", interval: TimeSpan.FromHours(1));
-        await using ITaskController writer = executor.CreateController(task, NoTaskDependencies.Instance);
+        await using ITaskController writer = executor.CreateController(task, ITaskDependencies.None);
         await writer.PrepareAsync(Cancel);
 
         var exit = await Assert.ThrowsAsync<TaskExitException>(() => writer.StartAsync(Cancel).WaitAsync(TestLimits.Hang, Cancel));

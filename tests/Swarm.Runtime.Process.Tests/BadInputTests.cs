@@ -134,7 +134,7 @@ public sealed class BadInputTests : IAsyncDisposable
                 Id = "t1",
                 Spec = new TaskSpec { Generic = generic },
             };
-            ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
+            ITaskController controller = _fixture.Executor.CreateController(task, ITaskDependencies.None);
             Assert.Contains("ProcessSpec", (await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync())).Message);
         }
     }
@@ -150,7 +150,7 @@ public sealed class BadInputTests : IAsyncDisposable
         {
             Limits = new Resources { MemoryBytes = memory, NanoCpus = cpu },
         };
-        ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = _fixture.Executor.CreateController(task, ITaskDependencies.None);
         Assert.StartsWith(reason, (await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync())).Message);
     }
 
@@ -173,7 +173,7 @@ public sealed class BadInputTests : IAsyncDisposable
             Spec = new TaskSpec { Container = new ContainerSpec() },
         };
         Assert.False(_fixture.Executor.CanRun(task));
-        var error = Assert.Throws<SwarmException>(() => _fixture.Executor.CreateController(task, NoTaskDependencies.Instance));
+        var error = Assert.Throws<SwarmException>(() => _fixture.Executor.CreateController(task, ITaskDependencies.None));
         Assert.Equal("task t1 requires runtime 'docker', not 'process'", error.Message);
     }
 

@@ -72,7 +72,7 @@ internal sealed class ExecutorFixture : IAsyncDisposable
     }
 
     public ITaskController Controller(ProcessSpec spec, string id = "t1", ITaskDependencies? dependencies = null) =>
-        Executor.CreateController(Task(spec, id), dependencies ?? NoTaskDependencies.Instance);
+        Executor.CreateController(Task(spec, id), dependencies ?? ITaskDependencies.None);
 
     public Task<ITaskController> StartAsync(string script, string id = "t1") => StartAsync(Shell(script), id);
 

@@ -105,7 +105,7 @@ internal static class KilledAgent
             Id = "t1",
             Spec = new TaskSpec { Generic = ProcessExecutor.Pack(CountedSpec(options.StateDirectory)) },
         };
-        ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
         controller.PrepareAsync().GetAwaiter().GetResult();
         var directory = new TaskDirectory(Path.Combine(options.StateDirectory, "tasks"), "t1");
         if (point == Point.Spawned)
@@ -155,7 +155,7 @@ internal static class KilledAgent
             Id = "t1",
             Spec = new TaskSpec { Generic = ProcessExecutor.Pack(Spec) },
         };
-        ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
         controller.PrepareAsync().GetAwaiter().GetResult();
         controller.StartAsync().GetAwaiter().GetResult();
         ContainerStatus status = ((IContainerStatusSource)controller).GetContainerStatusAsync().GetAwaiter().GetResult()!;

@@ -147,7 +147,7 @@ public sealed class NeighborTests : IAsyncDisposable
     {
         ClusterTask task = _fixture.Task(Shell(script), id);
         task.ServiceAnnotations.Name = service;
-        ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = _fixture.Executor.CreateController(task, ITaskDependencies.None);
         await controller.PrepareAsync();
         await controller.StartAsync();
         await WaitAsync(controller);

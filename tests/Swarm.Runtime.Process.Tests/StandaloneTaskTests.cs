@@ -202,6 +202,6 @@ public sealed class StandaloneTaskTests : IAsyncDisposable
     {
         ClusterTask task = _fixture.Task(spec, id);
         task.ServiceId = "";
-        return (ProcessTaskController)_fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
+        return (ProcessTaskController)_fixture.Executor.CreateController(task, ITaskDependencies.None);
     }
 }

@@ -93,7 +93,7 @@ public sealed class TemplateTests
                 DiscreteResourceSpec = new DiscreteGenericResource { Kind = "license", Value = 3 },
             },
         ]);
-        ITaskController controller = fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = fixture.Executor.CreateController(task, ITaskDependencies.None);
 
         await controller.PrepareAsync(TestContext.Current.CancellationToken);
         await controller.StartAsync(TestContext.Current.CancellationToken);

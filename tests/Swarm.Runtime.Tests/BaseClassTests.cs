@@ -20,14 +20,14 @@ public sealed class BaseClassTests
 
         PluginDescription plugin = Assert.Single((await executor.DescribeAsync(TestContext.Current.CancellationToken)).Engine.Plugins);
         Assert.Equal((RuntimePlugins.PluginType, "own"), (plugin.Type, plugin.Name));
-        Assert.IsType<OwnController>(executor.CreateController(Mine, NoTaskDependencies.Instance));
+        Assert.IsType<OwnController>(executor.CreateController(Mine, ITaskDependencies.None));
         var container = new ClusterTask
         {
             Id = "t2",
             Spec = new TaskSpec { Container = new ContainerSpec() },
         };
         Assert.False(executor.CanRun(container));
-        var rejected = Assert.Throws<SwarmException>(() => executor.CreateController(container, NoTaskDependencies.Instance));
+        var rejected = Assert.Throws<SwarmException>(() => executor.CreateController(container, ITaskDependencies.None));
         Assert.Equal((SwarmErrorCode.InvalidArgument, "task t2 requires runtime 'docker', not 'own'"), (rejected.Code, rejected.Message));
     }
 

@@ -84,7 +84,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
                 ServiceAnnotations = new Swarm.Api.Annotations { Name = "alone" },
                 Spec = new Swarm.Api.TaskSpec { Container = new Swarm.Api.ContainerSpec { Image = PrivateEngine.Image } },
             },
-            NoTaskDependencies.Instance
+            ITaskDependencies.None
         );
         await task.PrepareAsync();
         await task.StartAsync();

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
+using Swarm.Rpc.Internal;
 
-namespace Swarm.Rpc.Internal;
+namespace Swarm.Rpc.InMemory;
 
 /// <summary>Specifies what happens to a transmission on an <see cref="InMemoryNetwork"/>.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum LinkAction
+internal enum LinkAction
 {
     /// <summary>The transmission is delivered.</summary>
     Deliver,

@@ -4,11 +4,8 @@ using Swarm.Api.Objects;
 namespace Swarm.Runtime;
 
 /// <summary>An empty set of task dependencies, with no secrets or configs.</summary>
-public sealed class NoTaskDependencies : ITaskDependencies
+internal sealed class NoTaskDependencies : ITaskDependencies
 {
-    /// <summary>The shared instance.</summary>
-    public static NoTaskDependencies Instance { get; } = new();
-
     /// <inheritdoc/>
     public Secret? GetSecret(string id) => null;
 

@@ -68,7 +68,7 @@ public sealed class NetworkCheckExecutorTests
             }
         );
         var executor = new NetworkCheckExecutor(new ThreadPoolMailboxFactory(), static check => new(check, "", "a port is in use."));
-        await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+        await using ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
 
         await controller.PrepareAsync(Cancel);
         await controller.StartAsync(Cancel);

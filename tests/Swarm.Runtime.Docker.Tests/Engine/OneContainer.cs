@@ -72,5 +72,5 @@ internal static class OneContainer
         };
 
     public static ITaskController ControllerOf(DockerExecutor executor, ClusterTask task) =>
-        executor.CreateController(task, NoTaskDependencies.Instance);
+        executor.CreateController(task, ITaskDependencies.None);
 }

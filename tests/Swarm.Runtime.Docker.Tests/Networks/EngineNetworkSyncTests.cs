@@ -249,7 +249,7 @@ public class EngineNetworkSyncTests
             Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } },
         };
         Assert.True(executor.CanRun(task));
-        await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+        await using ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
 
         await controller.PrepareAsync(Cancel);
         await controller.StartAsync(Cancel);
@@ -272,7 +272,7 @@ public class EngineNetworkSyncTests
             Id = "t",
             Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
         };
-        await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+        await using ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
         var source = (IContainerStatusSource)controller;
         Assert.Null(await source.GetContainerStatusAsync(Cancel));
 
@@ -319,7 +319,7 @@ public class EngineNetworkSyncTests
             Id = "t",
             Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
         };
-        await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
+        await using ITaskController controller = executor.CreateController(task, ITaskDependencies.None);
         var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ((ITaskStatusNotifier)controller).StatusChanged += (_, _) => reported.TrySetResult();
 

@@ -109,7 +109,7 @@ public sealed class InProcessExecutorTests
     {
         ITaskController controller = Started("forever");
         Assert.Equal(TaskControllerErrorKind.AlreadyStarted, Kind(Run(controller.StartAsync)));
-        ITaskController second = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), NoTaskDependencies.Instance);
+        ITaskController second = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), ITaskDependencies.None);
         Assert.Equal(TaskControllerErrorKind.AlreadyPrepared, Kind(Run(second.PrepareAsync)));
         Assert.Equal(TaskControllerErrorKind.AlreadyStarted, Kind(Run(second.StartAsync)));
         Task wait = Run(second.WaitAsync);
@@ -120,9 +120,9 @@ public sealed class InProcessExecutorTests
     [Fact]
     public void Prepare_PreparedByAnEarlierController_IsRejected()
     {
-        ITaskController first = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), NoTaskDependencies.Instance);
+        ITaskController first = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), ITaskDependencies.None);
         Assert.True(Run(first.PrepareAsync).IsCompletedSuccessfully);
-        ITaskController second = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), NoTaskDependencies.Instance);
+        ITaskController second = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), ITaskDependencies.None);
         Assert.Equal(TaskControllerErrorKind.AlreadyPrepared, Kind(Run(second.PrepareAsync)));
     }
 
@@ -139,7 +139,7 @@ public sealed class InProcessExecutorTests
             },
             runningWhenHealthy: true
         );
-        ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess("slow"), NoTaskDependencies.Instance);
+        ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess("slow"), ITaskDependencies.None);
         Run(controller.PrepareAsync);
         using var given = new CancellationTokenSource();
         Task first = Run(_ => controller.StartAsync(given.Token));
@@ -160,7 +160,7 @@ public sealed class InProcessExecutorTests
     public void Start_WorkEndsBeforeHealthy_EndsTheWait()
     {
         _executor.Register("short", static (_, _) => throw new TaskExitException(3), runningWhenHealthy: true);
-        ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess("short"), NoTaskDependencies.Instance);
+        ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess("short"), ITaskDependencies.None);
         Run(controller.PrepareAsync);
 
         Assert.True(Run(controller.StartAsync).IsCompletedSuccessfully);
@@ -192,7 +192,7 @@ public sealed class InProcessExecutorTests
     {
         ITaskController controller = Started("forever");
         Assert.True(Run(controller.RemoveAsync).IsCompletedSuccessfully);
-        ITaskController second = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), NoTaskDependencies.Instance);
+        ITaskController second = _executor.CreateController(RuntimeTestTasks.InProcess("forever"), ITaskDependencies.None);
         Assert.True(Run(second.PrepareAsync).IsCompletedSuccessfully);
     }
 
@@ -213,7 +213,7 @@ public sealed class InProcessExecutorTests
     )]
     public void Prepare_UnknownWork_SaysSo(string work, string reason)
     {
-        ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess(work), NoTaskDependencies.Instance);
+        ITaskController controller = _executor.CreateController(RuntimeTestTasks.InProcess(work), ITaskDependencies.None);
         Assert.Equal(reason, Error(Run(controller.PrepareAsync))?.Message);
     }
 
@@ -225,7 +225,7 @@ public sealed class InProcessExecutorTests
         foreach (Any? payload in new[] { null, wrong, broken })
         {
             ClusterTask task = RuntimeTestTasks.WithPayload("inproc", payload);
-            ITaskController controller = _executor.CreateController(task, NoTaskDependencies.Instance);
+            ITaskController controller = _executor.CreateController(task, ITaskDependencies.None);
             Assert.Contains("InProcessSpec", Error(Run(controller.PrepareAsync))?.Message);
         }
     }
@@ -234,7 +234,7 @@ public sealed class InProcessExecutorTests
     public void CreateController_OtherRuntime_IsRejected()
     {
         var error = Assert.Throws<SwarmException>(() =>
-            _executor.CreateController(RuntimeTestTasks.WithPayload("process", null), NoTaskDependencies.Instance)
+            _executor.CreateController(RuntimeTestTasks.WithPayload("process", null), ITaskDependencies.None)
         );
         Assert.Equal("task t1 requires runtime 'process', not 'inproc'", error.Message);
     }
@@ -244,7 +244,7 @@ public sealed class InProcessExecutorTests
     {
         ClusterTask task = RuntimeTestTasks.InProcess("forever");
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "sec", ResourceType = ResourceType.Secret });
-        ITaskController controller = _executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = _executor.CreateController(task, ITaskDependencies.None);
         Assert.Equal(TaskControllerErrorKind.Temporary, Kind(Run(controller.PrepareAsync)));
         Assert.Equal(TaskControllerErrorKind.Temporary, Kind(Run(controller.StartAsync)));
     }
@@ -365,7 +365,7 @@ public sealed class InProcessExecutorTests
     private ITaskController Started(string work, string? argument = null, string id = "t1")
     {
         ClusterTask task = RuntimeTestTasks.InProcess(work, id, argument is null ? [] : [argument]);
-        ITaskController controller = _executor.CreateController(task, NoTaskDependencies.Instance);
+        ITaskController controller = _executor.CreateController(task, ITaskDependencies.None);
         Assert.True(Run(controller.PrepareAsync).IsCompletedSuccessfully);
         Assert.True(Run(controller.StartAsync).IsCompletedSuccessfully);
         return controller;

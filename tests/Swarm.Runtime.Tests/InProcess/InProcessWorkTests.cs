@@ -155,7 +155,7 @@ public sealed class InProcessWorkTests
                 Id = id,
                 Spec = new TaskSpec { Generic = InProcessExecutor.Pack(spec) },
             },
-            NoTaskDependencies.Instance
+            ITaskDependencies.None
         );
 
     private ITaskController Started(InProcessExecutor executor, InProcessSpec spec, string id = "t1")

@@ -51,7 +51,7 @@ internal sealed class CaseContext
             Endpoint = work.Port is { } port ? Published((uint)port) : null,
             DesiredState = TaskState.Running,
         };
-        var subject = new TaskUnderTest(this, task, dependencies ?? NoTaskDependencies.Instance);
+        var subject = new TaskUnderTest(this, task, dependencies ?? ITaskDependencies.None);
         _subjects.Add(subject);
         return subject;
     }

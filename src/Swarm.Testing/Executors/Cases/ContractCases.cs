@@ -63,7 +63,7 @@ internal static class ContractCases
         CaseContext.Require(!bench.Executor.CanRun(foreign), "CanRun is true for a task of kind 'no-such-runtime'");
         CallOutcome end = await bench.CallAsync("CreateController", _ =>
         {
-            bench.Executor.CreateController(foreign, NoTaskDependencies.Instance);
+            bench.Executor.CreateController(foreign, ITaskDependencies.None);
             return Task.CompletedTask;
         });
         CaseContext.Require(

@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Rpc;
+using Swarm.Rpc.InMemory;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Jobs.Tests;
