@@ -6,10 +6,13 @@ using Swarm.Rpc;
 
 namespace Swarm.Hosting.Internal;
 
-/// <summary>Connects a node to other nodes, over TLS or in memory (<see cref="InMemoryNodeTransport"/>). Thread-safe.</summary>
+/// <summary>Connects a node to other nodes, over TLS or in memory. Thread-safe.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface INodeTransport : IRpcTransport
 {
+    /// <summary>Gets whether addresses are simulated, so that the machine's network interfaces are irrelevant.</summary>
+    bool IsInMemory => false;
+
     /// <summary>Starts a server.</summary>
     /// <param name="options">The services and addresses.</param>
     /// <param name="credentials">The node's credentials. The server picks up renewed certificates automatically.</param>

@@ -39,7 +39,7 @@ internal sealed class MachineNetwork
     /// make seeded runs machine-dependent, and a change notification from another thread would abort the simulation.
     /// </summary>
     public static MachineNetwork For(INodeTransport transport) =>
-        transport is InMemoryNodeTransport ? new() { HasAddress = static _ => true, WatchAddresses = static _ => static () => { } } : new();
+        transport.IsInMemory ? new() { HasAddress = static _ => true, WatchAddresses = static _ => static () => { } } : new();
 
     /// <summary>Lists this machine's public addresses, separated by commas.</summary>
     public string ListPublic()

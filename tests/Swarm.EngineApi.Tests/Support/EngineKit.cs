@@ -8,6 +8,7 @@ using Swarm.Hosting.Internal;
 using Swarm.Manager;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
+using Swarm.Testing;
 
 namespace Swarm.EngineApi.Tests.Support;
 

@@ -14,6 +14,7 @@ using Swarm.Raft.Storage;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Runtime;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests;
 

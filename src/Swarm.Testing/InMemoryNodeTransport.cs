@@ -1,22 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Swarm.Core;
+using Swarm.Hosting;
+using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
-namespace Swarm.Hosting.Internal;
+namespace Swarm.Testing;
 
-/// <summary>Connects nodes in the same process, for tests, simulations and multi-node applications. Thread-safe.</summary>
+/// <summary>Connects nodes in the same process, for tests and simulations. Thread-safe.</summary>
 /// <param name="host">The node's host on the in-memory network.</param>
 /// <param name="services">The mailbox that runs this node's services.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
+internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
 {
     /// <summary>
     /// Gets the mailbox for the time-critical methods that a real server runs on dedicated threads. For simulations only. Defaults to the
     /// services' mailbox.
     /// </summary>
     public Mailbox? CriticalServices { get; init; }
+
+    /// <inheritdoc/>
+    public bool IsInMemory => true;
 
     /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);
@@ -29,7 +32,6 @@ public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) :
     )
     {
         ArgumentNullException.ThrowIfNull(options);
-        options.Validate();
         var listeners = new List<IAsyncDisposable>();
         try
         {
