@@ -22,7 +22,7 @@ public static class SwarmFusionCacheBuilderExtensions
         string name = builder.CacheName;
         bool hasOwnLocker = builder.MemoryLocker is not null || builder.MemoryLockerFactory is not null;
         FusionCacheOptions? used = null;
-        SwarmBuilderBroadcastExtensions.AddBroadcastServices(builder.Services).TryAddKeyedSingleton<FactoryLocks>(name);
+        SwarmBuilderExtensions.AddBroadcastServices(builder.Services).TryAddKeyedSingleton<FactoryLocks>(name);
         Func<IServiceProvider, FactoryLocks> getLocks = services => services.GetRequiredKeyedService<FactoryLocks>(name);
         return builder
             .WithOptions(options =>

@@ -17,7 +17,9 @@ public static class SwarmSignalRBuilderExtensions
     public static ISignalRServerBuilder AddSwarmBackplane(this ISignalRServerBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        SwarmBuilderBroadcastExtensions.AddBroadcastServices(builder.Services).AddSingleton(typeof(HubLifetimeManager<>), typeof(SwarmHubLifetimeManager<>));
+        SwarmBuilderExtensions
+            .AddBroadcastServices(builder.Services)
+            .AddSingleton(typeof(HubLifetimeManager<>), typeof(SwarmHubLifetimeManager<>));
         return builder;
     }
 }

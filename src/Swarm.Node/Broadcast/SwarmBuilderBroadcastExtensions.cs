@@ -6,8 +6,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Extension methods for adding cluster-wide broadcast.</summary>
-public static class SwarmBuilderBroadcastExtensions
+public static partial class SwarmBuilderExtensions
 {
     /// <summary>
     /// Registers <see cref="IClusterBroadcast"/>, which opens one extra connection to each manager. Subsequent calls have no effect.

@@ -12,8 +12,8 @@ using Swarm.Store;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Extension methods for configuring manager discovery and adding plugins and manager extensions.</summary>
-public static class SwarmBuilderExtensions
+/// <summary>Extension methods for adding services, shared data, plugins and manager extensions to a node.</summary>
+public static partial class SwarmBuilderExtensions
 {
     /// <summary>Sets a fixed list of managers.</summary>
     /// <param name="addresses">The manager addresses, in HOST:PORT format.</param>

@@ -14,8 +14,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Extension methods for declaring cluster services and running background services as their tasks.</summary>
-public static class SwarmBuilderServiceExtensions
+public static partial class SwarmBuilderExtensions
 {
     private const int DefaultMaxReplicas = 10;
 

@@ -12,8 +12,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Extension methods for sharing Data Protection keys and configuration across an application's hosts.</summary>
-public static class SwarmBuilderSharingExtensions
+public static partial class SwarmBuilderExtensions
 {
     /// <summary>
     /// Stores ASP.NET Core Data Protection keys as cluster secrets, so that users stay signed in across hosts. Any node in the cluster can

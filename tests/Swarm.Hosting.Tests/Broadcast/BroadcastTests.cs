@@ -293,7 +293,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     public async Task WithoutANode_TheStartFails_AndSaysWhy()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        SwarmBuilderBroadcastExtensions.AddBroadcastServices(builder.Services);
+        SwarmBuilderExtensions.AddBroadcastServices(builder.Services);
         using Microsoft.Extensions.Hosting.IHost host = builder.Build();
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync(TestContext.Current.CancellationToken));
