@@ -34,7 +34,7 @@ namespace Swarm.Agent;
 public sealed class SwarmAgent : IAsyncDisposable
 {
     private readonly Mailbox _mailbox;
-    private readonly ITaskStateStore _store;
+    private readonly TaskStateStore _store;
     private readonly ExecutorSet _executors;
     private readonly AgentNetworks _networks;
     private readonly ClusterAddressReader _addresses;
@@ -79,7 +79,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     public SwarmAgent(
         SwarmAgentOptions options,
         IReadOnlyList<IExecutor> executors,
-        ITaskStateStore store,
+        TaskStateStore store,
         IRpcConnector connector,
         ManagerPicker managers,
         IMailboxFactory mailboxes,
@@ -107,7 +107,7 @@ public sealed class SwarmAgent : IAsyncDisposable
         _observer = observer ?? new NoObserver();
 
         var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
-        _addresses = new ClusterAddressReader(_mailbox, options.RpcTimeout);
+        _addresses = new ClusterAddressReader(_mailbox, SwarmAgentOptions.RpcTimeout);
         _dependencies = CreateDependencies(options);
         _volumes = CreateVolumes(options, mailboxes);
         MonitoredExecutor[] monitored = [.. executors.Select(executor => new MonitoredExecutor(executor, _mailbox.Time, _logger))];
@@ -375,7 +375,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     }
 
     private NodeDependencies CreateDependencies(SwarmAgentOptions options) =>
-        new((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes.GetPath(id))
+        new((ITaskNetworks?)options.Networks ?? ITaskNetworks.None, id => _volumes.GetPath(id))
         {
             ReadNodeAddresses = _addresses.ReadAsync,
             WhenVolumesAvailable = (task, token) => _volumes.WaitAsync(task, token),

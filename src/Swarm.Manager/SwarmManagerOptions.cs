@@ -36,13 +36,8 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the certificate service.</summary>
     internal CaOptions Ca { get; set; } = new();
 
-    /// <summary>
-    /// Gets or sets the client for any external CAs in the cluster settings. The default is null, in which case <c>SwarmNode</c> uses the
-    /// CFSSL protocol.
-    /// </summary>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IExternalCaClient? ExternalCaClient { get; set; }
+    /// <summary>Gets or sets the client for any external CAs in the cluster settings, or null if they are not supported.</summary>
+    internal IExternalCaClient? ExternalCaClient { get; set; }
 
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
@@ -71,19 +66,17 @@ public sealed class SwarmManagerOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Action? ForceNewCluster { get; set; }
 
-    /// <summary>
-    /// Gets or sets the timeout for a storage plugin call, after which the leader retries it. Must be positive. The default is 1 minute.
-    /// </summary>
-    public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
-
-    /// <summary>Gets or sets the options for helping Docker Engines discover each other. Ignored by in-memory managers.</summary>
-    public WorkerIntroductionOptions WorkerIntroduction { get; set; } = new();
+    /// <summary>The timeout for a storage plugin call, after which the leader retries it.</summary>
+    internal static readonly TimeSpan VolumeCallTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Gets or sets the maximum number of containers per node that users can attach to cluster networks. Must be at least 1. The default is
-    /// 1,000.
+    /// Gets or sets whether this manager helps Docker Engine workers discover each other, by forwarding their connections on TCP port 7946.
+    /// Has no effect if it listens only on loopback or the cluster has no such workers. The default is true.
     /// </summary>
-    public int MaxNetworkAttachments { get; set; } = 1_000;
+    public bool IntroducesDockerWorkers { get; set; } = true;
+
+    /// <summary>The maximum number of containers per node that users can attach to cluster networks.</summary>
+    internal const int MaxNetworkAttachments = 1_000;
 
     /// <summary>
     /// Gets or sets the factories for custom controllers, which are called at the start of each leadership term. The controllers run in
@@ -162,6 +155,12 @@ public sealed class SwarmManagerOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void WrapStoreMailbox(Func<Mailbox, Mailbox> wrap) => StoreMailbox = wrap;
 
+    /// <summary>Lets the manager request certificates from the external CAs in the cluster settings, using the CFSSL protocol.</summary>
+    /// <param name="credentials">Returns the node's current credentials, with which it authenticates to the CA.</param>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public void UseExternalCas(Func<NodeCredentials?> credentials) => ExternalCaClient ??= new CfsslCaClient(credentials);
+
     /// <summary>Lists the features for one manager.</summary>
     internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];
 
@@ -190,8 +189,5 @@ public sealed class SwarmManagerOptions
         NetworkStreams.Validate();
         Ca.Validate();
         LogBroker.Validate();
-        OptionCheck.Positive(VolumeCallTimeout, nameof(VolumeCallTimeout));
-        OptionCheck.AtLeast(MaxNetworkAttachments, 1, nameof(MaxNetworkAttachments));
-        WorkerIntroduction.Validate();
     }
 }
