@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Core;
 using Swarm.Raft.Storage;
+using Swarm.Rpc.InMemory;
 using Swarm.Rpc.Internal;
 using Swarm.Testing;
 using Handler = System.Func<

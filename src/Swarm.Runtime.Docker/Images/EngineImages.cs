@@ -8,8 +8,8 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Internal;
-using ImageReference = Swarm.Core.Internal.ImageReference;
 using EngineVolumes = Swarm.Core.Internal.EngineVolumes;
+using ImageReference = Swarm.Core.Internal.ImageReference;
 
 namespace Swarm.Runtime.Docker.Images;
 
@@ -126,7 +126,10 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
     public async Task RemoveVolumeAsync(string name, string identity, CancellationToken cancellationToken = default)
     {
         long started = access.Time.GetTimestamp();
-        while (await VolumeIdentities.FindAsync(name, access, cancellationToken) is { } found && !EngineVolumes.IdentitiesDiffer(found, identity))
+        while (
+            await VolumeIdentities.FindAsync(name, access, cancellationToken) is { } found
+            && !EngineVolumes.IdentitiesDiffer(found, identity)
+        )
         {
             try
             {

@@ -16,7 +16,7 @@ public interface IContainerStatusSource
     Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Gets the mounted volumes, formatted by <see cref="Swarm.Core.Internal.MountedVolumes.Format"/>, as of the last
+    /// Gets the mounted volumes, formatted by <see cref="Swarm.Core.Internal.EngineVolumes.FormatMounted"/>, as of the last
     /// <see cref="GetContainerStatusAsync"/> call, or null if unknown.
     /// </summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
