@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
 using Swarm.Manager.Internal;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -18,6 +19,9 @@ internal sealed record BuiltInContext : ManagerContext
 
     /// <summary>Gets the roles allowed to call each method.</summary>
     public required FeatureRoles Roles { get; init; }
+
+    /// <summary>Gets a check that throws if a call's client has since been revoked, or its node reserved.</summary>
+    public required Action<ServerCallContext> Reauthorize { get; init; }
 
     /// <summary>Gets the scheduler's options, including the application's plugins.</summary>
     public required PlacementOptions Placement { get; init; }

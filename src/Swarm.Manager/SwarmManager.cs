@@ -538,6 +538,7 @@ public sealed class SwarmManager : IAsyncDisposable
         {
             Group = _group,
             Roles = _roles,
+            Reauthorize = new ClientCheck(this).Check,
             Placement = new PlacementOptions { OnPluginError = _pluginRetries.OnError }.WithPlugins(manager.Options.PlacementPlugins),
             Nodes = new NodeSwitchboard(
                 () => manager.Statuses.Members.Where(m => m.NodeId != manager.NodeId && m.Addr.Length > 0).Select(static m => m.Addr),

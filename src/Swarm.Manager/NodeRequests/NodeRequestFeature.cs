@@ -15,7 +15,7 @@ internal sealed class NodeRequestFeature : BuiltInFeature
         var streams = new TaskStreamService(manager.Writer, nodes, nodes.Mailbox, manager.CreateLogger<TaskStreamService>());
         manager.PerManagerServices.Add("swarm.ext.v1.TaskStreams", () => Api.Ext.TaskStreams.BindService(streams));
 
-        var images = new ImagesService(manager.Group, nodes, manager.CreateLogger<ImagesService>());
+        var images = new ImagesService(manager.Group, nodes, manager.Reauthorize, manager.CreateLogger<ImagesService>());
         manager.PerManagerServices.Add("swarm.ext.v1.Images", () => Api.Ext.Images.BindService(images));
 
         var usage = new UsageService(manager.Writer, nodes, manager.CreateLogger<UsageService>());

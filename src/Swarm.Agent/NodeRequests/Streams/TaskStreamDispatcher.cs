@@ -53,6 +53,13 @@ internal sealed class TaskStreamDispatcher(
         try
         {
             CheckLimits(id, kind);
+
+            // An older manager would pass these on as unknown fields, having authorized the caller only for one task.
+            if (kind is Kind.Images or Kind.MeasureUsage && id.Length > 0)
+            {
+                throw new SwarmException(SwarmErrorCode.PermissionDenied, $"{kind} applies to a node, not to a task");
+            }
+
             if (kind == Kind.Images)
             {
                 await images.ServeAsync(channel);

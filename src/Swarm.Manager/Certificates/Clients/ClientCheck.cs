@@ -67,7 +67,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         return continuation(request, responseStream, context);
     }
 
-    private void Check(ServerCallContext context)
+    public void Check(ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();
         bool isOpenToReserved = (manager.GetAllowedCallers(context.Method) & (AllowedCallers.ReservedWorker | AllowedCallers.Anyone)) != 0;

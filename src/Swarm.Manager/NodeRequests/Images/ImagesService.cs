@@ -14,7 +14,12 @@ namespace Swarm.Manager;
 /// The gRPC service that loads, pulls, lists and removes images on nodes. Runs on every manager, and needs a leader only to select the
 /// nodes. Thread-safe.
 /// </summary>
-internal sealed partial class ImagesService(ManagerGroup group, NodeSwitchboard nodes, ILogger logger) : Images.ImagesBase
+internal sealed partial class ImagesService(
+    ManagerGroup group,
+    NodeSwitchboard nodes,
+    Action<ServerCallContext> reauthorize,
+    ILogger logger
+) : Images.ImagesBase
 {
     private const int MaxRequests = 16;
     private const int MaxDataBytes = 256 * 1024;
@@ -36,13 +41,13 @@ internal sealed partial class ImagesService(ManagerGroup group, NodeSwitchboard 
             }
 
             LogImages(logger, caller, "is loading images on nodes");
-            await FanOutAsync(selection, new NodeImagesRequest { Load = true }, requestStream, responseStream, closed);
+            await FanOutAsync(selection, new NodeImagesRequest { Load = true }, requestStream, responseStream, context, closed);
         });
     }
 
     public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
         RunAsync(context, closed =>
-            FanOutAsync(request.Nodes, new NodeImagesRequest { List = request }, archive: null, responseStream, closed)
+            FanOutAsync(request.Nodes, new NodeImagesRequest { List = request }, archive: null, responseStream, context, closed)
         );
 
     public override Task Remove(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context)
@@ -54,7 +59,7 @@ internal sealed partial class ImagesService(ManagerGroup group, NodeSwitchboard 
 
         LogImages(logger, TaskStreamService.Describe(context.GetCaller()), $"is removing image {request.Name} from nodes");
         var operation = new NodeImagesRequest { Remove = request };
-        return RunAsync(context, closed => FanOutAsync(request.Nodes, operation, archive: null, responseStream, closed));
+        return RunAsync(context, closed => FanOutAsync(request.Nodes, operation, archive: null, responseStream, context, closed));
     }
 
     public override Task Pull(PullImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context)
@@ -66,7 +71,7 @@ internal sealed partial class ImagesService(ManagerGroup group, NodeSwitchboard 
 
         LogImages(logger, TaskStreamService.Describe(context.GetCaller()), $"is pulling image {request.Name} on nodes");
         var operation = new NodeImagesRequest { Pull = request };
-        return RunAsync(context, closed => FanOutAsync(request.Nodes, operation, archive: null, responseStream, closed));
+        return RunAsync(context, closed => FanOutAsync(request.Nodes, operation, archive: null, responseStream, context, closed));
     }
 
     /// <summary>Resolves the nodes targeted by an image request.</summary>
@@ -141,11 +146,14 @@ internal sealed partial class ImagesService(ManagerGroup group, NodeSwitchboard 
         NodeImagesRequest request,
         IAsyncStreamReader<LoadImagesRequest>? archive,
         IServerStreamWriter<NodeImagesResult> results,
+        ServerCallContext context,
         CancellationToken closed
     )
     {
-        // A stale follower could miss a node that has just joined, or send an image to one that has just been reserved.
+        // A stale follower could miss a node that has just joined, send an image to one that has just been reserved, or have admitted a
+        // revoked client.
         StoreView state = await group.WaitAndReadAsync(closed);
+        reauthorize(context);
         if (_requests >= MaxRequests)
         {
             throw new SwarmException(
