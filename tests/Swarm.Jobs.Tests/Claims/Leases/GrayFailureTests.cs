@@ -49,7 +49,19 @@ public sealed class GrayFailureTests
     public void LeaderFails_At100MsRoundTrip_NoHealthyHostLosesItsLease(GrayFault fault)
     {
         int splitVotes = 0;
-        foreach (ulong seed in TestSeeds.Of(fast: 12, all: 100))
+        ulong[] seeds = TestSeeds.Of(fast: 12, all: 100);
+        Array.ForEach(seeds, Run);
+
+        // A split vote is the slowest case. Which seeds have one changes with any code that draws random numbers.
+        bool needsSplitVote = fault != GrayFault.ForgetAll && seeds.Length >= 12;
+        for (ulong seed = 1000; needsSplitVote && splitVotes == 0 && seed < 1100; seed++)
+        {
+            Run(seed);
+        }
+
+        Assert.True(splitVotes > 0 || !needsSplitVote, "no vote was split");
+
+        void Run(ulong seed)
         {
             using ClaimWorld world = Start(seed, roundTripMs: 100);
             ulong term = world.Leader.Node.Lifecycle.Consensus!.Node.Term;
@@ -60,8 +72,6 @@ public sealed class GrayFailureTests
             splitVotes += world.Leader.Node.Lifecycle.Consensus!.Node.Term > term + 1 ? 1 : 0;
             Check(world, healthy.All(static host => host.LostLeases == 0), "a healthy host lost its lease");
         }
-
-        Assert.True(splitVotes > 0 || fault == GrayFault.ForgetAll || TestSeeds.Of(fast: 12, all: 100).Length < 12, "no vote was split");
     }
 
     [Fact]
