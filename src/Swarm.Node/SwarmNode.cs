@@ -384,7 +384,7 @@ public class SwarmNode : IAsyncDisposable
     /// <summary>Returns why a host feature is not ready yet, or null if all are.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public string? FindFeatureStartProblem() =>
+    public virtual string? FindFeatureStartProblem() =>
         Features.Select(feature => feature.CheckReadiness(Context.Logger)).FirstOrDefault(static problem => problem is not null);
 
     /// <summary>Attaches the host's features to this node. Call once, before starting the node.</summary>

@@ -32,9 +32,9 @@ public sealed class ApplicationApiTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Manager:MaxNetworkAttachments", "0")]
+    [InlineData("Manager:Dispatcher:AssignmentMessagesPerSecond", "0")]
     [InlineData("Consensus:TickInterval", "00:00:00")]
-    [InlineData("Agent:MaxLogSubscriptions", "-1")]
+    [InlineData("Agent:MaxExecs", "-1")]
     [InlineData("Executor:MemoryBytes", "-1")]
     public async Task Option_FromTheConfiguration_IsValidatedAtTheStart(string key, string value)
     {
@@ -52,6 +52,6 @@ public sealed class ApplicationApiTests : IDisposable
 
         Exception error = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.Contains(key.Split(':')[1], error.Message, StringComparison.Ordinal);
+        Assert.Contains(key.Split(':')[^1], error.Message, StringComparison.Ordinal);
     }
 }
