@@ -249,10 +249,6 @@ public sealed class SwarmAgent : IAsyncDisposable
         }
     }
 
-    /// <summary>Gets the node's tasks with their last observed statuses.</summary>
-    /// <returns>The tasks, ordered by ID. Do not modify them.</returns>
-    public Task<IReadOnlyList<StoredTask>> GetTasksAsync() => _mailbox.InvokeAsync(_tasks.Snapshot);
-
     /// <summary>Stops the agent without draining.</summary>
     /// <returns>A task that completes when the agent has stopped.</returns>
     public async ValueTask DisposeAsync() => await StopAsync(drain: false);
