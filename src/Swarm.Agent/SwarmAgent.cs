@@ -415,7 +415,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
     private LoadMeter CreateLoadMeter(SwarmAgentOptions options, UsageReporter usage, IMailboxFactory mailboxes)
     {
-        var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
+        var metrics = options.Metrics.ToDictionary(static m => m.Key, m => (m.Value, mailboxes.Create($"metric-{m.Key}-{options.NodeId}")));
         return new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
     }
 

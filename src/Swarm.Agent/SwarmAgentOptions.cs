@@ -59,10 +59,11 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<IEnumerable<Swarm.Core.Internal.ITrafficSource>> TrafficSources { get; set; } = static () => [];
 
-    /// <summary>Gets or sets the application metrics available for autoscaling. Names must be unique.</summary>
+    /// <summary>Gets or sets the application metrics available for autoscaling, by name. Each returns the total for a service.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; set; } = [];
+    public IReadOnlyDictionary<string, Func<CancellationToken, Task<double>>> Metrics { get; set; } =
+        new Dictionary<string, Func<CancellationToken, Task<double>>>();
 
     /// <summary>Gets or sets whether to report machine-wide CPU and memory usage alongside task usage. Supported only on Linux.</summary>
     /// <value>The default is false. <c>swarmd</c> enables it.</value>

@@ -237,7 +237,7 @@ public static class SwarmNodeServiceCollectionExtensions
         SwarmAgentOptions agent = services.GetRequiredService<IOptions<SwarmAgentOptions>>().Value;
         agent.Networks ??= services.GetService<INodeNetworks>();
         agent.TrafficSources = services.GetServices<ITrafficSource>;
-        agent.Metrics = [.. services.GetServices<Swarm.Agent.Internal.ApplicationMetric>()];
+        agent.Metrics = services.GetServices<ApplicationMetric>().ToDictionary(static m => m.Name, static m => m.Read);
         agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
 
         if (string.IsNullOrEmpty(agent.VolumeDirectory))

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using NuGet.Versioning;
-using Swarm.Agent.Internal;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Core.Internal;

@@ -14,7 +14,7 @@ namespace Swarm.Agent.Requests;
 /// <param name="usage">Measures task CPU time and memory.</param>
 /// <param name="getRunning">Returns the node's running tasks.</param>
 internal sealed class LoadMeter(
-    IReadOnlyDictionary<string, (ApplicationMetric Metric, Mailbox Mailbox)> metrics,
+    IReadOnlyDictionary<string, (Func<CancellationToken, Task<double>> Read, Mailbox Mailbox)> metrics,
     UsageReporter usage,
     Func<IEnumerable<TaskRunner>> getRunning,
     TimeProvider time
@@ -150,7 +150,7 @@ internal sealed class LoadMeter(
     // Awaiting here makes the task complete in the agent's mailbox. Calling WaitAsync directly on the other mailbox's task would resume on
     // the thread pool.
     private async Task<double> CallAsync(string name, CancellationToken token) =>
-        await metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
+        await metrics[name].Mailbox.RunAsync(() => metrics[name].Read(token));
 
     private async Task ScrapeMetricsAsync(
         ScaledService service,

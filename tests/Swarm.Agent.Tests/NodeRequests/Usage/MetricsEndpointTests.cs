@@ -56,15 +56,16 @@ public sealed class MetricsEndpointTests
         var time = new FakeTimeProvider();
         Mailbox mailbox = new ThreadPoolMailboxFactory(time).Create("agent");
         var registered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var metric = new ApplicationMetric("depth", token =>
+        Task<double> ReadDepthAsync(CancellationToken token)
         {
             token.Register(static () => throw new InvalidOperationException("broken"));
             registered.SetResult();
             return new TaskCompletionSource<double>().Task;
-        });
+        }
+
         var usage = new UsageReporter(new SwarmAgentOptions(), static () => [], mailbox, NullLogger.Instance);
         var meter = new LoadMeter(
-            new Dictionary<string, (ApplicationMetric, Mailbox)> { ["depth"] = (metric, mailbox) },
+            new Dictionary<string, (Func<CancellationToken, Task<double>>, Mailbox)> { ["depth"] = (ReadDepthAsync, mailbox) },
             usage,
             static () => [],
             time
@@ -87,7 +88,7 @@ public sealed class MetricsEndpointTests
             new ThreadPoolMailboxFactory(time).Create("agent"),
             NullLogger.Instance
         );
-        var meter = new LoadMeter(new Dictionary<string, (ApplicationMetric, Mailbox)>(), usage, static () => [], time)
+        var meter = new LoadMeter(new Dictionary<string, (Func<CancellationToken, Task<double>>, Mailbox)>(), usage, static () => [], time)
         {
             IsManager = true,
         };

@@ -41,7 +41,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
     public TestWorkload? Workload { get; init; }
 
     /// <summary>Gets the metrics that all nodes supply.</summary>
-    public IReadOnlyList<Swarm.Agent.Internal.ApplicationMetric> Metrics { get; init; } = [];
+    public IReadOnlyList<ApplicationMetric> Metrics { get; init; } = [];
 
     /// <summary>Gets the factory for Raft options. If null, the options are derived from the seed.</summary>
     public Func<RaftNodeOptions>? RaftOptions { get; init; }
@@ -223,7 +223,7 @@ internal sealed partial class SimulatedManagers : SimulatedWorld<SimulatedNode>,
         var executor = new InProcessExecutor(node.Host);
         Workload?.RegisterOn(executor, node.Name);
         builder.Services.AddSingleton<IExecutor>(executor).AddSingleton(CreateConsensusOptions());
-        foreach (Swarm.Agent.Internal.ApplicationMetric metric in Metrics)
+        foreach (ApplicationMetric metric in Metrics)
         {
             builder.Services.AddSingleton(metric);
         }
