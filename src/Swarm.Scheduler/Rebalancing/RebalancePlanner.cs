@@ -21,14 +21,16 @@ namespace Swarm.Scheduler.Internal;
 public sealed class RebalancePlanner(TaskPlacer placer)
 {
     private readonly Dictionary<string, MovableService> _services = new(StringComparer.Ordinal);
-    private readonly List<PlannedMove> _moves = [];
+    private readonly List<(ClusterTask Task, string ToNodeId)> _moves = [];
 
     /// <summary>Plans moves.</summary>
     /// <param name="tasks">The running tasks that may move, with the current specs of their services.</param>
     /// <param name="maxMoves">The maximum number of moves.</param>
     /// <param name="now">The current time, used to determine which failures are recent.</param>
-    /// <returns>The moves, which must be made in order, because one may need resources that an earlier one releases.</returns>
-    public IReadOnlyList<PlannedMove> Plan(IEnumerable<ClusterTask> tasks, int maxMoves, DateTimeOffset now)
+    /// <returns>
+    /// The tasks to move and their destinations. Move them in order, because one may need resources that an earlier one releases.
+    /// </returns>
+    public IReadOnlyList<(ClusterTask Task, string ToNodeId)> Plan(IEnumerable<ClusterTask> tasks, int maxMoves, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(tasks);
         _services.Clear();
@@ -125,7 +127,7 @@ public sealed class RebalancePlanner(TaskPlacer placer)
         )
         {
             service.Take(from.Id);
-            _moves.Add(new PlannedMove(task, to.Id));
+            _moves.Add((task, to.Id));
             return true;
         }
 

@@ -17,7 +17,7 @@ public sealed class RebalancePlannerTests
     {
         ClusterTask[] tasks = [.. Tasks("a", "web", 4), .. Tasks("b", "web", 4), .. Tasks("c", "web", 4)];
 
-        IReadOnlyList<PlannedMove> moves = Plan(["a", "b", "c", "d"], tasks, out NodeSet nodes);
+        IReadOnlyList<(ClusterTask Task, string ToNodeId)> moves = Plan(["a", "b", "c", "d"], tasks, out NodeSet nodes);
 
         Assert.Equal(["a", "b", "c"], moves.Select(static m => m.Task.NodeId).Order());
         Assert.All(moves, static m => Assert.Equal("d", m.ToNodeId));
@@ -29,7 +29,7 @@ public sealed class RebalancePlannerTests
     {
         ClusterTask[] tasks = [.. Enumerable.Range(0, 6).SelectMany(static i => Tasks("a", "s" + i, 1))];
 
-        IReadOnlyList<PlannedMove> moves = Plan(["a", "b"], tasks, out NodeSet nodes);
+        IReadOnlyList<(ClusterTask Task, string ToNodeId)> moves = Plan(["a", "b"], tasks, out NodeSet nodes);
 
         Assert.Equal(3, moves.Count);
         Assert.All(nodes.Nodes, static n => Assert.Equal(3, n.ActiveTasks));
@@ -51,7 +51,7 @@ public sealed class RebalancePlannerTests
             );
         ClusterTask[] tasks = [.. Tasks("a1", "web", 2, Spread), .. Tasks("a2", "web", 2, Spread)];
 
-        IReadOnlyList<PlannedMove> moves = Plan(["a1", "a2", "b1"], tasks, out _);
+        IReadOnlyList<(ClusterTask Task, string ToNodeId)> moves = Plan(["a1", "a2", "b1"], tasks, out _);
 
         Assert.Equal(["b1", "b1"], moves.Select(static m => m.ToNodeId));
         Assert.Equal(["a1", "a2"], moves.Select(static m => m.Task.NodeId).Order());
@@ -70,7 +70,7 @@ public sealed class RebalancePlannerTests
     {
         ClusterTask[] tasks = [.. Tasks("a", "web", 4, Make.Reserving(1)), .. Tasks("b", "large", 1, Make.Reserving(7))];
 
-        PlannedMove move = Assert.Single(Plan(["a", "b"], tasks, out _));
+        (ClusterTask Task, string ToNodeId) move = Assert.Single(Plan(["a", "b"], tasks, out _));
 
         Assert.Equal(("a", "b"), (move.Task.NodeId, move.ToNodeId));
     }
@@ -156,7 +156,7 @@ public sealed class RebalancePlannerTests
                     for (int round = 0; ; round++)
                     {
                         Assert.True(round < 100, "the plans never end");
-                        IReadOnlyList<PlannedMove> moves = Plan(names, tasks, out _);
+                        IReadOnlyList<(ClusterTask Task, string ToNodeId)> moves = Plan(names, tasks, out _);
                         if (moves.Count == 0)
                         {
                             return;
@@ -174,7 +174,12 @@ public sealed class RebalancePlannerTests
         [.. Enumerable.Range(0, count).Select(i => Make.On(node, $"{service}-{node}-{i}", service, with: with))];
 
     // The first letter of a node's name is its zone.
-    private static IReadOnlyList<PlannedMove> Plan(string[] names, ClusterTask[] tasks, out NodeSet nodes, int maxMoves = 100)
+    private static IReadOnlyList<(ClusterTask Task, string ToNodeId)> Plan(
+        string[] names,
+        ClusterTask[] tasks,
+        out NodeSet nodes,
+        int maxMoves = 100
+    )
     {
         nodes = Make.Nodes([.. names.Select(static name => Make.Node(name, with: n => n.Spec.Annotations.Labels["zone"] = name[..1]))]);
         foreach (ClusterTask task in tasks)

@@ -90,16 +90,16 @@ internal static class RebalancePlans
                 .Select(static n => new NodeTaskCount { NodeId = n.Id, Before = (uint)n.ActiveTasks }),
         ];
         var placer = new TaskPlacer(nodes) { Objects = new ObjectReader(state) };
-        foreach (PlannedMove move in new RebalancePlanner(placer).Plan(movable, maxMoves, now))
+        foreach ((ClusterTask task, string toNodeId) in new RebalancePlanner(placer).Plan(movable, maxMoves, now))
         {
             plan.Moves.Add(
                 new TaskMove
                 {
-                    TaskId = move.Task.Id,
-                    ServiceId = move.Task.ServiceId,
-                    Slot = move.Task.Slot,
-                    FromNodeId = move.Task.NodeId,
-                    ToNodeId = move.ToNodeId,
+                    TaskId = task.Id,
+                    ServiceId = task.ServiceId,
+                    Slot = task.Slot,
+                    FromNodeId = task.NodeId,
+                    ToNodeId = toNodeId,
                 }
             );
         }
