@@ -104,7 +104,7 @@ public sealed class ExtensionPointTests : IDisposable
 
         await WaitForReasonAsync(client, "no good-day", cancellationToken).WaitAsync(TestLimits.Hang, cancellationToken);
         Node node = Assert.Single(await client.Nodes.ListAsync(cancellationToken: cancellationToken));
-        Assert.Equal("rejection", node.Description.Engine.Labels[PlacementPluginReport.Label]);
+        Assert.Equal("rejection", node.Description.Engine.Labels[ApplicationLabels.PlacementPluginsLabel]);
         await host.StopAsync(cancellationToken);
     }
 

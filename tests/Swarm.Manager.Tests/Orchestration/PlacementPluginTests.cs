@@ -150,7 +150,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     private static Node Manager(string id, params IPlacementPlugin[] plugins)
     {
         var engine = new EngineDescription();
-        PlacementPluginReport.AddTo(engine.Labels, plugins);
+        ApplicationLabels.AddPlacementPlugins(engine.Labels, plugins);
         return new Node
         {
             Id = id,

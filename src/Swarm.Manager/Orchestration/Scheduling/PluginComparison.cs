@@ -5,7 +5,7 @@ using Swarm.Manager.Internal;
 
 namespace Swarm.Manager;
 
-/// <summary>Compares the placement plugins that the managers report. See <see cref="PlacementPluginReport"/>.</summary>
+/// <summary>Compares the placement plugins that the managers report. See <see cref="ApplicationLabels"/>.</summary>
 internal sealed class PluginComparison
 {
     private readonly SortedDictionary<string, (string Name, string Plugins)> _managers = new(StringComparer.Ordinal);
@@ -20,7 +20,7 @@ internal sealed class PluginComparison
             return;
         }
 
-        string plugins = engine.Labels.TryGetValue(PlacementPluginReport.Label, out string? names) ? names : "";
+        string plugins = engine.Labels.TryGetValue(ApplicationLabels.PlacementPluginsLabel, out string? names) ? names : "";
         (string Name, string Plugins) manager = (node.Description.Hostname, plugins);
         if (!_managers.TryGetValue(node.Id, out (string Name, string Plugins) known) || known != manager)
         {

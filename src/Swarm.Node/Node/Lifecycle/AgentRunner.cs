@@ -359,7 +359,7 @@ internal sealed class AgentRunner(
         options.EngineLabels[NodeProcesses.VersionLabel] = NodeProcesses.CurrentVersion;
         options.EngineLabels[NodeProcesses.InstanceLabel] =
             $"{new SeededRandom(context.Dependencies.Seed, InstanceStream).NextUInt64():x16}";
-        PlacementPluginReport.AddTo(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
+        ApplicationLabels.AddPlacementPlugins(options.EngineLabels, context.Dependencies.Manager.PlacementPlugins);
 
         return options;
     }
