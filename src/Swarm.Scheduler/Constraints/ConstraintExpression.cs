@@ -20,19 +20,19 @@ public sealed class ConstraintExpression
 
     private readonly NodeAttribute _attribute;
 
-    private ConstraintExpression(string key, ConstraintOperator @operator, string value)
+    private ConstraintExpression(string key, bool isEqual, string value)
     {
         Key = key;
         _attribute = new NodeAttribute(key);
-        Operator = @operator;
+        IsEqual = isEqual;
         Value = value;
     }
 
     /// <summary>Gets the key, as written by the user.</summary>
     public string Key { get; }
 
-    /// <summary>Gets the operator.</summary>
-    public ConstraintOperator Operator { get; }
+    /// <summary>Gets whether the operator is <c>==</c> rather than <c>!=</c>.</summary>
+    public bool IsEqual { get; }
 
     /// <summary>Gets the value, as written by the user.</summary>
     public string Value { get; }
@@ -73,8 +73,7 @@ public sealed class ConstraintExpression
             return false;
         }
 
-        ConstraintOperator @operator = parts.IsEqual ? ConstraintOperator.Equal : ConstraintOperator.NotEqual;
-        expression = new ConstraintExpression(parts.Key, @operator, parts.Value);
+        expression = new ConstraintExpression(parts.Key, parts.IsEqual, parts.Value);
         return true;
     }
 
@@ -89,7 +88,7 @@ public sealed class ConstraintExpression
             { } address when _attribute.Kind == NodeAttribute.Source.Address => AddressMatch.Test(Value, address),
             { } actual => string.Equals(actual, Value, StringComparison.OrdinalIgnoreCase),
         };
-        return same is { } known && known == (Operator == ConstraintOperator.Equal);
+        return same is { } known && known == IsEqual;
     }
 
     /// <summary>
@@ -99,7 +98,7 @@ public sealed class ConstraintExpression
     public bool Allows(Node node) => Matches(node) || !_attribute.IsKnown(node);
 
     /// <inheritdoc/>
-    public override string ToString() => Key + (Operator == ConstraintOperator.Equal ? "==" : "!=") + Value;
+    public override string ToString() => Key + (IsEqual ? "==" : "!=") + Value;
 }
 
 /// <summary>Matches a node's address against an address or subnet.</summary>

@@ -92,7 +92,7 @@ public sealed class ConstraintExpressionTests
     {
         ConstraintExpression constraint = ConstraintExpression.Parse("  node.labels.a  !=  b c  ");
         Assert.Equal("node.labels.a", constraint.Key);
-        Assert.Equal(ConstraintOperator.NotEqual, constraint.Operator);
+        Assert.False(constraint.IsEqual);
         Assert.Equal("b c", constraint.Value);
         Assert.Equal("node.labels.a!=b c", constraint.ToString());
     }
