@@ -32,6 +32,7 @@ internal static class JobFeatureContext
         {
             Group = null!,
             Roles = null!,
+            Reauthorize = static _ => { },
             Placement = null!,
             Nodes = null!,
             ScaledServices = null!,
