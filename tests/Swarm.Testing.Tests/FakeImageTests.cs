@@ -4,6 +4,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Client;
+using Swarm.Core;
 
 namespace Swarm.Testing.Tests;
 
@@ -15,7 +16,7 @@ public sealed class FakeImageTests
     public void Limit_ThatWouldMeanNoLimit_IsRejected()
     {
         Assert.Throws<ArgumentOutOfRangeException>(() => App.Limit(cpus: 0));
-        Assert.Throws<Core.SwarmException>(() => App.Limit(cpus: double.NaN));
+        Assert.Throws<SwarmException>(() => App.Limit(cpus: double.NaN));
     }
 
     [Fact]
@@ -136,6 +137,31 @@ public sealed class FakeImageTests
         lab = await cluster.Client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("app").ReadyOnPort(80)).WaitAsync(TestLimits.Hang);
         await lab.Files.ReadAsync("/data", content).WaitAsync(TestLimits.Hang);
         Assert.Equal(new byte[] { 1, 2, 3 }, content.ToArray());
+    }
+
+    [Fact]
+    public async Task Connect_BeforeTheDelegateHasListened_WaitsForIt()
+    {
+        using var isConnecting = new ManualResetEventSlim();
+        var started = new TaskCompletionSource<FakeProcess>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using TestCluster cluster = await StartAsync(process =>
+        {
+            process.Listen(80, static _ => Task.CompletedTask);
+            started.SetResult(process);
+            isConnecting.Wait(TestLimits.Hang);
+            process.Listen(81, static _ => Task.CompletedTask);
+            return process.RunUntilKilledAsync();
+        });
+        Task<Sandbox> creating = cluster.Client.Sandboxes.GetOrCreateAsync("alice", Sandbox.Image("app"));
+        FakeProcess program = await started.Task.WaitAsync(TestLimits.Hang);
+
+        Task<TaskConnection?> connecting = program.TryConnectAsync(81, CancellationToken.None);
+        isConnecting.Set();
+
+        await using TaskConnection? connection = await connecting.WaitAsync(TestLimits.Hang);
+        Assert.NotNull(connection);
+        Assert.Null(await program.TryConnectAsync(82, CancellationToken.None).WaitAsync(TestLimits.Hang));
+        await creating.WaitAsync(TestLimits.Hang);
     }
 
     private static Task<TestCluster> StartAsync(Func<FakeProcess, Task<int>> program) =>

@@ -80,8 +80,15 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     public async Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default)
     {
         await Task.Delay(engine.Latency, engine.Time, cancellationToken);
-        return Container?.Processes.Select(process => process.TryConnect(port)).FirstOrDefault(static connection => connection is not null)
-            ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"nothing is listening on port {port}. Call FakeProcess.Listen");
+        foreach (FakeProcess process in Container?.Processes ?? [])
+        {
+            if (await process.TryConnectAsync(port, cancellationToken) is { } connection)
+            {
+                return connection;
+            }
+        }
+
+        throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"nothing is listening on port {port}. Call FakeProcess.Listen");
     }
 
     public IReadOnlyList<EgressRefusal> GetRefusals() => [];
@@ -156,16 +163,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     protected override Task OnPrepareAsync(CancellationToken stop) => CallEngineAsync(CreateContainer, stop);
 
-    protected override async Task OnStartAsync(CancellationToken stop)
-    {
-        await CallEngineAsync(() => PreparedContainer.Start(_input, _maxOutputBytes), stop);
-
-        // If the first readiness check missed the listener, the next one would wait for a fake clock that nobody is advancing.
-        if (TaskSettings.GetReadyPort(Definition) is not null && Container?.MainProcess is { } main)
-        {
-            await main.WaitForFirstAwaitAsync(stop);
-        }
-    }
+    protected override Task OnStartAsync(CancellationToken stop) =>
+        CallEngineAsync(() => PreparedContainer.Start(_input, _maxOutputBytes), stop);
 
     protected override async Task OnWaitAsync(CancellationToken stop)
     {

@@ -104,7 +104,8 @@ public sealed class FakeProcess
     public void WriteError(ReadOnlySpan<byte> bytes) => Output.Append(LogStream.Stderr, bytes);
 
     /// <summary>
-    /// Accepts connections from <c>ConnectAsync</c> and readiness checks until the process exits. No real port is opened.
+    /// Accepts connections from <c>ConnectAsync</c> and readiness checks until the process exits. No real port is opened. Call
+    /// this before the delegate's first <c>await</c>, and no connection can arrive too early.
     /// </summary>
     /// <param name="port">The port, from 1 to 65,535. A process can listen on each port once.</param>
     /// <param name="serve">Serves one connection, which is closed afterward. An exception is written to standard error.</param>
@@ -154,17 +155,17 @@ public sealed class FakeProcess
         _stopping.Cancel();
     }
 
-    internal Task WaitForFirstAwaitAsync(CancellationToken cancellationToken) =>
-        Container.Monitor.WaitAsync(() => _hasAwaited || _listeners.Count > 0 || Exit is not null, cancellationToken);
-
     internal async Task<FakeExit> WaitAsync(CancellationToken cancellationToken)
     {
         await Container.Monitor.WaitAsync(() => Exit is not null, cancellationToken);
         return Exit!;
     }
 
-    internal TaskConnection? TryConnect(int port)
+    internal async Task<TaskConnection?> TryConnectAsync(int port, CancellationToken cancellationToken)
     {
+        // The delegate starts on another thread. Tests can't wait for its Listen calls, and a readiness check that missed one would wait
+        // for a fake clock that nobody is advancing.
+        await Container.Monitor.WaitAsync(() => _hasAwaited || _listeners.ContainsKey(port) || Exit is not null, cancellationToken);
         if (Container.Monitor.Read(() => Exit is null ? _listeners.GetValueOrDefault(port) : null) is not { } serve)
         {
             return null;
