@@ -33,7 +33,8 @@ public sealed record MethodPolicy(AllowedCallers Callers)
             ["/swarm.ext.v1.DashboardLinks/Create"] = Retried(Readers | AllowedCallers.ExceptWorkers),
         }.AsReadOnly();
 
-    /// <summary>Gets whether the method changes nothing. A read is safe to repeat, and can be served without a leader on request.</summary>
+    /// <summary>Gets whether the method changes nothing, so that it is safe to repeat.</summary>
+    /// <remarks>A unary read can be served without a leader on request. A stream is repeated only until its first message.</remarks>
     public bool IsRead { get; init; }
 
     /// <summary>Gets whether a follower may resend a unary call to a new leader. Reads are always resent.</summary>
@@ -128,14 +129,15 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Critical(AllNodes), "/docker.swarmkit.v1.Dispatcher/", "Session", "UpdateVolumeStatus", "Tasks", "Assignments");
         Add(table, Critical(AllNodes) with { IsIdempotent = true }, "/docker.swarmkit.v1.Dispatcher/", "Heartbeat", "UpdateTaskStatus");
         Add(table, Critical(AllowedCallers.Manager), "/docker.swarmkit.v1.Health/", "Check");
-        Add(table, new(Readers | AllowedCallers.SandboxClient), "/docker.swarmkit.v1.Logs/", "SubscribeLogs");
+        Add(table, Read(Readers | AllowedCallers.SandboxClient), "/docker.swarmkit.v1.Logs/", "SubscribeLogs");
         Add(table, new(AllNodes), "/docker.swarmkit.v1.LogBroker/", "ListenSubscriptions", "PublishLogs");
         Add(table, new(AllowedCallers.Manager), "/docker.swarmkit.v1.Raft/", "ProcessRaftMessage", "StreamRaftMessage", "ResolveAddress");
         Add(table, new(AllowedCallers.Manager), "/docker.swarmkit.v1.RaftMembership/", "Join", "Leave");
         Add(table, new(Nodes), "/docker.swarmkit.v1.ResourceAllocator/", "AttachNetwork");
         Add(table, new(AllNodes), "/docker.swarmkit.v1.ResourceAllocator/", "DetachNetwork");
-        Add(table, new(Readers), "/docker.swarmkit.v1.Watch/", "Watch");
-        Add(table, new(AllowedCallers.Manager), "/swarm.ext.v1.Backup/", "Save", "Restore");
+        Add(table, Read(Readers), "/docker.swarmkit.v1.Watch/", "Watch");
+        Add(table, Read(AllowedCallers.Manager), "/swarm.ext.v1.Backup/", "Save");
+        Add(table, new(AllowedCallers.Manager), "/swarm.ext.v1.Backup/", "Restore");
         Add(table, new(Writers), "/swarm.ext.v1.BroadcastRelay/", "Exchange");
         Add(table, Retried(AllowedCallers.Manager), "/swarm.ext.v1.Clients/", "Create", "Revoke");
         Add(table, Read(AllowedCallers.Manager), "/swarm.ext.v1.Clients/", "List");
@@ -144,7 +146,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Retried(Writers), "/swarm.ext.v1.Drains/", "Start");
         Add(table, new(AllNodes), "/swarm.ext.v1.Departure/", "Announce", "AnnounceRestart");
         Add(table, Read(Joining), "/swarm.ext.v1.Formation/", "GetRoot", "GetState");
-        Add(table, new(Nodes), "/swarm.ext.v1.Gateways/", "Follow");
+        Add(table, Read(Nodes), "/swarm.ext.v1.Gateways/", "Follow");
         Add(table, Retried(Writers | AllowedCallers.ExceptWorkers), "/swarm.ext.v1.Gateways/", "Renew");
         Add(table, Read(Readers), "/swarm.ext.v1.Images/", "List");
         Add(table, new(Writers), "/swarm.ext.v1.Images/", "Load", "Remove", "Pull");
@@ -161,12 +163,12 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Retried(Writers), "/swarm.ext.v1.Revisions/", "RollBack", "Promote");
         Add(table, new(AllNodes), "/swarm.ext.v1.Scaling/", "Follow", "Report");
         Add(table, Critical(AllowedCallers.Manager), "/swarm.ext.v1.ServedNodes/", "Report", "Write");
-        Add(table, new(Nodes), "/swarm.ext.v1.SharedData/", "Read");
+        Add(table, Read(Nodes), "/swarm.ext.v1.SharedData/", "Read");
         Add(table, new(Nodes), "/swarm.ext.v1.SharedKeys/", "Add");
         Add(table, new(Writers | AllowedCallers.SandboxClient), "/swarm.ext.v1.TaskStreams/", "Open");
         Add(table, new(AllowedCallers.Manager), "/swarm.ext.v1.TaskStreams/", "Relay");
         Add(table, new(AllNodes), "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
-        Add(table, new(Readers | AllowedCallers.SandboxClient), "/swarm.ext.v1.Usage/", "Read");
+        Add(table, Read(Readers | AllowedCallers.SandboxClient), "/swarm.ext.v1.Usage/", "Read");
         return table;
     }
 

@@ -186,8 +186,8 @@ public partial class SwarmClient : IAsyncDisposable
     public static CallOptions AllowRetries(CallOptions options) => RetryInterceptor.AllowRetries(options);
 
     /// <summary>
-    /// Returns options that make <see cref="Invoker"/> treat a feature's unary call as a read, which it retries on any manager. The method
-    /// must change nothing.
+    /// Returns options that make <see cref="Invoker"/> treat a feature's call as a read, which it retries on any manager. A server
+    /// stream is retried only until its first message. The method must change nothing.
     /// </summary>
     [Experimental("SWARM001")]
     public static CallOptions MarkAsRead(CallOptions options) => RetryInterceptor.MarkAsRead(options);

@@ -93,7 +93,8 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
     private async Task<IReadOnlyList<Claim>> ReceiveClaimsAsync(ListClaimsRequest request, CancellationToken cancellationToken)
     {
         var claims = new List<Claim>();
-        using AsyncServerStreamingCall<ListClaimsResponse> call = ClaimsApi.List(request, cancellationToken: cancellationToken);
+        CallOptions options = SwarmClient.MarkAsRead(new CallOptions(cancellationToken: cancellationToken));
+        using AsyncServerStreamingCall<ListClaimsResponse> call = ClaimsApi.List(request, options);
         while (await JobCalls.AwaitAsync(call.ResponseStream.MoveNext(cancellationToken), cancellationToken))
         {
             claims.AddRange(call.ResponseStream.Current.Claims);

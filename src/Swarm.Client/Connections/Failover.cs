@@ -100,7 +100,9 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
         TRequest request
     )
     {
-        var stream = new FailoverStream<TResponse>(cluster, invoker => invoker.AsyncServerStreamingCall(method, host, options, request));
+        var stream = new FailoverStream<TResponse>(cluster, Failover.IsRead(method, options), invoker =>
+            invoker.AsyncServerStreamingCall(method, host, options, request)
+        );
         return new AsyncServerStreamingCall<TResponse>(stream, stream.Headers, stream.GetStatus, stream.GetTrailers, stream.Dispose);
     }
 
@@ -122,9 +124,9 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
             return cluster.Connect(cluster.GetOrder()[0]).AsyncDuplexStreamingCall(method, host, options);
         }
 
-        // The client writes nothing before the manager's first message, so until then this call can fail over like a server stream.
+        // The client writes nothing before the manager's first message, so until then this call can fail over like a read.
         AsyncDuplexStreamingCall<TRequest, TResponse>? call = null;
-        var stream = new FailoverStream<TResponse>(cluster, invoker =>
+        var stream = new FailoverStream<TResponse>(cluster, isRead: true, invoker =>
         {
             call = invoker.AsyncDuplexStreamingCall(method, host, options);
             return new(call.ResponseStream, call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);

@@ -14,15 +14,20 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource<Metadata> _headers = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ClusterConnection _cluster;
+    private readonly bool _isRead;
     private readonly Func<CallInvoker, AsyncServerStreamingCall<TResponse>> _start;
     private Task<(bool HasMessage, ExceptionDispatchInfo? Error)>? _first;
     private AsyncServerStreamingCall<TResponse>? _call;
     private bool _disposed;
 
     /// <summary>Opens the stream.</summary>
-    public FailoverStream(ClusterConnection cluster, Func<CallInvoker, AsyncServerStreamingCall<TResponse>> start)
+    /// <param name="cluster">The connections to the managers.</param>
+    /// <param name="isRead">True if the call changes nothing before its first message. Others fail over only if they had no effect.</param>
+    /// <param name="start">Starts the call on one manager.</param>
+    public FailoverStream(ClusterConnection cluster, bool isRead, Func<CallInvoker, AsyncServerStreamingCall<TResponse>> start)
     {
         _cluster = cluster;
+        _isRead = isRead;
         _start = start;
         _first = OpenAsync();
     }
@@ -91,6 +96,10 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
             {
                 _cluster.FailOver(managers, manager);
                 errors.Add(e);
+                if (!Failover.CanRetry(e, _isRead))
+                {
+                    throw;
+                }
             }
         }
 

@@ -38,8 +38,8 @@ internal sealed class OverloadInterceptor(TimeProvider time) : Interceptor
         AsyncServerStreamingCallContinuation<TRequest, TResponse> continuation
     )
     {
-        // Managers limit only these streams, and reject them before the first message.
-        if (context.Method.Name is not ("Watch" or "SubscribeLogs" or "List"))
+        // A rejection comes before the first message. A write, such as an image pull, can take minutes to send that.
+        if (!Failover.IsRead(context.Method, context.Options))
         {
             return continuation(request, context);
         }

@@ -50,11 +50,12 @@ internal sealed class CallLimiter : Interceptor
             }
         }
 
+        // A policy doesn't say how long a stream stays open, so our own streams are listed by name.
         CallQueue Select(string method, MethodPolicy policy) =>
             method[(method.LastIndexOf('/') + 1)..] switch
             {
                 _ when policy.IsCritical => batches,
-                "Watch" => watches,
+                "Watch" or "Read" => watches,
                 "SubscribeLogs" or "List" => downloads,
                 _ when policy.IsRead => reads,
                 _ => writes,
