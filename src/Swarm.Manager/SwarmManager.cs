@@ -345,6 +345,9 @@ public sealed class SwarmManager : IAsyncDisposable
     /// </exception>
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken = default) => _group.ReadAsync(cancellationToken);
 
+    /// <inheritdoc cref="ManagerGroup.WaitAndReadAsync"/>
+    internal Task<StoreView> WaitAndReadAsync(CancellationToken cancellationToken) => _group.WaitAndReadAsync(cancellationToken);
+
     /// <summary>Adds a manager to the Raft group or updates its address. Succeeds only on the leader.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -2,7 +2,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
 
@@ -26,6 +29,10 @@ public sealed class ImageUploadTests : IDisposable
             });
         _world.Start(hosts: 4);
     }
+
+    private int LeaderIndex => _world.Machines.IndexOf(_world.Leader);
+
+    private SimulatedMachine Follower => _world.Machines[(LeaderIndex + 1) % 3];
 
     public void Dispose() => _world.Dispose();
 
@@ -78,6 +85,88 @@ public sealed class ImageUploadTests : IDisposable
         Assert.Equal(["", "", ""], _world.Await(load).Select(static result => result.Error));
     }
 
+    [Fact]
+    public void Remove_FollowerHasMissedTheRevocation_ReachesNoNode()
+    {
+        SwarmClient client = Connect(CreateClient());
+        _world.RunFor(1);
+        Assert.Equal(4, _world.Await(Begin(() => client.Images.RemoveAsync("web"))).Count);
+        CutOffFollower();
+        _world.Call(LeaderIndex, static c => c.Node.Client.Clients.RevokeAsync("alice"));
+
+        Task<List<NodeImagesResult>> removal = Begin(() => client.Images.RemoveAsync("web"));
+        _world.RunFor(0.5);
+        _world.Network.Heal();
+
+        Assert.Equal(SwarmErrorCode.PermissionDenied, Assert.Throws<SwarmException>(() => _world.Await(removal)).Code);
+        _world.RunFor(10);
+        Assert.All(_executors, static executor => Assert.Equal(1, executor.Removals));
+    }
+
+    [Fact]
+    public void Load_FollowerHasMissedTheNewClient_WaitsUntilItHasCaughtUp()
+    {
+        _executors.ForEach(static executor => executor.Resume.SetResult());
+        CutOffFollower();
+        SwarmClient client = Connect(CreateClient());
+
+        Task<List<NodeImagesResult>> load = Begin(() => client.Images.LoadAsync(new MemoryStream(new byte[1024])));
+        _world.RunFor(0.5);
+        _world.Network.Heal();
+
+        Assert.Equal(["", "", "", ""], _world.Await(load).Select(static result => result.Error));
+    }
+
+    [Fact]
+    public void NewClient_FollowerStaysCutOff_IsUnavailableAndNotRevoked()
+    {
+        CutOffFollower();
+        SwarmClient client = Connect(CreateClient());
+
+        Task load = Begin(() => client.Images.LoadAsync(new MemoryStream(new byte[1024])));
+        Task tunnel = _world.Begin(LeaderIndex, _ => client.Tasks.ConnectAsync("task", 80));
+
+        Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => _world.Await(load)).Code);
+        Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => _world.Await(tunnel)).Code);
+    }
+
+    private void CutOffFollower()
+    {
+        foreach (SimulatedMachine other in _world.Machines.Take(3).Where(machine => machine != Follower))
+        {
+            _world.Network.Cut(Follower.Name, other.Name);
+        }
+    }
+
+    private ClientCredentials CreateClient()
+    {
+        CertificateKeyPair key = _world.Issuer.CreateRequest();
+        var request = new CreateClientRequest { Name = "alice", Csr = key.CertificatePem };
+        CreateClientResponse created = _world.Call(LeaderIndex, async c =>
+            await new Clients.ClientsClient(c.Node.Client.Invoker).CreateAsync(request)
+        );
+        return ClientCredentials.Create(_world.Issuer, new CertificateKeyPair(created.Certificate, key.KeyPem), created.RootCertificate);
+    }
+
+    private SwarmClient Connect(ClientCredentials credentials)
+    {
+        IRpcConnector connector = _world
+            .AddExternalHost("laptop", _world.Leader.Host.Create("laptop"))
+            .CreateConnector(RpcTrust.Client(credentials));
+        return new SwarmClient(connector.Connect(Follower.Endpoint, SwarmRoleNames.Manager).Invoker, _world.Leader.Host.Time);
+    }
+
+    private Task<List<NodeImagesResult>> Begin(Func<IAsyncEnumerable<NodeImagesResult>> call) => _world.Begin(LeaderIndex, async _ =>
+        {
+            List<NodeImagesResult> results = [];
+            await foreach (NodeImagesResult result in call())
+            {
+                results.Add(result);
+            }
+
+            return results;
+        });
+
     private Task<List<NodeImagesResult>> BeginLoad(int host, string[]? nodeIds = null)
     {
         Task<List<NodeImagesResult>> load = _world.Begin(host, async c =>
@@ -103,6 +192,8 @@ public sealed class ImageUploadTests : IDisposable
 
         public int Loads { get; private set; }
 
+        public int Removals { get; private set; }
+
         public int ReceivedBytes { get; private set; }
 
         public async Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken)
@@ -123,8 +214,11 @@ public sealed class ImageUploadTests : IDisposable
         public Task<IReadOnlyList<NodeImage>> ListAsync(string? name, bool withLayers, CancellationToken cancellationToken) =>
             throw new NotSupportedException();
 
-        public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force, CancellationToken cancellationToken) =>
-            throw new NotSupportedException();
+        public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force, CancellationToken cancellationToken)
+        {
+            Removals++;
+            return Task.FromResult<IReadOnlyList<NodeImage>>([]);
+        }
 
         public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
             Task.CompletedTask;

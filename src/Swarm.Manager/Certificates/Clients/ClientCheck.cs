@@ -29,16 +29,21 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
         return continuation(request, context);
     }
 
-    // Broadcasts and task streams also run on followers, which reject a client until they have its record.
-    public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
+    // Broadcasts, task streams and image loads also run on followers, which must catch up before they reject an unknown client.
+    public override async Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,
         ServerCallContext context,
         DuplexStreamingServerMethod<TRequest, TResponse> continuation
     )
     {
+        if (!manager.Writer.IsLeading && IsUnknownClient(context.GetCaller(), manager.Writer.Committed))
+        {
+            await manager.WaitAndReadAsync(context.CancellationToken);
+        }
+
         Check(context);
-        return continuation(requestStream, responseStream, context);
+        await continuation(requestStream, responseStream, context);
     }
 
     public override Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
@@ -76,10 +81,7 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
             throw new SwarmException(SwarmErrorCode.PermissionDenied, $"Permission denied: {context.Method} is closed to reserved nodes");
         }
 
-        if (
-            caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient or CallerRole.SandboxClient
-            && !IsAllowed(caller, manager.Writer.Committed)
-        )
+        if (IsClient(caller) && !IsAllowed(caller, manager.Writer.Committed))
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
@@ -87,6 +89,12 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
             );
         }
     }
+
+    private static bool IsClient(ICallerIdentity caller) =>
+        caller.Role is CallerRole.Client or CallerRole.ReadOnlyClient or CallerRole.RestrictedClient or CallerRole.SandboxClient;
+
+    private static bool IsUnknownClient(ICallerIdentity caller, StoreView state) =>
+        IsClient(caller) && !ClientRecords.Exists(state, caller.NodeId) && state.Get<Node>(caller.NodeId) is null;
 
     private bool IsAllowed(ICallerIdentity caller, StoreView state)
     {

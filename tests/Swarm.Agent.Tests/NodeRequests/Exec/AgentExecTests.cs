@@ -126,6 +126,31 @@ public sealed class AgentExecTests
         Assert.Equal(TaskChannel.TaskStoppedReason, call.Result?.Reason);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void NodeOperation_WithATaskId_IsDenied(bool isImages)
+    {
+        StartAgent();
+        TaskRequest request = isImages
+            ? new()
+            {
+                TaskId = "t1",
+                Images = new() { List = new() },
+            }
+            : new()
+            {
+                TaskId = "t1",
+                MeasureUsage = new() { Seconds = 1 },
+            };
+
+        FakeExecCall call = Connect(request);
+
+        _world.Until(() => call.Messages.Count > 0, "the response");
+        Assert.Single(call.Messages);
+        Assert.Contains("applies to a node", call.Result?.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Request_OvertakesTheAssignment_WaitsForIt()
     {
