@@ -5,6 +5,7 @@ using Docker.DotNet.Models;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Docker.Archives;
 using Swarm.Runtime.Docker.Engine;
 
 namespace Swarm.Runtime.Docker.Containers;
@@ -142,7 +143,7 @@ internal static class ContainerVolumes
         {
             return await access.CallAsync<bool>(ReadAsync, stop);
         }
-        catch (Exception e) when (e is DockerApiException or InvalidDataException or FormatException or NotSupportedException)
+        catch (Exception e) when (e is DockerApiException or InvalidDataException)
         {
             return true;
         }
@@ -155,10 +156,10 @@ internal static class ContainerVolumes
                 false,
                 token
             );
-            await using var entries = new TarReader(archive.Stream!);
-            while (await entries.GetNextEntryAsync(copyData: false, token) is { } entry)
+            await using Stream entries = archive.Stream!;
+            await foreach ((_, TarEntryType type, _) in TarListing.ReadAsync(entries, token))
             {
-                if (entry.EntryType != TarEntryType.Directory)
+                if (type != TarEntryType.Directory)
                 {
                     return true;
                 }
