@@ -33,6 +33,14 @@ internal sealed partial class DockerTaskController
             cancellationToken
         );
 
+    /// <summary>Gets the mount points in the root directory, which <see cref="RestartCheck"/> skips.</summary>
+    public async Task<string[]> GetTopLevelMountsAsync(CancellationToken stop)
+    {
+        ContainerInspectResponse container = await _container.FindAsync(stop) ?? throw FilesGone();
+        IEnumerable<string> paths = (container.Mounts ?? []).Select(static mount => mount.Destination.TrimEnd('/'));
+        return [.. paths.Where(static path => path.LastIndexOf('/') == 0)];
+    }
+
     /// <summary>Starts the existing container with a new guest. Never creates one.</summary>
     /// <returns>The container's state before the start.</returns>
     public async Task<ContainerInspectResponse> ResumeAsync(CancellationToken cancellationToken)

@@ -41,6 +41,25 @@ internal sealed partial class GuestTaskController
 
     private static TaskExitException Suspended() => new("the sandbox was suspended") { IsEvicted = true };
 
+    // Code can't replace a top-level mount point unless the image has a link there. The guest can be trusted until code runs, and is much
+    // faster than an export, which reaches /work only after all of /usr.
+    private async Task RejectLinkedMountPointsAsync(CancellationToken stop)
+    {
+        foreach (string path in await _container.GetTopLevelMountsAsync(stop))
+        {
+            await foreach (TaskFile file in ListFilesAsync(path, depth: 0, stop))
+            {
+                if (file.Kind == TaskFileKind.Other)
+                {
+                    throw new TaskControllerException(
+                        $"the image can't be used with SuspendWhenIdle: the mount point {path} is a symbolic link or a special file. "
+                            + "Mount it at another path"
+                    );
+                }
+            }
+        }
+    }
+
     private async Task ResumeAsync(CancellationToken stop)
     {
         try

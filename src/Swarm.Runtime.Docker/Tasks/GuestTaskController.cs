@@ -334,6 +334,11 @@ internal sealed partial class GuestTaskController
             connection.IsConfigured = true;
         }
 
+        if (IsSuspendable)
+        {
+            await RejectLinkedMountPointsAsync(stop);
+        }
+
         if (wasPrepared)
         {
             throw AlreadyPrepared();

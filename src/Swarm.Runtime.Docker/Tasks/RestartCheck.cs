@@ -78,7 +78,8 @@ internal sealed class RestartCheck(EngineAccess access)
         Dictionary<string, Expected> paths = new(StringComparer.Ordinal);
         foreach (string mount in Guest.GuestPlanner.EngineFiles.Concat((container.Mounts ?? []).Select(static m => m.Destination)))
         {
-            // A mount point can be replaced only by renaming one of its parents, which is impossible for the root.
+            // A mount point can be replaced only by renaming one of its parents, which is impossible for the root. A link in the image
+            // would give it other parents, so the task's controller rules that out before any code runs.
             string path = mount.TrimEnd('/');
             for (int slash = path.LastIndexOf('/'); slash > 0; slash = path.LastIndexOf('/', slash - 1))
             {

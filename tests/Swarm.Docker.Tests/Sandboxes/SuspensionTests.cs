@@ -4,6 +4,7 @@ using Docker.DotNet;
 using Google.Protobuf;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.EndToEnd.Testing;
 using Swarm.Tests.Engines;
 using static Swarm.Docker.Tests.Sandboxes.SandboxLab;
 
@@ -188,6 +189,36 @@ public sealed class SuspensionTests
             await Assert.ThrowsAsync<SwarmException>(() => box.ExecAsync(["true"]));
             await box.RemoveAsync();
             await lab.WaitForNoLeftoversAsync(app.Client);
+        });
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("root")]
+    [Needs("podman")]
+    public Task MountPoint_ThatIsALinkInTheImage_IsRejectedBeforeAnyCodeRuns(string? podman) =>
+        RunAsync(async lab =>
+        {
+            PrivateEngine engine = await lab.StartEngineAsync(new() { Podman = podman });
+            string script = $"""
+                cd '{engine.Root}'
+                cp -a image linked
+                mkdir -p linked/var/lib/work
+                ln -s var/lib/work linked/work
+                tar -C linked -c . | curl -sS --fail-with-body --unix-socket docker.sock -X POST -T - \
+                  'http://engine/images/create?fromSrc=-&repo=linked:1'
+                """;
+            (await Tool.RunProgramAsync("bash", null, "-ec", script)).Succeeded();
+            SwarmClient swarm = (await lab.StartApplicationAsync(engine)).Client;
+            ContainerSandboxBuilder spec = Sandbox
+                .Image("linked:1")
+                .Command("sh", "-c", "echo >>/shared/ran; sleep 999")
+                .Container(c => c.Bind(lab.Shared, "/shared").Volume("work", "/work"))
+                .SuspendWhenIdle(TimeSpan.FromMinutes(10));
+
+            Exception error = await Assert.ThrowsAnyAsync<SwarmException>(() => swarm.Sandboxes.GetOrCreateAsync("box", spec));
+
+            Assert.Contains("mount point /work", error.Message, StringComparison.Ordinal);
+            Assert.Equal(0, lab.CountMarks("ran"));
         });
 
     [Fact]
