@@ -40,6 +40,10 @@ public sealed class GrayFaultTests
     public void Proposals_WithAFaultAtAFollower_GetThroughAndAreAppliedOnce(Fault fault) =>
         TestSeeds.Of(fast: 2, all: 50).ForEach(seed => Run(seed, fault, isAtLeader: false));
 
+    // With this seed, the leader's two connections stall at different times. Only the padded hello keeps them from coming back in turns.
+    [Fact]
+    public void Leader_ThatSendsOnlySmallPackets_IsReplaced() => Run(56, Fault.MtuOutbound, isAtLeader: true);
+
     [Fact]
     public void Run_WithTheSameSeed_HasTheSameTrace() =>
         Assert.Equal(Run(1, Fault.PartialPartition, isAtLeader: true), Run(1, Fault.PartialPartition, isAtLeader: true));
@@ -76,9 +80,7 @@ public sealed class GrayFaultTests
             network.Heal();
             loop.RunFor(RecoveryTime);
 
-            // Known limitation: if its two connections stall at different times, such a leader keeps hearing a quorum and stays in office.
-            bool mayStall = fault == Fault.MtuOutbound && isAtLeader;
-            foreach (SimulatedMember member in members.Where(m => !mayStall && (m != victim || fault < Fault.ClosedPort)))
+            foreach (SimulatedMember member in members.Where(m => m != victim || fault < Fault.ClosedPort))
             {
                 Call[] late = [.. calls.Where(call => call.Member == member.Id && call.Start > faultStart + RecoveryTime)];
                 Assert.NotEmpty(late);

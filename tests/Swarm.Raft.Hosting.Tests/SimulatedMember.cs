@@ -96,7 +96,7 @@ internal sealed class SimulatedMember : GroupEnvironment, IGroupTransport, IRaft
             }
 
             int size = (int)RaftMessageCodec.GetSize(message);
-            if (_network.IsBlocked(Name, peer.Name) || !TryDeliver(peer, size, () => peer._node?.Receive(message)))
+            if (_network.IsBlocked(Name, peer.Name) || !TryReconnect(peer) || !TryDeliver(peer, size, () => peer._node?.Receive(message)))
             {
                 // As with TCP, the messages behind a lost one don't arrive either.
                 _stalledUntil[peer.Id] = Time.GetUtcNow() + StallTimeout;
@@ -137,6 +137,17 @@ internal sealed class SimulatedMember : GroupEnvironment, IGroupTransport, IRaft
     {
         _onRequest = options.OnRequest;
         return this;
+    }
+
+    private bool TryReconnect(SimulatedMember peer)
+    {
+        if (!_stalledUntil.Remove(peer.Id))
+        {
+            return true;
+        }
+
+        var hello = new Hello(ConnectionKind.Messages, Group.Name, History: 0, Id, peer.Id, Address);
+        return TryDeliver(peer, hello.Encode().Length, static () => { });
     }
 
     private WorkQueue CreateQueue(string name) => new(_host.CreateDedicated(name));
