@@ -39,6 +39,9 @@ public static class EngineVolumes
     private const string RemotePrefix = "~";
     private const string Incomplete = "...";
 
+    /// <summary>Gets how long a volume's removal waits for containers, which outlive their deleted tasks briefly.</summary>
+    public static TimeSpan MaxReleaseTime => TimeSpan.FromSeconds(10);
+
     private const char LabelKind = 'l';
     private const int MaxIdentityLength = 16;
 

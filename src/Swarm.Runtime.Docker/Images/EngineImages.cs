@@ -19,8 +19,6 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
     // Older engines report this name for untagged images.
     private const string NoName = "<none>:<none>";
 
-    // A task's container is removed in the background, after the managers have deleted the task.
-    private static readonly TimeSpan MaxReleaseTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ReleasePollInterval = TimeSpan.FromMilliseconds(200);
 
     // The engine is silent while it unpacks or exports a large image.
@@ -142,7 +140,7 @@ internal sealed class EngineImages(EngineAccess access, ImagePuller puller) : IN
             }
             catch (DockerApiException e)
             {
-                if (e.StatusCode != HttpStatusCode.Conflict || access.Time.GetElapsedTime(started) >= MaxReleaseTime)
+                if (e.StatusCode != HttpStatusCode.Conflict || access.Time.GetElapsedTime(started) >= EngineVolumes.MaxReleaseTime)
                 {
                     string message = $"the Docker Engine rejected the request: {EngineAccess.GetMessage(e)}";
                     throw new SwarmException(SwarmErrorCode.FailedPrecondition, message, e);

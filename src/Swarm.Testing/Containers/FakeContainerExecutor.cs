@@ -17,9 +17,6 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     private const long NanoCpus = 16_000_000_000;
     private const long MemoryBytes = 64L << 30;
 
-    // A task's container is removed in the background, after the managers have deleted the task.
-    private static readonly TimeSpan MaxReleaseTime = TimeSpan.FromSeconds(10);
-
     private static readonly string[] Capabilities =
     [
         NodeCapabilities.NoNetwork,
@@ -86,7 +83,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
             {
                 foreach (FakeContainer user in users)
                 {
-                    await user.Removed.Task.WaitAsync(MaxReleaseTime, engine.Time, cancellationToken);
+                    await user.Removed.Task.WaitAsync(EngineVolumes.MaxReleaseTime, engine.Time, cancellationToken);
                 }
             }
             catch (TimeoutException)
