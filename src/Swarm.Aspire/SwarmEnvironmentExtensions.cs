@@ -5,8 +5,7 @@ using Swarm.Aspire;
 
 namespace Aspire.Hosting;
 
-/// <summary>Extension methods for deploying an Aspire application to a cluster.</summary>
-public static class SwarmEnvironmentExtensions
+public static partial class SwarmAspireExtensions
 {
     /// <summary>
     /// Adds a cluster as the target of <c>aspire deploy</c>, which deploys the application's projects and containers as one stack.

@@ -10,7 +10,7 @@ using Swarm.Aspire.Deploying;
 
 namespace Swarm.Aspire;
 
-/// <summary>Represents a cluster as a deployment target. Created by <see cref="SwarmEnvironmentExtensions.AddSwarmEnvironment"/>.</summary>
+/// <summary>Represents a cluster as a deployment target. Created by <see cref="SwarmAspireExtensions.AddSwarmEnvironment"/>.</summary>
 public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentResource
 {
     internal SwarmEnvironmentResource(string name, SwarmEnvironmentOptions options)

@@ -19,8 +19,8 @@ using Swarm.EngineApi.Volumes;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Adds Docker Engine API endpoints to a web application.</summary>
-public static class DockerEngineApiEndpointExtensions
+/// <summary>Maps the Docker Engine API, for a cluster or for multiple standalone engines.</summary>
+public static partial class DockerEngineApiEndpointExtensions
 {
     /// <summary>
     /// Maps the Docker Engine API, including a catch-all for paths that the application does not handle. Any client can run arbitrary code

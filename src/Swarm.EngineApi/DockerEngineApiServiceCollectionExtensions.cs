@@ -15,8 +15,8 @@ using Yarp.ReverseProxy.Forwarder;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds the Docker Engine API to an application.</summary>
-public static class DockerEngineApiServiceCollectionExtensions
+/// <summary>Adds the Docker Engine API to an application, for a cluster or for multiple standalone engines.</summary>
+public static partial class DockerEngineApiServiceCollectionExtensions
 {
     /// <summary>
     /// Registers the Docker Engine API services. Use it with <c>AddSwarmNode</c> and <c>app.MapDockerEngineApi()</c>. The web server's Unix

@@ -10,8 +10,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds keyed work, leader-only work and locks, which one host at a time holds under its lease.</summary>
-public static class SwarmBuilderLeaseExtensions
+public static partial class SwarmBuilderJobExtensions
 {
     /// <summary>
     /// Adds a hosted service that runs once per key, such as a tenant or device. Keys are distributed across hosts, and each has at most

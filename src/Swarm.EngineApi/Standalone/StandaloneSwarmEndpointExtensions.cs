@@ -9,8 +9,7 @@ using Swarm.EngineApi.Standalone.Systems;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Extension methods for mapping endpoints that expose multiple Docker Engines as one.</summary>
-public static class StandaloneSwarmEndpointExtensions
+public static partial class DockerEngineApiEndpointExtensions
 {
     /// <summary>
     /// Maps Docker Engine API endpoints that expose multiple engines as one. They handle every path that no other endpoint matches. Any

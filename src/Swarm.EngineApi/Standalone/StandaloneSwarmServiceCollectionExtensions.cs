@@ -7,8 +7,7 @@ using Swarm.EngineApi.Standalone.Objects;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Extension methods for registering the services that expose multiple Docker Engines as one.</summary>
-public static class StandaloneSwarmServiceCollectionExtensions
+public static partial class DockerEngineApiServiceCollectionExtensions
 {
     /// <summary>
     /// Adds the services that cluster Docker Engines without Swarm mode, like Classic Swarm. Call <c>app.MapStandaloneSwarm()</c> to map

@@ -9,8 +9,8 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Registers job kinds, the queues they share, and job middleware.</summary>
-public static class SwarmBuilderJobExtensions
+/// <summary>Registers jobs, queues, schedules, middleware, keyed work, leader-only work and locks.</summary>
+public static partial class SwarmBuilderJobExtensions
 {
     /// <summary>Declares or configures a queue. Job kinds join it with <see cref="JobOptions.Queue"/>, before or after this call.</summary>
     /// <param name="builder">The node's builder.</param>

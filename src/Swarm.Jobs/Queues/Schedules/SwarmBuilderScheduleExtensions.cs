@@ -8,8 +8,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Declares recurring jobs. Use <see cref="IJobSchedules"/> to trigger or pause them, or to add others at run time.</summary>
-public static class SwarmBuilderScheduleExtensions
+public static partial class SwarmBuilderJobExtensions
 {
     /// <summary>Selects how this application's job schedules interpret cron expressions. Call it before or after adding them.</summary>
     /// <param name="builder">The node's builder.</param>

@@ -11,8 +11,8 @@ using Swarm.Core;
 
 namespace Aspire.Hosting;
 
-/// <summary>Extension methods for running a local development cluster in an Aspire application.</summary>
-public static class SwarmClusterExtensions
+/// <summary>Runs a local development cluster in an Aspire application, or deploys the application to a cluster.</summary>
+public static partial class SwarmAspireExtensions
 {
     private static readonly TimeSpan _callTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(200);
