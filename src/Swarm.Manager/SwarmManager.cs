@@ -218,6 +218,11 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool IsRestored => Writer.Committed.IsRestored();
 
+    /// <summary>Determines whether a manager would refuse to remove a network because a service or task uses it.</summary>
+    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static bool IsNetworkInUse(IStoreReader state, string networkId) => NetworkUsers.FindUser(state, networkId) is not null;
+
     /// <summary>Gets statistics for the nodes that this manager serves.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]

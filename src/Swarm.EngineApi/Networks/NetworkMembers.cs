@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.EngineApi.Objects;
-using Swarm.Manager;
 using Swarm.Store;
 
 namespace Swarm.EngineApi.Networks;
@@ -26,7 +25,7 @@ internal static class NetworkMembers
     {
         bool isIngress = network.IsIngress();
         IEnumerable<Service> users = isIngress
-            ? state.All<Service>().Where(static s => NetworkUsers.NeedsIngress(s.Spec?.Endpoint))
+            ? state.All<Service>().Where(static s => s.Spec?.Endpoint?.Ports.Any(IsIngressPort) == true)
             : state.ServicesByNetwork(network.Id);
         var services = new SortedDictionary<string, DockerNetworkService>(StringComparer.Ordinal);
         foreach (Service service in users)
@@ -43,9 +42,11 @@ internal static class NetworkMembers
         return services;
     }
 
+    private static bool IsIngressPort(PortConfig port) => port.PublishMode == PortConfig.Types.PublishMode.Ingress;
+
     private static IEnumerable<string> GetPorts(Service service) =>
         (service.Endpoint?.Ports ?? [])
-            .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress)
+            .Where(IsIngressPort)
             .Select(static p => $"Target: {p.TargetPort}, Publish: {p.PublishedPort}");
 
     private static IEnumerable<DockerNetworkTask> GetTasks(IStoreReader state, string serviceId, string networkId)

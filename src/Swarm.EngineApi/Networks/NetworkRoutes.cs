@@ -49,7 +49,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             {
                 own.Add(network.Id);
                 DockerNetworkResource resource = NetworkResourceMapping.ToDocker(network);
-                if (Matches(resource, filters) && (isUnused is null || isUnused == (NetworkUsers.FindUser(state, network.Id) is null)))
+                if (Matches(resource, filters) && (isUnused is null || isUnused != SwarmManager.IsNetworkInUse(state, network.Id)))
                 {
                     networks.Add(EngineJson.ToElement(resource));
                 }
@@ -195,7 +195,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             .Where(n =>
                 !IsPredefined(n)
                 && !n.IsIngress()
-                && NetworkUsers.FindUser(state!, n.Id) is null
+                && !SwarmManager.IsNetworkInUse(state!, n.Id)
                 && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
                 && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
                 && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)

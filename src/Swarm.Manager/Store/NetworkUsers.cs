@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -10,13 +9,11 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Finds the services and tasks that use a cluster's networks. Thread-safe.</summary>
-public static class NetworkUsers
+internal static class NetworkUsers
 {
     /// <summary>Determines whether tasks with this endpoint must join the ingress network.</summary>
     /// <param name="endpoint">A service's endpoint spec, or null.</param>
     /// <returns>True if at least one port is published on all nodes.</returns>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool NeedsIngress(EndpointSpec? endpoint)
     {
         for (int i = 0; i < endpoint?.Ports.Count; i++)
@@ -33,7 +30,7 @@ public static class NetworkUsers
     /// <summary>Finds the ingress network, which serves published ports.</summary>
     /// <param name="state">The cluster state.</param>
     /// <returns>The network, or null if a user has removed it.</returns>
-    internal static Network? FindIngress(IStoreReader state)
+    public static Network? FindIngress(IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(state);
         return state.GetByName<Network>(NetworkObjects.Ingress) is { } named && named.IsIngress()
@@ -48,8 +45,6 @@ public static class NetworkUsers
     /// A <see cref="Service"/>, a <see cref="ClusterTask"/> (a manually attached container or a task that an update has yet to replace), or
     /// null if the network is unused or doesn't exist.
     /// </returns>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static IStoreObject? FindUser(IStoreReader state, string networkId)
     {
         ArgumentNullException.ThrowIfNull(state);
@@ -71,7 +66,7 @@ public static class NetworkUsers
     }
 
     /// <summary>Gets the networks that a service requests. Older clients set them on the service spec instead of the task spec.</summary>
-    internal static RepeatedField<NetworkAttachmentConfig> GetNetworks(TaskSpec? task, ServiceSpec? service)
+    public static RepeatedField<NetworkAttachmentConfig> GetNetworks(TaskSpec? task, ServiceSpec? service)
     {
 #pragma warning disable CS0612 // Old clients still set this field.
         return task is { Networks.Count: > 0 } ? task.Networks : service?.Networks ?? [];
