@@ -223,11 +223,25 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static bool IsNetworkInUse(IStoreReader state, string networkId) => NetworkUsers.FindUser(state, networkId) is not null;
 
-    /// <summary>Gets statistics for the nodes that this manager serves.</summary>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
+    /// <summary>Gets the number of nodes that have a session open with this manager.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public ManagerStatistics Statistics =>
-        new(_dispatcher.ConnectedNodes, _dispatcher.LostNodes, _dispatcher.HeldNodes, _networks.FollowingNodes, _networks.ChangesSent);
+    public int ConnectedNodes => _dispatcher.ConnectedNodes;
+
+    /// <summary>Gets how many times this manager has marked a node DOWN for missed heartbeats, excluding announced shutdowns.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public long LostNodes => _dispatcher.LostNodes;
+
+    /// <summary>Gets how many overdue nodes the leader has not yet marked DOWN, because many went missing together.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int HeldNodes => _dispatcher.HeldNodes;
+
+    /// <summary>Gets the number of nodes that have a network state stream open. Only the leader has any.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int FollowingNodes => _networks.FollowingNodes;
+
+    /// <summary>Gets the number of network changes sent to nodes since this manager started.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public long NetworkChangesSent => _networks.ChangesSent;
 
     /// <summary>Gets the gRPC services exposed to other nodes. Every method checks the caller's role.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; }

@@ -75,7 +75,7 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
             warnings.Add($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}");
         }
 
-        if (manager.Statistics.HeldNodes is > 0 and int held)
+        if (manager.HeldNodes is > 0 and int held)
         {
             warnings.Add(
                 $"many nodes went missing together, so replacing the tasks of {held} of them is delayed. "

@@ -31,31 +31,31 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         );
         meter.CreateObservableGauge(
             "swarm.manager.nodes.connected",
-            () => OfManager(static m => m.Statistics.ConnectedNodes),
+            () => OfManager(static m => m.ConnectedNodes),
             "{node}",
             "Nodes that have a session with this manager"
         );
         meter.CreateObservableCounter(
             "swarm.manager.nodes.lost",
-            () => OfManager(static m => m.Statistics.LostNodes),
+            () => OfManager(static m => m.LostNodes),
             "{node}",
             "Nodes marked DOWN after missing heartbeats"
         );
         meter.CreateObservableGauge(
             "swarm.manager.nodes.held",
-            () => OfManager(static m => m.Statistics.HeldNodes),
+            () => OfManager(static m => m.HeldNodes),
             "{node}",
             "Overdue nodes that are not yet marked DOWN, because many went missing together"
         );
         meter.CreateObservableGauge(
             "swarm.manager.networks.nodes",
-            () => OfManager(static m => m.Statistics.FollowingNodes),
+            () => OfManager(static m => m.FollowingNodes),
             "{node}",
             "Nodes subscribed to network updates; only the leader sends them"
         );
         meter.CreateObservableCounter(
             "swarm.manager.networks.changes",
-            () => OfManager(static m => m.Statistics.NetworkChangesSent),
+            () => OfManager(static m => m.NetworkChangesSent),
             "{change}",
             "Task, service, node and network changes sent to nodes by this manager"
         );

@@ -51,7 +51,7 @@ public sealed class MassFailureTests
 
         cluster.RunFor(TimeSpan.FromSeconds(seconds + 50));
         Assert.All(cluster.Machines, static node => Assert.Equal(HealthStatus.Healthy, node.Health.Status));
-        Assert.Equal(0, cluster.Machines.Take(managers).Sum(static manager => manager.Node.Manager!.Statistics.LostNodes));
+        Assert.Equal(0, cluster.Machines.Take(managers).Sum(static manager => manager.Node.Manager!.LostNodes));
     }
 
     private static SimulatedManagers Start(int managers)

@@ -43,7 +43,7 @@ public sealed class ServedNodesTests
 
         Assert.InRange(cluster.RunUntil(() => ManagerOf(cluster, worker) != follower), TimeSpan.Zero, TimeSpan.FromSeconds(7));
         cluster.RunFor(TimeSpan.FromMinutes(1));
-        Assert.Equal(1, cluster.FindLeader()!.Node.Manager!.Statistics.LostNodes);
+        Assert.Equal(1, cluster.FindLeader()!.Node.Manager!.LostNodes);
         Assert.All(cluster.Machines, n => Assert.Equal(n == follower ? State.Down : State.Ready, Stored(cluster, n).Status.State));
     }
 
