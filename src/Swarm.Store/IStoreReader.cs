@@ -85,6 +85,12 @@ public interface IStoreReader
     /// <summary>Gets the nodes with the given membership status.</summary>
     IEnumerable<Node> NodesByMembership(NodeSpec.Types.Membership membership);
 
+    /// <summary>Gets a superset of the nodes that own a host name.</summary>
+    IEnumerable<Node> NodesWithHostname(string hostname) => All<Node>();
+
+    /// <summary>Gets a superset of the nodes that report a host name owned by the given node.</summary>
+    IEnumerable<Node> NodesWithHostnameOf(string ownerId) => All<Node>();
+
     /// <summary>Gets the services whose spec refers to a network.</summary>
     /// <param name="networkId">The network ID.</param>
     IEnumerable<Service> ServicesByNetwork(string networkId);

@@ -9,7 +9,7 @@ using Swarm.Store.Trees;
 namespace Swarm.Store;
 
 /// <summary>The base class for store readers.</summary>
-public abstract class StoreReader : IStoreReader, IHostnameIndex
+public abstract class StoreReader : IStoreReader
 {
     private protected StoreReader() { }
 
@@ -117,10 +117,12 @@ public abstract class StoreReader : IStoreReader, IHostnameIndex
             )
             .TakeWhile(resource => resource.Id.StartsWith(idPrefix, StringComparison.Ordinal));
 
-    IEnumerable<Node> IHostnameIndex.NodesWithHostname(string hostname) =>
+    /// <inheritdoc/>
+    public IEnumerable<Node> NodesWithHostname(string hostname) =>
         Lookup<Node>(TableSchema.NodeByHostname, new("", hostname.ToUpperInvariant(), 0, ""), IndexDepth.Second);
 
-    IEnumerable<Node> IHostnameIndex.NodesWithHostnameOf(string ownerId) =>
+    /// <inheritdoc/>
+    public IEnumerable<Node> NodesWithHostnameOf(string ownerId) =>
         Lookup<Node>(TableSchema.NodeByHostname, new(ownerId, ""), IndexDepth.Second);
 
     // Returns an immutable state for lazy enumeration, which may overlap with later writes.

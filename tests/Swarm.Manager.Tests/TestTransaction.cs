@@ -11,7 +11,7 @@ using Swarm.Testing;
 namespace Swarm.Manager.Tests;
 
 /// <summary>A transaction that writes directly to a <see cref="TestState"/>.</summary>
-internal sealed class TestTransaction(TestState state) : IStoreTransaction, IHostnameIndex
+internal sealed class TestTransaction(TestState state) : IStoreTransaction
 {
     public ulong Index => state.View.Index;
 

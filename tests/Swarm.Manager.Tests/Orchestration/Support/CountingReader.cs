@@ -7,7 +7,7 @@ using Swarm.Store.Internal;
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
 /// <summary>A store reader that counts the objects read.</summary>
-internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreReader, IHostnameIndex
+internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreReader
 {
     public ulong Index => inner.Index;
 
