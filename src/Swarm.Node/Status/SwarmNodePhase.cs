@@ -2,7 +2,7 @@
 namespace Swarm.Hosting;
 
 /// <summary>The lifecycle phase of a <see cref="SwarmNode"/>.</summary>
-public enum SwarmNodePhase
+internal enum SwarmNodePhase
 {
     /// <summary>The node has not been started.</summary>
     New,

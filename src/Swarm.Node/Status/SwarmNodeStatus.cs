@@ -12,7 +12,7 @@ namespace Swarm.Hosting;
 public sealed record SwarmNodeStatus
 {
     /// <summary>Gets the node's lifecycle phase.</summary>
-    public SwarmNodePhase Phase { get; init; }
+    internal SwarmNodePhase Phase { get; init; }
 
     /// <summary>Gets the node ID, or an empty string if it is not known yet.</summary>
     public string NodeId { get; init; } = "";
