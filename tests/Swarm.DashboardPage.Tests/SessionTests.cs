@@ -75,7 +75,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
                     http.Response.Cookies.Append($"swarm-dashboard-{site.Address.Port}", "x");
                     return Results.Content("<!doctype html><title>A service</title><h1>A service</h1>", "text/html");
                 }));
-        await using Tab dashboard = await OpenAsync(site.Links.Create(isReadOnly: false).Address);
+        await using Tab dashboard = await OpenAsync(site.Links.Create(isReadOnly: false));
         await using Tab service = await Tab.OpenAsync(site.Browser, address.AbsoluteUri);
         await service.SeeAsync("h1", "A service");
         Node node = Assert.Single(await site.Client.Nodes.ListAsync(cancellationToken: cancellation));
@@ -125,7 +125,7 @@ public sealed class SessionTests(SignedInSite site) : IClassFixture<SignedInSite
                 );
             }
         );
-        var link = new Uri(proxy, "login" + site.Links.Create(isReadOnly: false).Address.Fragment);
+        var link = new Uri(proxy, "login" + site.Links.Create(isReadOnly: false).Fragment);
         await using Tab first = await OpenAsync(link);
         string session = await first.RunAsync<string>(
             "() => Object.entries(localStorage).find(([key]) => key.startsWith('swarm-session'))[1]"

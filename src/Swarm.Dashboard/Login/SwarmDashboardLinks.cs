@@ -44,9 +44,10 @@ public sealed class SwarmDashboardLinks
     /// <summary>Gets the dashboard URL, with a trailing slash.</summary>
     public Uri Address { get; }
 
-    /// <summary>Creates a sign-in link.</summary>
+    /// <summary>Creates a sign-in link that is valid for <see cref="Lifetime"/>.</summary>
     /// <param name="isReadOnly">True to grant read-only access.</param>
-    public DashboardLink Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, ""));
+    /// <returns>The URL to open in a browser. Anyone who has it can redeem it.</returns>
+    public Uri Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, "")).Address;
 
     /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>.</summary>
     /// <remarks>Host it in a manager feature that declares <c>MethodPolicy.DashboardLinks</c>, without forwarding to the leader.</remarks>

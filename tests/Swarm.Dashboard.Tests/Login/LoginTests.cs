@@ -48,7 +48,7 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public async Task Link_OpensASessionWithoutACookie_Once()
     {
-        DashboardLink link = _links.Create(isReadOnly: false);
+        DashboardLink link = _links.Create(new LinkPermissions(IsReadOnly: false, ""));
         Assert.Equal("http://127.0.0.1:4280/swarm/login", link.Address.GetLeftPart(UriPartial.Path));
         Assert.Equal(_time.GetUtcNow() + SwarmDashboardLinks.Lifetime, link.ExpiresAt);
 
@@ -65,7 +65,7 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public async Task Session_Ends()
     {
-        ApiResult login = await UseAsync(_links.Create(isReadOnly: false));
+        ApiResult login = await UseAsync(_links.Create(new LinkPermissions(IsReadOnly: false, "")));
 
         _time.Advance(TimeSpan.FromHours(12) - TimeSpan.FromSeconds(1));
         Assert.Equal(200, (await GetAccessAsync(login)).Status);
@@ -77,7 +77,7 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public async Task ReadOnlyLink_AllowsNoChanges()
     {
-        ApiResult login = await UseAsync(_links.Create(isReadOnly: true));
+        ApiResult login = await UseAsync(_links.Create(new LinkPermissions(IsReadOnly: true, "")));
 
         Assert.Equal("""{"canSignOut":true}""", (await GetAccessAsync(login)).Body);
         ApiResult change = await _app.SendAsync(HttpMethod.Post, "api/actions", "{}", ("Swarm-Session", SessionOf(login)));
@@ -121,7 +121,7 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public async Task Link_OfAnotherSite_IsNotUsed()
     {
-        DashboardLink link = _links.Create(isReadOnly: false);
+        DashboardLink link = _links.Create(new LinkPermissions(IsReadOnly: false, ""));
         string body = $$"""{"code":"{{CodeOf(link)}}"}""";
 
         Assert.Equal(403, (await _app.SendAsync(HttpMethod.Post, "login", body, ("Sec-Fetch-Site", "cross-site"))).Status);
@@ -131,9 +131,9 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public void Redeem_OldLinks_DoNotWork()
     {
-        string old = CodeOf(_links.Create(isReadOnly: true));
+        string old = CodeOf(_links.Create(new LinkPermissions(IsReadOnly: true, "")));
         _time.Advance(SwarmDashboardLinks.Lifetime - TimeSpan.FromSeconds(1));
-        string newer = CodeOf(_links.Create(isReadOnly: true));
+        string newer = CodeOf(_links.Create(new LinkPermissions(IsReadOnly: true, "")));
         _time.Advance(TimeSpan.FromSeconds(1));
 
         Assert.Null(_links.Redeem(old));
@@ -145,7 +145,7 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public void Create_TooManyLinks_ReplacesTheOldest()
     {
-        string[] codes = [.. Enumerable.Range(0, SwarmDashboardLinks.MaxLinks + 1).Select(_ => CodeOf(_links.Create(isReadOnly: false)))];
+        string[] codes = [.. Enumerable.Range(0, SwarmDashboardLinks.MaxLinks + 1).Select(_ => CodeOf(_links.Create(new LinkPermissions(IsReadOnly: false, ""))))];
 
         Assert.Null(_links.Redeem(codes[0]));
         Assert.False(_links.Redeem(codes[1])?.IsReadOnly);
