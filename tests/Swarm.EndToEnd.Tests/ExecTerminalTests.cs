@@ -2,6 +2,7 @@
 using System.Text;
 using Swarm.Api.Ext;
 using Swarm.Client;
+using Swarm.Core;
 
 namespace Swarm.EndToEnd.Tests;
 
@@ -38,7 +39,7 @@ public sealed class ExecTerminalTests(OneWorkerCluster fixture)
 
         string output = "";
         bool isPressed = false;
-        await foreach (ExecOutput part in swarmctl.ReadOutputAsync(limit.Token))
+        await foreach (ExecChunk part in swarmctl.ReadOutputAsync(limit.Token))
         {
             output += Encoding.UTF8.GetString(part.Data.Span);
             if (!isPressed && output.Contains("ready", StringComparison.Ordinal))

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Unix.Internal;
 using static Swarm.Runtime.Process.Tests.ExecutorFixture;
 

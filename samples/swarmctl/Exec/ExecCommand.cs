@@ -95,7 +95,7 @@ internal static class ExecCommand
             await exec.CloseInputAsync(cancellationToken);
         }
 
-        await foreach (ExecOutput output in exec.ReadOutputAsync(cancellationToken))
+        await foreach (ExecChunk output in exec.ReadOutputAsync(cancellationToken))
         {
             Stream to = output.Stream == LogStream.Stderr ? streams.Error : streams.Output;
             await to.WriteAsync(output.Data, cancellationToken);

@@ -34,7 +34,7 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
         {
             await using TaskExec exec = await start(end.Token);
             input = ReceiveAsync(exec, end, abandon.Token);
-            await foreach (ExecOutput output in exec.ReadOutputAsync(end.Token))
+            await foreach (ExecChunk output in exec.ReadOutputAsync(end.Token))
             {
                 await socket.SendAsync(output.Data, WebSocketMessageType.Binary, endOfMessage: true, end.Token);
             }

@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using Docker.DotNet;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Unix.Internal;

@@ -2,6 +2,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Runtime.Internal;
 using Swarm.Unix.Internal;
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Win32.SafeHandles;
+using Swarm.Core;
 using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime.Process;

@@ -2,6 +2,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Unix.Internal;
 
 namespace Swarm.Runtime.Process;

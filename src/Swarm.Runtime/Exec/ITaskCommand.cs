@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
 namespace Swarm.Runtime;
 
 /// <summary>A program in a task that keeps running when this object is disposed. Different methods can be called concurrently.</summary>

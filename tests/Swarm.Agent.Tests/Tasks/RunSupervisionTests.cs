@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
 using Swarm.Tests.Agents;

@@ -2,6 +2,7 @@
 using System.Text;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Runtime;
 
 namespace Swarm.Tests.Agents;

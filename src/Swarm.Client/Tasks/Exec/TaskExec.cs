@@ -66,7 +66,7 @@ public class TaskExec : IAsyncDisposable
     /// <exception cref="SwarmException">
     /// The connection to the node was lost or the task was removed. Either one terminates the process.
     /// </exception>
-    public virtual async IAsyncEnumerable<ExecOutput> ReadOutputAsync(
+    public virtual async IAsyncEnumerable<ExecChunk> ReadOutputAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default
     )
     {
@@ -75,10 +75,10 @@ public class TaskExec : IAsyncDisposable
             switch (frame.FrameCase)
             {
                 case TaskFrame.FrameOneofCase.Data:
-                    yield return new ExecOutput(LogStream.Stdout, frame.Data.Memory);
+                    yield return new ExecChunk(LogStream.Stdout, frame.Data.Memory);
                     break;
                 case TaskFrame.FrameOneofCase.ErrorData:
-                    yield return new ExecOutput(LogStream.Stderr, frame.ErrorData.Memory);
+                    yield return new ExecChunk(LogStream.Stderr, frame.ErrorData.Memory);
                     break;
                 case TaskFrame.FrameOneofCase.Exit:
                     ExitCode = frame.Exit.ExitCode;

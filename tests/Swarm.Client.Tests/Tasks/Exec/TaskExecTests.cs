@@ -31,7 +31,7 @@ public sealed class TaskExecTests
         await exec.ResizeAsync(new TerminalSize { Rows = 50, Columns = 132 }, Cancel);
         await exec.CloseInputAsync(Cancel);
         await exec.CloseInputAsync(Cancel);
-        List<ExecOutput> output = await exec.ReadOutputAsync(Cancel).ToListAsync(Cancel);
+        List<ExecChunk> output = await exec.ReadOutputAsync(Cancel).ToListAsync(Cancel);
 
         Assert.Equal([LogStream.Stdout, LogStream.Stderr], output.Select(static o => o.Stream));
         Assert.Equal((new string('A', 100_000), "-c x", 3), (TextOf(output[0]), TextOf(output[1]), exec.ExitCode));
@@ -86,7 +86,7 @@ public sealed class TaskExecTests
         await _execs.Disconnected.Task.WaitAsync(TestLimits.Hang, Cancel);
     }
 
-    private static string TextOf(ExecOutput output) => Encoding.UTF8.GetString(output.Data.Span);
+    private static string TextOf(ExecChunk output) => Encoding.UTF8.GetString(output.Data.Span);
 
     private async Task<TestManager> StartAsync()
     {
