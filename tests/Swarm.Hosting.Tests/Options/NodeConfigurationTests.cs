@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Jobs;
+using Swarm.Manager;
 
 namespace Swarm.Hosting.Tests;
 

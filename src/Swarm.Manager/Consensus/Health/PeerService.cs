@@ -3,6 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core.Internal;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
@@ -25,7 +26,7 @@ internal sealed class PeerService(string version, IReadOnlyList<string> features
         var response = new CapabilitiesResponse { Version = version, NodeId = NodeId };
         response.Time = Time?.GetUtcNow().ToTimestamp();
         response.Features.AddRange(features);
-        response.Padding = FailoverBudget.Echo(request.Padding);
+        response.Padding = MtuProbe.Echo(request.Padding);
         return Task.FromResult(response);
     }
 }

@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
+using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;
 
@@ -43,7 +44,7 @@ internal sealed class ProbedConnection(Func<IRpcConnection> connect, Mailbox mai
     {
         if (_probe is not { IsCompleted: false })
         {
-            _probe = RaceAsync(new ProbeRequest { Padding = FailoverBudget.Padding, ProbeBack = probeBack }, redialAfter);
+            _probe = RaceAsync(new ProbeRequest { Padding = MtuProbe.Padding, ProbeBack = probeBack }, redialAfter);
         }
 
         return _probe;

@@ -75,7 +75,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
 
     private Task<Api.Ext.ProbeResponse> Probe(Api.Ext.ProbeRequest request, ServerCallContext context)
     {
-        var response = new Api.Ext.ProbeResponse { Padding = FailoverBudget.Echo(request.Padding) };
+        var response = new Api.Ext.ProbeResponse { Padding = MtuProbe.Echo(request.Padding) };
         ulong caller = FindCaller(context);
         if (caller != 0)
         {

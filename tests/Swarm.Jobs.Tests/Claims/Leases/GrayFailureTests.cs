@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Core.Internal;
+using Swarm.Manager;
 using Swarm.Raft;
 
 namespace Swarm.Jobs.Tests;
