@@ -19,6 +19,12 @@ public static class NodeProcesses
     /// <summary>The engine label that holds the version. All managers preserve engine labels.</summary>
     public const string VersionLabel = "swarm.ext.v1.node-version";
 
+    /// <summary>
+    /// The engine label that opts a node in to automatic promotion. Its value is the address the node would advertise as a manager, with
+    /// port 0 if the port is chosen later.
+    /// </summary>
+    public const string ManagerAddressLabel = "swarm.ext.v1.manager-address";
+
     /// <summary>The engine label that identifies a node's application build.</summary>
     public const string BuildLabel = "swarm.ext.v1.build";
 

@@ -316,7 +316,7 @@ public sealed class ReservedNodeTests : IDisposable
             _world.Start(reserved, options =>
             {
                 options.Hostname = lost.Name;
-                options.Placement.EngineLabels[ManagerSite.Label] = lost.Endpoint;
+                options.Placement.EngineLabels[NodeProcesses.ManagerAddressLabel] = lost.Endpoint;
             });
 
             // The first round outlasts the delay after which a manager is replaced.

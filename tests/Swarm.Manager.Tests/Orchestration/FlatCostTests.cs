@@ -245,7 +245,7 @@ public sealed class FlatCostTests
         private readonly ReadCounter _reads = new();
         private readonly EngineDescription _engine = new()
         {
-            Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" },
+            Labels = { [NodeProcesses.ManagerAddressLabel] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" },
         };
         private readonly ScaledServicesMachine _scaled = new();
         private readonly LogBrokerMachine _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));

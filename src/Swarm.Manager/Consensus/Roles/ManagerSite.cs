@@ -1,22 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Net;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
-namespace Swarm.Manager.Internal;
+namespace Swarm.Manager;
 
 /// <summary>The failure domain (machine and zone) of a manager or manager candidate.</summary>
 /// <param name="address">The node's manager address, as HOST:PORT.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class ManagerSite(Node node, string address)
+internal sealed class ManagerSite(Node node, string address)
 {
-    /// <summary>
-    /// The engine label that opts a node in to automatic promotion. Its value is the address the node would advertise as a manager, with
-    /// port 0 if the port is chosen later.
-    /// </summary>
-    public const string Label = "swarm.ext.v1.manager-address";
-
     private const string ZoneLabel = "zone";
     private const string Loopback = "localhost";
 
@@ -28,21 +21,21 @@ public sealed class ManagerSite(Node node, string address)
         ?? node.Description?.Engine?.Labels.GetValueOrDefault(ZoneLabel)
         ?? "";
 
-    internal Node Node => node;
+    public Node Node => node;
 
     /// <summary>Gets whether the address is reachable only from the same machine.</summary>
-    internal bool IsLoopback => _host == Loopback;
+    public bool IsLoopback => _host == Loopback;
 
-    /// <summary>Gets the value of <see cref="Label"/>, or an empty string if the node has not opted in to promotion.</summary>
+    /// <summary>Gets the offered manager address, or an empty string if the node has not opted in to promotion.</summary>
     /// <remarks>Ignoring a reserved worker's offer also keeps it from posing as the successor of a manager that is down.</remarks>
-    internal static string GetOfferedAddress(Node node) =>
-        node.IsReservedWorker() ? "" : node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
+    public static string GetOfferedAddress(Node node) =>
+        node.IsReservedWorker() ? "" : node.Description?.Engine?.Labels.GetValueOrDefault(NodeProcesses.ManagerAddressLabel) ?? "";
 
     /// <summary>
     /// Gets a machine key (address and host name) that a node shares with its successor, or an empty string if the machine cannot be
     /// identified.
     /// </summary>
-    internal static string GetMachine(Node? node) =>
+    public static string GetMachine(Node? node) =>
         node?.Description?.Hostname is { Length: > 0 } name
         && GetOfferedAddress(node) is { Length: > 0 } offered
         && !offered.EndsWith(":0", StringComparison.Ordinal)
@@ -57,7 +50,7 @@ public sealed class ManagerSite(Node node, string address)
     /// <param name="maxOverlap">
     /// How long the two nodes may have coexisted, measured from the later join to the former node's last update.
     /// </param>
-    internal static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
+    public static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
     {
         // Distinct processes on one machine can share a host name, but they either use different ports or have run concurrently.
         DateTimeOffset? lastChange = former.Meta?.UpdatedAt.ToTime();
@@ -69,7 +62,7 @@ public sealed class ManagerSite(Node node, string address)
     /// <summary>
     /// Scores how much this site has in common with the others. Zero means it shares no machine or zone with any of them.
     /// </summary>
-    internal int Overlap(IEnumerable<ManagerSite> sites) =>
+    public int Overlap(IEnumerable<ManagerSite> sites) =>
         sites
             .Where(other => other != this)
             .Sum(other =>
@@ -79,7 +72,7 @@ public sealed class ManagerSite(Node node, string address)
             );
 
     /// <summary>Determines whether another site has the same host, host name and zone.</summary>
-    internal bool IsSameAs(ManagerSite other) =>
+    public bool IsSameAs(ManagerSite other) =>
         _host == other._host && _zone == other._zone && node.Description?.Hostname == other.Node.Description?.Hostname;
 
     private static bool HaveSameName(Node a, Node b) =>

@@ -282,10 +282,10 @@ internal sealed class AgentRunner(
             options.EngineLabels[ReportedAddress.DataPathLabel] = own;
         }
 
-        options.EngineLabels.Remove(ManagerSite.Label);
+        options.EngineLabels.Remove(NodeProcesses.ManagerAddressLabel);
         if (context.Options is { DesiredManagers: not null, Cluster.CanVote: true })
         {
-            options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(
+            options.EngineLabels[NodeProcesses.ManagerAddressLabel] = NodeAddresses.GetOfferedAddress(
                 context.Addresses.Advertise,
                 context.Addresses.Listen
             );

@@ -92,10 +92,10 @@ public sealed class ManagerCountMachineTests
             "b",
             reason switch
             {
-                "no offer" => static n => n.Description.Engine.Labels.Remove(ManagerSite.Label),
+                "no offer" => static n => n.Description.Engine.Labels.Remove(NodeProcesses.ManagerAddressLabel),
                 "drained" => static n => n.Spec.Availability = NodeSpec.Types.Availability.Drain,
                 "down" => static n => n.Status.State = NodeStatus.Types.State.Down,
-                _ => n => n.Description.Engine.Labels[ManagerSite.Label] = reason,
+                _ => n => n.Description.Engine.Labels[NodeProcesses.ManagerAddressLabel] = reason,
             }
         );
 

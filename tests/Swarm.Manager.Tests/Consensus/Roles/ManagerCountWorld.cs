@@ -71,7 +71,7 @@ internal sealed class ManagerCountWorld(int wanted)
         node.Description = new NodeDescription
         {
             Hostname = hostname ?? id,
-            Engine = new EngineDescription { Labels = { [ManagerSite.Label] = _addresses[id], ["zone"] = zone } },
+            Engine = new EngineDescription { Labels = { [NodeProcesses.ManagerAddressLabel] = _addresses[id], ["zone"] = zone } },
         };
         if (isManager)
         {
