@@ -87,10 +87,10 @@ public static unsafe partial class LibC
     public static partial int sigaddset(byte* signals, int signal);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
-    public static partial int getpwnam_r(string name, Passwd* entry, byte* buffer, nuint length, out Passwd* result);
+    internal static partial int getpwnam_r(string name, Passwd* entry, byte* buffer, nuint length, out Passwd* result);
 
     [LibraryImport("libc")]
-    public static partial int getpwuid_r(uint uid, Passwd* entry, byte* buffer, nuint length, out Passwd* result);
+    internal static partial int getpwuid_r(uint uid, Passwd* entry, byte* buffer, nuint length, out Passwd* result);
 
     [LibraryImport("libc", StringMarshalling = StringMarshalling.Utf8)]
     internal static partial int getgrnam_r(string name, GroupEntry* entry, byte* buffer, nuint length, out GroupEntry* result);
@@ -110,15 +110,15 @@ public static unsafe partial class LibC
     }
 
     [StructLayout(LayoutKind.Sequential)]
-    public struct Passwd
+    internal struct Passwd
     {
         public byte* Name;
-        internal byte* Password;
+        public byte* Password;
         public uint Uid;
         public uint Gid;
-        internal byte* Gecos;
+        public byte* Gecos;
         public byte* Home;
-        internal byte* Shell;
+        public byte* Shell;
     }
 
     [StructLayout(LayoutKind.Sequential)]

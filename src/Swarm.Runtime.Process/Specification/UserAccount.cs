@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using System.Runtime.InteropServices;
 using Swarm.Unix;
 using Swarm.Unix.Internal;
 
@@ -14,7 +13,6 @@ namespace Swarm.Runtime.Process;
 /// <param name="Home">The home directory, or "/" if unknown.</param>
 internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyList<uint> Groups, string Home)
 {
-    private const int BufferBytes = 64 * 1024;
     private const int MaxGroups = 1024;
 
     /// <summary>
@@ -72,32 +70,22 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
 
     private static unsafe UserAccount? LookUp(string name, uint? uid)
     {
-        byte[] buffer = GC.AllocateUninitializedArray<byte>(BufferBytes);
-        fixed (byte* memory = buffer)
+        if (UserGroup.FindUser(name, uid) is not { } user)
         {
-            LibC.Passwd entry;
-            _ = uid is { } id
-                ? LibC.getpwuid_r(id, &entry, memory, BufferBytes, out LibC.Passwd* found)
-                : LibC.getpwnam_r(name, &entry, memory, BufferBytes, out found);
-            if (found == null)
-            {
-                return null;
-            }
-
-            string realName = Marshal.PtrToStringUTF8((nint)found->Name) ?? name;
-            string home = Marshal.PtrToStringUTF8((nint)found->Home) is { Length: > 0 } path ? path : "/";
-            uint[] groups = new uint[MaxGroups];
-            int count = MaxGroups;
-            fixed (uint* list = groups)
-            {
-                if (LibC.getgrouplist(realName, found->Gid, list, &count) < 0)
-                {
-                    throw new TaskControllerException($"user {realName} is in more than {MaxGroups} groups");
-                }
-            }
-
-            return new UserAccount(realName, found->Uid, found->Gid, groups[..count], home);
+            return null;
         }
+
+        uint[] groups = new uint[MaxGroups];
+        int count = MaxGroups;
+        fixed (uint* list = groups)
+        {
+            if (LibC.getgrouplist(user.Name, user.Gid, list, &count) < 0)
+            {
+                throw new TaskControllerException($"user {user.Name} is in more than {MaxGroups} groups");
+            }
+        }
+
+        return new UserAccount(user.Name, user.Uid, user.Gid, groups[..count], user.Home.Length > 0 ? user.Home : "/");
     }
 
     private static uint FindGroup(string group) =>
