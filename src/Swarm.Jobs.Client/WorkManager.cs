@@ -65,7 +65,8 @@ internal sealed class WorkManager(SwarmClient client) : IWorkManager
         {
             throw new SwarmException(
                 SwarmErrorCode.NotFound,
-                $"the work '{work}' does not exist. 'swarmctl work ls' lists all work, and 'swarmctl service ls' lists replicated work"
+                $"the work '{work}' does not exist. 'swarmctl work ls' lists all work, and 'swarmctl service ls' lists replicated work "
+                    + "(in C#: IWorkManager.ListAsync and Services.ListAsync)"
             );
         }
 
@@ -121,7 +122,7 @@ internal sealed class WorkManager(SwarmClient client) : IWorkManager
     private static ClaimCommand Target(Claim claim) => new() { Work = claim.Work, Key = claim.Key };
 
     private static SwarmException NotFound(WorkSummary work, string problem) =>
-        new(SwarmErrorCode.NotFound, $"{problem}. Check it with 'swarmctl work ps {work.Id}'");
+        new(SwarmErrorCode.NotFound, $"{problem}. Check it with 'swarmctl work ps {work.Id}' (in C#: IWorkManager.ListClaimsAsync)");
 
     private async Task<ClaimCommand> TargetKeyAsync(string work, string key, CancellationToken cancellationToken)
     {

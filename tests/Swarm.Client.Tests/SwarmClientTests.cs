@@ -230,7 +230,8 @@ public sealed class SwarmClientTests
             await manager.Client.Services.CreateAsync(spec, Cancellation),
             "service web: 0/0 tasks are running after 300 s (",
             "no node can run it; node-1: does not meet node.labels.gpu==true",
-            "). Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\", or change the constraints"
+            "). Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\" "
+                + "(in C#: Nodes.UpdateAsync), or change the constraints"
         );
     }
 
@@ -248,9 +249,9 @@ public sealed class SwarmClientTests
 
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
-            "service web is paused: the update failed (no suitable node). Fix the service with \"swarmctl service update web\". If the "
-                + "cause was outside the service, retry with \"swarmctl service update web --force\". In C#, use Logs.ReadAsync, and "
-                + "Services.UpdateAsync or RollBackAsync. To retry, increment Task.ForceUpdate in the spec",
+            "service web is paused: the update failed (no suitable node). Fix the service with \"swarmctl service update web\" "
+                + "(in C#: Services.UpdateAsync). If the cause was outside the service, retry with "
+                + "\"swarmctl service update web --force\" (in C#: increment Task.ForceUpdate)",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }
@@ -274,8 +275,8 @@ public sealed class SwarmClientTests
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
             "service web was rolled back: the update failed (command not found: /nope). Show the failed change with \"swarmctl service "
-                + "diff web\", and fix it with \"swarmctl service update web\". In C#, use Logs.ReadAsync, Services.GetHistoryAsync and "
-                + "Services.UpdateAsync",
+                + "diff web\" (in C#: Services.GetHistoryAsync), and fix it with \"swarmctl service update web\" "
+                + "(in C#: Services.UpdateAsync)",
             () => manager.Client.Services.WaitAsync("s1", cancellationToken: Cancellation)
         );
     }

@@ -230,7 +230,12 @@ internal sealed partial class NodeVolumes
                 string error = _machine.ErrorOf(missing.Id);
                 throw new TaskControllerException(
                     $"volume {missing.Source} is not available on this node: "
-                        + (error.Length > 0 ? error : "the managers have not attached it. Check it with 'swarmctl volume inspect'.")
+                        + (
+                            error.Length > 0
+                                ? error
+                                : "the managers have not attached it. Check it with 'swarmctl volume inspect' "
+                                    + "(in C#: Volumes.GetAsync)."
+                        )
                 );
             }
         }

@@ -17,7 +17,7 @@ public sealed class ClientFile
     /// <summary>The conventional extension for client files.</summary>
     public const string Extension = ".swarm";
 
-    internal const string CreateHint = "Create a new file on a manager: swarmctl client create NAME";
+    internal const string CreateHint = "Create a new file on a manager: swarmctl client create NAME (in C#: Clients.CreateAsync)";
 
     /// <summary>Creates a client file in memory.</summary>
     /// <param name="name">The name of the client.</param>

@@ -31,7 +31,7 @@ internal static class Advice
         if (!obstacles.Any(static o => o.IsOnlyUnavailable) && missed.All(static c => NodeCapabilities.DescribeUnmet(c) is not null))
         {
             return missed.Length == 0
-                ? "Add an unreserved node, or use the reserved ones with --on-reserved-nodes"
+                ? "Add an unreserved node, or use the reserved ones with --on-reserved-nodes (in C#: OnReservedNodes)"
                 : "Set up a node as described, or remove the setting from the service";
         }
 
@@ -46,14 +46,16 @@ internal static class Advice
         reason switch
         {
             PlacementReason.InsufficientResources => "Add a node with more free resources, or lower the service's reservations",
-            PlacementReason.NodeNotReady => "Start the nodes that are DOWN, or activate a node with \"swarmctl node activate NODE\"",
+            PlacementReason.NodeNotReady => "Start the nodes that are DOWN, or activate a node with \"swarmctl node activate NODE\" "
+                + "(in C#: Nodes.UpdateAsync)",
             PlacementReason.NodeNotDescribed =>
                 "Wait for the node to report its capabilities. If this takes more than a minute, check that its container engine is "
                     + "responding",
             PlacementReason.MissingPlugin => "Use nodes that have this runtime or driver, or change the service",
             PlacementReason.UnsupportedPlatform => "Use an image built for the nodes' platform, or add a node that the image supports",
             PlacementReason.HostPortInUse => "Publish another port, or add a node: only one task per node can use this port",
-            PlacementReason.MaxReplicasReached => "Add a node, or allow more tasks with --replicas-max-per-node",
+            PlacementReason.MaxReplicasReached => "Add a node, or allow more tasks with --replicas-max-per-node "
+                + "(in C#: MaxReplicasPerNode)",
             PlacementReason.NetworkNotReachable => "Run all tasks on this network on the same kind of node",
             _ => "",
         };
@@ -70,13 +72,13 @@ internal static class Advice
         bool needsManager = string.Equals(constraint.Value, "manager", StringComparison.OrdinalIgnoreCase) == constraint.IsEqual;
         return key switch
         {
-            "node.role" when needsManager => "Promote a node with \"swarmctl node promote NODE\"",
-            "node.role" => "Add a worker to the cluster, demote a manager with \"swarmctl node demote NODE\"",
+            "node.role" when needsManager => "Promote a node with \"swarmctl node promote NODE\" (in C#: Nodes.UpdateAsync)",
+            "node.role" => "Add a worker to the cluster, demote a manager with \"swarmctl node demote NODE\" (in C#: Nodes.UpdateAsync)",
             "node.id" or "node.hostname" or "node.ip" or "node.platform.os" or "node.platform.arch" =>
                 $"Add a node that meets {constraint} to the cluster",
             _ when key.StartsWith("node.labels.", StringComparison.Ordinal) => constraint.IsEqual
-                ? "Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\""
-                : "Remove the label from a node with \"swarmctl node update NODE --label-rm KEY\"",
+                ? "Add the missing label to a node with \"swarmctl node update NODE --label-add KEY=VALUE\" (in C#: Nodes.UpdateAsync)"
+                : "Remove the label from a node with \"swarmctl node update NODE --label-rm KEY\" (in C#: Nodes.UpdateAsync)",
             _ when key.StartsWith("engine.labels.", StringComparison.Ordinal) =>
                 $"Change a container engine's labels so that its node meets {constraint}",
             _ => $"Fix the constraint key {constraint.Key}, which no node has",
@@ -96,7 +98,7 @@ internal static class Advice
             StatusReason.ImageMissing => $"Push the image to a registry that the nodes can reach, or {LoadImage}",
             StatusReason.ImageNotFound => $"Check the image name and tag. If they are correct, push the image, or {LoadImage}",
             StatusReason.CommandNotFound => "Check the service's command, and pass the program and each argument as separate strings",
-            _ => HasStarted(task) ? $"Check the task's output with \"swarmctl task logs {task.Id}\"" : "",
+            _ => HasStarted(task) ? $"Check the task's output with \"swarmctl task logs {task.Id}\" (in C#: Logs.ReadAsync)" : "",
         };
 
     // These runtimes report a container or process once started. Others may never report one.

@@ -51,9 +51,11 @@ internal static class DataNotes
         string first =
             PendingReason.GetSubject(task) == PendingReason.DeletedVolume
                 ? "If the engine's disk is missing, mount it"
-                : "Make this node available again: start it, rejoin it, or run \"swarmctl node activate\" if it is drained or paused";
+                : "Make this node available again: start it, rejoin it, or run \"swarmctl node activate\" "
+                    + "(in C#: Nodes.UpdateAsync) if it is drained or paused";
         return $"{first}. If the data is lost, or if you have restored it or copied it to another node, run \"swarmctl service forget-data "
-            + $"{task.ServiceAnnotations?.Name ?? "SERVICE"}\". Add --use-copy for a copy. Otherwise, the task starts with an empty volume";
+            + $"{task.ServiceAnnotations?.Name ?? "SERVICE"}\" "
+            + "(in C#: Services.ForgetDataAsync). Add --use-copy for a copy. Otherwise, the task starts with an empty volume";
     }
 
     /// <summary>Finds the risks that a new spec poses to a service's data.</summary>
@@ -97,7 +99,7 @@ internal static class DataNotes
                 bool isDeleted = nodes.Any(n => n.Id == away.NodeId && DataLocationRecords.IsDeleted(away, n));
                 yield return $"{name} is pinned to the volume {away.Volume} on {UntrustedText.Sanitize(away.Hostname)}, but "
                     + (isDeleted ? "it was deleted. See" : "a new task cannot start there. Check this node and the constraints, or see")
-                    + $" \"swarmctl service why {name}\"";
+                    + $" \"swarmctl service why {name}\" (in C#: Services.ExplainAsync)";
             }
         }
 
@@ -168,7 +170,7 @@ internal static class DataNotes
         where !LocalVolumes.HasTemplate(source) && nodes.All(n => EngineVolumes.Has(n, source) == false)
         where !others.Any(other => LocalVolumes.GetSources(other.Task).Contains(source))
         select $"{spec.Annotations.Name} reads the volume {source}, which no node has and no service writes yet, so it will get an empty "
-            + "volume. Stack volumes are prefixed with the stack name: see \"swarmctl volume ls\"";
+            + "volume. Stack volumes are prefixed with the stack name: see \"swarmctl volume ls\" (in C#: Volumes.ListLocalAsync)";
 
     /// <summary>Explains the placement of tasks that read another service's volume.</summary>
     public static IEnumerable<string> DescribeRead(ServiceSpec spec, IEnumerable<DataLocation> locations) =>

@@ -52,6 +52,7 @@ internal static class ScalingNotes
         string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last
             ? $"{last.Min}..{last.Max}"
             : "MIN..MAX";
-        return $". Autoscaling is off. Turn it on with \"swarmctl service update {service.Spec.Annotations.Name} --replicas {range}\"";
+        return $". Autoscaling is off. Turn it on with \"swarmctl service update {service.Spec.Annotations.Name} --replicas {range}\" "
+            + "(in C#: ServiceBuilder.Replicas)";
     }
 }

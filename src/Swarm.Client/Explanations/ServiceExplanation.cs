@@ -119,7 +119,9 @@ public sealed record ServiceExplanation(
         string plan;
         if (BatchJobSchedule.IsPaused(batchJob.Spec.Annotations))
         {
-            plan = $"The schedule is paused. Resume it with \"swarmctl service update {batchJob.Spec.Annotations.Name} --cron-resume\"";
+            plan =
+                $"The schedule is paused. Resume it with \"swarmctl service update {batchJob.Spec.Annotations.Name} --cron-resume\" "
+                + "(in C#: BatchJobSchedule.SetPaused)";
         }
         else if (schedule.Next is { } next)
         {
@@ -195,7 +197,7 @@ public sealed record ServiceExplanation(
         string name = progress.Name;
         string how = service.Spec.Annotations.Labels.ContainsKey(ObjectNaming.StackLabel)
             ? "in its stack file"
-            : $"with \"swarmctl service update {name}\"";
+            : $"with \"swarmctl service update {name}\" (in C#: Services.UpdateAsync)";
         string output =
             progress.Phase is ServicePhase.RolledBack or ServicePhase.Paused
             && ServiceFailures.FindCause(service, tasks) is { } failed
@@ -204,17 +206,21 @@ public sealed record ServiceExplanation(
                 : "";
 
         // One such external cause is an image that was loaded only after the update.
-        string retry = $". If the cause was outside the service, retry with \"swarmctl service update {name} --force\"";
+        string retry =
+            $". If the cause was outside the service, retry with \"swarmctl service update {name} --force\" "
+            + "(in C#: increment Task.ForceUpdate)";
         return output
             + progress.Phase switch
             {
                 ServicePhase.Canary when progress.PromoteAfter is not null => $"{AdviseCheck(service, tasks, slots)}. If something is "
-                    + $"wrong, roll back with \"swarmctl service rollback {name}\"",
-                ServicePhase.Canary => $"{AdviseCheck(service, tasks, slots)}. Then continue with \"swarmctl service promote {name}\", or "
-                    + $"roll back with \"swarmctl service rollback {name}\"",
-                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\", and fix it {how}",
+                    + $"wrong, roll back with \"swarmctl service rollback {name}\" (in C#: Services.RollBackAsync)",
+                ServicePhase.Canary => $"{AdviseCheck(service, tasks, slots)}. Then continue with \"swarmctl service promote {name}\" "
+                    + "(in C#: Services.PromoteAsync), or "
+                    + $"roll back with \"swarmctl service rollback {name}\" (in C#: Services.RollBackAsync)",
+                ServicePhase.RolledBack => $"Show the failed change with \"swarmctl service diff {name}\" "
+                    + $"(in C#: Services.GetHistoryAsync), and fix it {how}",
                 ServicePhase.Paused when service.PreviousSpec is not null => $"Fix the service {how}, or restore its previous spec with "
-                    + $"\"swarmctl service rollback {name}\"{retry}",
+                    + $"\"swarmctl service rollback {name}\" (in C#: Services.RollBackAsync){retry}",
                 ServicePhase.Paused => $"Fix the service {how}{retry}",
                 _ => "",
             };
@@ -247,7 +253,7 @@ public sealed record ServiceExplanation(
         }
 
         return $"Check the {(canaries.Length == 1 ? "canary" : "canaries")} {NameText.List([.. canaries.Select(static s => s.Name)])}. "
-            + $"View the output of {first.Name} with \"swarmctl task logs {first.TaskId}\"";
+            + $"View the output of {first.Name} with \"swarmctl task logs {first.TaskId}\" (in C#: Logs.ReadAsync)";
     }
 
     private static string Summarize(Service service, ServiceProgress progress)
@@ -288,7 +294,8 @@ public sealed record ServiceExplanation(
 
         return BatchJobRuns.HasStarted(batchJob) || BatchJobSchedule.Has(batchJob.Spec)
             ? run
-            : $"{run}. Start it with \"swarmctl service update {batchJob.Spec?.Annotations?.Name} --force\"";
+            : $"{run}. Start it with \"swarmctl service update {batchJob.Spec?.Annotations?.Name} --force\" "
+                + "(in C#: increment Task.ForceUpdate)";
     }
 
     private static string Tasks(ulong count) => count == 1 ? "1 task is running" : $"{count} tasks are running";

@@ -74,12 +74,14 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         {
             advice +=
                 $"{(advice.Length > 0 ? ". Or stop" : "Stop")} the old task first with "
-                + $"\"swarmctl service update {service!.Spec.Annotations?.Name} --update-order stop-first\"";
+                + $"\"swarmctl service update {service!.Spec.Annotations?.Name} --update-order stop-first\" (in C#: ServiceBuilder.Update)";
         }
 
         if (draining is not null && advice.Length > 0)
         {
-            advice += $". Or stop all tasks on the node now with \"swarmctl node drain {NameText.Of(draining)} --deadline 0s\"";
+            advice +=
+                $". Or stop all tasks on the node now with \"swarmctl node drain {NameText.Of(draining)} --deadline 0s\" "
+                + "(in C#: Drains.StartAsync)";
         }
 
         // A waiting task's status timestamp resets whenever the reason changes, so use its creation time.

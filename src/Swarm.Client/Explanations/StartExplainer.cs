@@ -40,19 +40,19 @@ internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IRe
         {
             { IsBatchJob: true, Phase: ServicePhase.Stopped } => (
                 $"batch job {name}, which has failed: {progress.Reason}",
-                $"Fix the batch job {name} and rerun it with \"swarmctl service update {name} --force\""
+                $"Fix the batch job {name} and rerun it with \"swarmctl service update {name} --force\" (in C#: increment Task.ForceUpdate)"
             ),
             { IsBatchJob: false, Running: 0, Phase: ServicePhase.Stopped } => (
                 $"service {name}, which has stopped: {progress.Reason}",
-                $"Fix the service {name} and restart it with \"swarmctl service update {name} --force\""
+                $"Fix the service {name} and restart it with \"swarmctl service update {name} --force\" (in C#: increment Task.ForceUpdate)"
             ),
             { IsBatchJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } => (
                 $"service {name}, which has 0 replicas",
-                $"Start the service {name} with \"swarmctl service scale {name}=1\""
+                $"Start the service {name} with \"swarmctl service scale {name}=1\" (in C#: ServiceBuilder.Replicas)"
             ),
             { IsBatchJob: false, Running: 0, Reason.Length: > 0 } => (
                 $"service {name}, which has no running task",
-                $"Find out why with \"swarmctl service why {name}\""
+                $"Find out why with \"swarmctl service why {name}\" (in C#: Services.ExplainAsync)"
             ),
             _ => null,
         };

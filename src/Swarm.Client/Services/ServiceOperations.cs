@@ -239,7 +239,7 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
                     throw new SwarmException(
                         SwarmErrorCode.FailedPrecondition,
                         $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
-                            + $"\"swarmctl service history {name}\" lists its revisions"
+                            + $"\"swarmctl service history {name}\" lists its revisions (in C#: Services.GetHistoryAsync)"
                     );
                 }
 

@@ -270,14 +270,6 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         };
         if (state is not null)
         {
-            // The advice names swarmctl commands, which an application may not have.
-            advice += seen.Phase switch
-            {
-                ServicePhase.Paused => ". In C#, use Logs.ReadAsync, and Services.UpdateAsync or RollBackAsync. To retry, increment "
-                    + "Task.ForceUpdate in the spec",
-                ServicePhase.RolledBack => ". In C#, use Logs.ReadAsync, Services.GetHistoryAsync and Services.UpdateAsync",
-                _ => "",
-            };
             return new SwarmException(SwarmErrorCode.FailedPrecondition, $"service {seen.Name}{state}: {reason}{advice}");
         }
 

@@ -34,7 +34,10 @@ internal static class StackConflicts
             string name = spec.Annotations.Name;
             if (deployed.FindService(name) is { } stored && stored.Spec.ModeCase != spec.ModeCase)
             {
-                throw Reject($"the mode of service {name} cannot change: run 'swarmctl service rm {name}', and redeploy the stack");
+                throw Reject(
+                    $"the mode of service {name} cannot change: run 'swarmctl service rm {name}' "
+                        + "(in C#: Services.RemoveAsync), and redeploy the stack"
+                );
             }
 
             if (spec.Task.Networks.FirstOrDefault(n => deployed.FindNetwork(n.Target)?.IsIngress() == true) is { } ingress)
@@ -159,7 +162,11 @@ internal static class StackConflicts
             {
                 throw Reject(
                     $"the subnet {subnet} of network {name} overlaps with network {ObjectNaming.GetName(other)}: use another subnet"
-                        + (deployed.Networks.Contains(other) ? $", or run 'swarmctl stack rm {stack.Name}' and redeploy the stack" : "")
+                        + (
+                            deployed.Networks.Contains(other)
+                                ? $", or run 'swarmctl stack rm {stack.Name}' " + "(in C#: RemoveStackAsync) and redeploy the stack"
+                                : ""
+                        )
                 );
             }
         }

@@ -172,7 +172,8 @@ public static class StackPlan
         throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,
             $"network {desired.Annotations.Name} already exists with different values for {changed}, and networks cannot be modified: use "
-                + $"a new key for the network in the file (or a new 'name', if it has one), or run 'swarmctl stack rm {stack.Name}' and "
+                + $"a new key for the network in the file (or a new 'name', if it has one), or run 'swarmctl stack rm {stack.Name}' "
+                + "(in C#: RemoveStackAsync) and "
                 + "redeploy the stack"
         );
     }

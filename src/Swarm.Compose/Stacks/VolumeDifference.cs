@@ -29,7 +29,7 @@ internal static class VolumeDifference
                     SwarmErrorCode.FailedPrecondition,
                     $"the volume {mount.Source} already exists with a different driver or driver_opts, and volumes cannot be modified: use "
                         + "a new key for the volume in the file (or a new 'name', if it has one). To use the same name, run 'swarmctl "
-                        + $"service rm {service}', remove the volume on its nodes, and redeploy the stack"
+                        + $"service rm {service}' (in C#: Services.RemoveAsync), remove the volume on its nodes, and redeploy the stack"
                 );
             }
         }

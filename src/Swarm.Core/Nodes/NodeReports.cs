@@ -77,7 +77,8 @@ public static class NodeReports
         GetHostnameOwner(node) is { Length: > 0 } owner
             ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "
                 + "remove that node. Otherwise, rename this machine, or confirm the name with "
-                + $"\"swarmctl node update {node.Id} --label-add {ConfirmedHostnameLabel}={node.Description.Hostname}\""
+                + $"\"swarmctl node update {node.Id} --label-add {ConfirmedHostnameLabel}={node.Description.Hostname}\" "
+                + "(in C#: Nodes.UpdateAsync)"
             : "";
 
     private static void Complete(Resources result, Resources last)

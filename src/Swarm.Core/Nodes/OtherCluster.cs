@@ -34,7 +34,7 @@ public sealed record OtherCluster(string Id, long Priority, string Address, bool
         Wins
             ? $"this cluster has stopped its work because it found the {(Priority > 0 ? "preferred" : "older")} cluster {Id} at its peer "
                 + $"{Address}. Restore a backup of this cluster into that one, and restart this cluster's hosts with empty state "
-                + "directories. To keep this cluster instead, run 'swarmctl cluster prefer' in it"
+                + "directories. To keep this cluster instead, run 'swarmctl cluster prefer' in it (in C#: Clusters.MarkPreferredAsync)"
             : $"the peer {Address} belongs to a second cluster, {Id}, which must stop its work. This cluster keeps running. Restore a "
                 + "backup of the second cluster into this one, and start its hosts with empty state directories";
 

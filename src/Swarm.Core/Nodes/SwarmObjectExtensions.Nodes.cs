@@ -78,7 +78,7 @@ public static partial class SwarmObjectExtensions
                 replaced.Add(
                     former.Id,
                     $"node {newest.Id} joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm "
-                        + $"{former.Id}\""
+                        + $"{former.Id}\" (in C#: Nodes.RemoveAsync)"
                 );
             }
         }

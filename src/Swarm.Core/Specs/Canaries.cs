@@ -65,7 +65,7 @@ public static class Canaries
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"service {name} cannot be updated while its canaries are awaiting promotion. First run \"swarmctl service promote "
-                    + $"{name}\" or \"swarmctl service rollback {name}\""
+                    + $"{name}\" or \"swarmctl service rollback {name}\" (in C#: Services.PromoteAsync or RollBackAsync)"
             );
         }
 

@@ -66,7 +66,8 @@ public static partial class SwarmObjectExtensions
         {
             { Phase: SuspectPhase.Quarantined } crashes =>
                 $"is quarantined for {(int)crashes.Quarantine.TotalMinutes} minutes because {crashes.Count} processes crashed while "
-                    + $"running it. Deploy a fix, or run 'swarmctl service update --force {task.ServiceAnnotations?.Name}'",
+                    + $"running it. Deploy a fix, or run 'swarmctl service update --force {task.ServiceAnnotations?.Name}' "
+                    + "(in C#: increment Task.ForceUpdate)",
             { Phase: SuspectPhase.Waiting } =>
                 "may have crashed its last host, and is held back while another crash would break quorum or implicate other work",
             _ => null,

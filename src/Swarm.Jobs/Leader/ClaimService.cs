@@ -219,7 +219,7 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
     [LoggerMessage(
         EventId = 257,
         Level = LogLevel.Error,
-        Message = "{Work} is {Reason}. Deploy a fix, or run 'swarmctl work retry {Arguments}'"
+        Message = "{Work} is {Reason}. Deploy a fix, or run 'swarmctl work retry {Arguments}' (in C#: IWorkManager.RetryAsync)"
     )]
     private static partial void WorkQuarantined(ILogger logger, string work, string reason, string arguments);
 

@@ -52,7 +52,11 @@ internal static class WorkProblems
                     work.StuckReason == WaitReason.Group
                         ? "has a job that has been failing for several minutes and is blocking the rest of its group"
                         : $"is stuck: {waiter} has been waiting several minutes for {WaitReasons.Describe(work.StuckReason)}";
-                yield return Create(work, WorkProblem.Types.Kind.Stuck, $"{problem}. See 'swarmctl work ps {work.Work}'");
+                yield return Create(
+                    work,
+                    WorkProblem.Types.Kind.Stuck,
+                    $"{problem}. See 'swarmctl work ps {work.Work}' " + "(in C#: IWorkManager.ListClaimsAsync)"
+                );
             }
         }
     }
@@ -114,19 +118,21 @@ internal static class WorkProblems
     private static string DescribeUnhandled(WorkStatus work) =>
         $"has {(work.Waiting > 0 ? "waiting jobs" : "stored schedules")}, but no host has a handler for it. "
         + $"If it was renamed, add '{ClaimIds.GetName(work.Work)}' to JobOptions.FormerNames. "
-        + $"Otherwise deploy a handler, or delete its jobs and schedules in code or with 'swarmctl work rm {work.Work}'";
+        + $"Otherwise deploy a handler, or delete its jobs and schedules with 'swarmctl work rm {work.Work}' "
+        + "(in C#: IWorkManager.RemoveAsync)";
 
     private static string DescribeQuarantine(WorkStatus work, ClaimRules rules)
     {
         string advice = $"Deploy a fix, or run 'swarmctl work retry {work.Work}";
         if (rules.IsSingleton)
         {
-            return $"is quarantined because it keeps crashing its host. {advice}'";
+            return $"is quarantined because it keeps crashing its host. {advice}' (in C#: IWorkManager.RetryAsync)";
         }
 
         string keys = string.Join(", ", work.QuarantinedKeys.Select(static key => $"'{key}'"));
         string more = work.Failed > work.QuarantinedKeys.Count ? $" and {work.Failed - work.QuarantinedKeys.Count} more" : "";
-        return $"has quarantined keys that keep crashing their hosts: {keys}{more}. {advice} {work.QuarantinedKeys[0]}'";
+        return $"has quarantined keys that keep crashing their hosts: {keys}{more}. {advice} {work.QuarantinedKeys[0]}' "
+            + "(in C#: IWorkManager.RetryAsync)";
     }
 
     private static string GetAdvice(WorkStatus work, ClaimRules rules, bool isByCount)
@@ -142,7 +148,8 @@ internal static class WorkProblems
         }
 
         return work.Failed > work.Waiting
-            ? $"Retry the failed jobs, or delete them with 'swarmctl work delete {work.Work} --failed'"
+            ? $"Retry the failed jobs, or delete them with 'swarmctl work delete {work.Work} --failed' "
+                + "(in C#: IJobManager.DeleteFailedAsync)"
             : "Enqueue more slowly, or run more jobs concurrently";
     }
 

@@ -59,7 +59,7 @@ internal sealed class LockWork() : ClaimWork(new WorkOffer { Work = ClaimIds.Loc
 
     private static string DescribeAbandoned(string name) =>
         $"the lock '{name}' was never disposed, so it is still held. "
-        + $"Use 'await using'. To release it now, run: swarmctl work revoke locks '{name}'";
+        + $"Use 'await using'. To release it now, run: swarmctl work revoke locks '{name}' (in C#: IWorkManager.RevokeAsync)";
 
     private WeakReference<HeldLock>? TryGrant(ClaimRun run, TaskCompletionSource disposed)
     {

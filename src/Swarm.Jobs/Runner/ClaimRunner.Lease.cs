@@ -408,7 +408,8 @@ internal sealed partial class ClaimRunner
         if (WaitForRestore)
         {
             const string Text =
-                "this host will not run jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore', "
+                "this host will not run jobs, keys or leader-only work until a backup is restored. Run 'swarmctl restore' "
+                + "(in C#: Backups.RestoreAsync), "
                 + "or start the host without the WaitForRestore option";
             problems.Add(("restore", Text));
         }

@@ -291,7 +291,7 @@ internal static class ControlRules
     public static readonly SpecRule ResourceReserved = new(
         "resource-reserved",
         FailedPrecondition,
-        "resources of kind {0} are maintained by the managers: use the corresponding swarmctl commands to change them"
+        "resources of kind {0} are maintained by the managers: use the corresponding commands or client methods to change them"
     );
 
     public static readonly SpecRule ResourceRename = new("resource-rename", InvalidArgument, "renaming a resource is not supported");

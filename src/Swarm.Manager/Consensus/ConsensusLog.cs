@@ -56,7 +56,7 @@ internal static partial class ConsensusLog
         EventId = 217,
         Level = LogLevel.Warning,
         Message = "Manager {NodeId} joined at {Address}, the address of manager {Former}, which is down. {Former} has been demoted to a worker. "
-            + "If its state directory is lost, run 'swarmctl node rm {Former}'"
+            + "If its state directory is lost, run 'swarmctl node rm {Former}' (in C#: Nodes.RemoveAsync)"
     )]
     public static partial void ManagerReplaced(ILogger logger, string nodeId, string address, string former);
 

@@ -34,9 +34,11 @@ internal sealed class RevisionService(StoreWriter writer, ServiceAdmission admis
         string name = service.Spec.Annotations.Name;
         string reason = service.UpdateStatus?.State switch
         {
-            UpdateStatus.Types.UpdateState.Paused => $"its update has failed. See \"swarmctl service why {name}\"",
+            UpdateStatus.Types.UpdateState.Paused => $"its update has failed. See \"swarmctl service why {name}\" "
+                + "(in C#: Services.ExplainAsync)",
             _ when Canaries.GetCount(service.Spec) > 0 => "no update is waiting for promotion",
-            _ => $"start an update with \"swarmctl service update {name} --update-canary 1\" and your change",
+            _ => $"start an update with \"swarmctl service update {name} --update-canary 1\" and your change "
+                + "(in C#: ServiceBuilder.Canary)",
         };
         Promotable.Require(service.HasActiveCanaries(), name, reason);
         tx.Update(service.WithUpdateStatus(service.UpdateStatus!.WithMessage(StatusText.Create(StatusReason.CanariesPromoted))));

@@ -42,7 +42,8 @@ internal sealed class SharedKeysService(StoreWriter writer) : SharedKeys.SharedK
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the cluster has reached the limit of {MaxKeys} Data Protection keys. Remove the oldest with 'swarmctl secret rm'"
+                $"the cluster has reached the limit of {MaxKeys} Data Protection keys. Remove the oldest with 'swarmctl secret rm' "
+                    + "(in C#: Secrets.RemoveAsync)"
             );
         }
 

@@ -175,7 +175,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         if (status.VotesDespiteOptions)
         {
             yield return "this node is a manager even though Cluster.CanVote is false. "
-                + $"Run 'swarmctl node demote {status.NodeId}' before you stop it";
+                + $"Run 'swarmctl node demote {status.NodeId}' before you stop it (in C#: Nodes.UpdateAsync)";
         }
 
         if (status.LoadProblem.Length > 0)

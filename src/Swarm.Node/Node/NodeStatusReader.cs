@@ -91,7 +91,10 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
         StoreView state = manager.Writer.Committed;
         if (state.Get<Node>(context.Credentials.Current?.NodeId ?? "") is { } own && ReservedNodes.Of(own).Length > 0)
         {
-            warnings.Add($"this manager is reserved, so it runs no tasks. Run 'swarmctl node demote {own.Id}', or remove the reservation");
+            warnings.Add(
+                $"this manager is reserved, so it runs no tasks. Run 'swarmctl node demote {own.Id}' "
+                    + "(in C#: Nodes.UpdateAsync), or remove the reservation"
+            );
         }
 
         if (context.Options.DesiredManagers is { } wanted && managers < wanted)

@@ -133,7 +133,9 @@ internal sealed class ServiceDeclarer(
     {
         while (MustWait(node))
         {
-            _problem = "this host will not declare its services until a backup is restored. Run 'swarmctl restore'";
+            _problem =
+                "this host will not declare its services until a backup is restored. Run 'swarmctl restore' "
+                + "(in C#: Backups.RestoreAsync)";
             await Task.Delay(FirstRetryDelay, time, cancellationToken);
         }
 

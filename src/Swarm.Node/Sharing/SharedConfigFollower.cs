@@ -60,7 +60,7 @@ internal sealed class SharedConfigFollower(IServiceProvider services, string nam
         {
             return (
                 $"{Subject} is not a valid JSON object with unique keys, so this host keeps its current values. "
-                    + $"Run 'swarmctl config update {Config} --file FILE'",
+                    + $"Run 'swarmctl config update {Config} --file FILE' (in C#: Configs.CreateVersionAsync)",
                 e
             );
         }

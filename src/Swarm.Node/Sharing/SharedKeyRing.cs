@@ -107,7 +107,11 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
             }
 
             string? corruptKey = copy.Items.FirstOrDefault(static item => Parse(item.Value) is null).Key;
-            SetProblem(corruptKey is null ? "" : $"a Data Protection key is not valid XML. Run 'swarmctl secret rm {corruptKey}'");
+            SetProblem(
+                corruptKey is null
+                    ? ""
+                    : $"a Data Protection key is not valid XML. Run 'swarmctl secret rm {corruptKey}' " + "(in C#: Secrets.RemoveAsync)"
+            );
         }
         catch (SwarmException e)
         {

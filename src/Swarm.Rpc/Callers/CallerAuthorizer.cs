@@ -391,7 +391,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
             CallerRole.SandboxClient => "a sandbox-only client",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) =>
                 "a worker. An application on a worker needs a client file for this call. To create one, run on a manager: "
-                    + "swarmctl client create",
+                    + "swarmctl client create (in C#: Clients.CreateAsync)",
             CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
                 + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
             _ => $"a {role.ToString().ToLowerInvariant()}",

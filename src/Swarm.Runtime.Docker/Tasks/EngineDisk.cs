@@ -10,7 +10,7 @@ internal sealed class EngineDisk
 {
     public const string Problem =
         "the Docker Engine's disk is full, so no containers will be scheduled on this node. Check 'docker system df' on the node, "
-        + "and see 'swarmctl image prune'";
+        + "and see 'swarmctl image prune' (in C#: Images.ListUnusedAsync and RemoveAsync)";
 
     private const long MinFreeBytes = 32 * 1024 * 1024;
     private const long MaxIdBytes = 256;

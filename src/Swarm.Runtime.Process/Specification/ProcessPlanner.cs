@@ -229,7 +229,7 @@ internal static partial class ProcessPlanner
         {
             throw new TaskControllerException(
                 $"user {user.Name} cannot access {directory}: permission denied on {closed}. Grant access, or set a different user: "
-                    + "for the service with 'swarmctl service update SERVICE --user USER', "
+                    + "for the service with 'swarmctl service update SERVICE --user USER' (in C#: ProcessBuilder.User), "
                     + "or for all tasks of this node with 'swarmd --process-user USER' "
                     + $"(in C#: {nameof(ProcessExecutorOptions)}.{nameof(ProcessExecutorOptions.DefaultUser)})."
             );

@@ -114,7 +114,7 @@ internal sealed class ServiceUsers
             {
                 throw new TaskControllerException(
                     "the task's cluster volumes belong to different users. Set a user that can access all of them: "
-                        + "'swarmctl service update SERVICE --user USER'"
+                        + "'swarmctl service update SERVICE --user USER' (in C#: ProcessBuilder.User)"
                 );
             }
 

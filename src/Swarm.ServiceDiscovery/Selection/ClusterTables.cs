@@ -75,7 +75,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             return $"its tasks are running but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}";
         }
 
-        return $"no task is running yet. Try again later, or run 'swarmctl service why {query.Service}'. Each task also needs a port: "
+        return $"no task is running yet. Try again later, or run 'swarmctl service why {query.Service}' "
+            + "(in C#: Services.ExplainAsync). Each task also needs a port: "
             + $"{HowToReport}";
     }
 

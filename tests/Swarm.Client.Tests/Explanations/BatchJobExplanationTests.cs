@@ -114,8 +114,16 @@ public sealed class BatchJobExplanationTests
     }
 
     [Theory]
-    [InlineData(0, "the batch job has not started its first run. Start it with \"swarmctl service update import --force\"")]
-    [InlineData(1, "the batch job had completed before the backup was taken. Start it with \"swarmctl service update import --force\"")]
+    [InlineData(
+        0,
+        "the batch job has not started its first run. Start it with \"swarmctl service update import --force\" "
+            + "(in C#: increment Task.ForceUpdate)"
+    )]
+    [InlineData(
+        1,
+        "the batch job had completed before the backup was taken. Start it with \"swarmctl service update import --force\" "
+            + "(in C#: increment Task.ForceUpdate)"
+    )]
     public void Of_JobFromABackup_SaysHowToStartIt(ulong run, string expected)
     {
         Service job = TestObjects.Service();

@@ -127,7 +127,10 @@ public sealed class ServiceExplanationTests
         Assert.StartsWith("Add a node, or allow more tasks with --replicas-max-per-node", slot.Advice, StringComparison.Ordinal);
         Assert.Equal(
             isAdvised,
-            slot.Advice.EndsWith("\"swarmctl service update web --update-order stop-first\"", StringComparison.Ordinal)
+            slot.Advice.EndsWith(
+                "\"swarmctl service update web --update-order stop-first\" " + "(in C#: ServiceBuilder.Update)",
+                StringComparison.Ordinal
+            )
         );
     }
 
@@ -450,7 +453,11 @@ public sealed class ServiceExplanationTests
                 + "be restarted (its restart condition is 'none'): exit 3",
             slot.Summary
         );
-        Assert.Equal("Fix the batch job import and rerun it with \"swarmctl service update import --force\"", slot.Advice);
+        Assert.Equal(
+            "Fix the batch job import and rerun it with \"swarmctl service update import --force\" "
+                + "(in C#: increment Task.ForceUpdate)",
+            slot.Advice
+        );
         failed.Status.State = TaskState.Running;
         failed.DesiredState = TaskState.Complete;
         Assert.Equal("is prepared on host-n1 and will start after import", ExplainWaiting("import", [job], [failed]).Summary);
@@ -482,7 +489,7 @@ public sealed class ServiceExplanationTests
         SlotExplanation slot = ExplainWaiting("database", [database], [waiting]);
 
         Assert.EndsWith("it is waiting for service database, which has no running task", slot.Summary, StringComparison.Ordinal);
-        Assert.Equal("Find out why with \"swarmctl service why database\"", slot.Advice);
+        Assert.Equal("Find out why with \"swarmctl service why database\" (in C#: Services.ExplainAsync)", slot.Advice);
     }
 
     [Fact]
@@ -493,7 +500,11 @@ public sealed class ServiceExplanationTests
 
         string advice = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
 
-        Assert.Equal("Show the failed change with \"swarmctl service diff web\", and fix it with \"swarmctl service update web\"", advice);
+        Assert.Equal(
+            "Show the failed change with \"swarmctl service diff web\" "
+                + "(in C#: Services.GetHistoryAsync), and fix it with \"swarmctl service update web\" (in C#: Services.UpdateAsync)",
+            advice
+        );
         service.UpdateStatus.State = UpdateStatus.Types.UpdateState.Paused;
         service.PreviousSpec = TestObjects.Spec("web");
         advice = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;

@@ -31,8 +31,8 @@ public sealed class NodeProblemTests
 
     // The machine left the cluster or lost its disk, then rejoined.
     [Theory]
-    [InlineData(NodeRole.Worker, "run \"swarmctl node rm old\"")]
-    [InlineData(NodeRole.Manager, "run \"swarmctl node demote old\", then \"swarmctl node rm old\"")]
+    [InlineData(NodeRole.Worker, "run \"swarmctl node rm old\" (in C#: Nodes.RemoveAsync)")]
+    [InlineData(NodeRole.Manager, "run \"swarmctl node demote old\", then \"swarmctl node rm old\" (in C#: Nodes.RemoveAsync)")]
     public async Task NodeList_MachineThatJoinedAgain_SaysHowToRemoveItsFormerNode(NodeRole role, string advice)
     {
         await using TestManager manager = await TestManager.StartAsync();

@@ -65,7 +65,7 @@ public sealed class WhyCommandTests
             web.1 is starting on node-1 (for 30 seconds).
             Previous tasks:
               30 seconds ago: failed on node-1: exit 3 (2 times)
-            What to do: Check the task's output with "swarmctl task logs t2".
+            What to do: Check the task's output with "swarmctl task logs t2" (in C#: Logs.ReadAsync).
 
             """,
             (await manager.CtlAsync("task", "why", "t1")).Succeeded().Output

@@ -252,7 +252,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         Call(() => ReleaseAsync(canaries: 1));
         Assert.True(Call(() => Client.Services.WaitAsync("web")) is { Phase: ServicePhase.Canary, Updated: 1, Running: 2 });
         Assert.Matches(
-            @"^Check the canary web\.\d\. View the output of web\.\d with ""swarmctl task logs \w+""\. Then",
+            @"^Check the canary web\.\d\. View the output of web\.\d with ""swarmctl task logs \w+"" \(in C#: \S+\)\. Then",
             Call(() => Client.Services.ExplainAsync("web")).Advice
         );
         AssertRejected("service web cannot be updated while its canaries are awaiting promotion", () => ReleaseAsync(canaries: 1));

@@ -41,7 +41,8 @@ internal static class NetworkCheckPlan
                     state.Networks.FirstOrDefault(n => (n.Spec?.Annotations?.Name == name || n.Id == name) && !n.IsNodeLocal())
                     ?? throw new SwarmException(
                         SwarmErrorCode.NotFound,
-                        $"there is no overlay network named {name}. To list the networks, run 'swarmctl network ls'."
+                        $"there is no overlay network named {name}. To list the networks, run 'swarmctl network ls' "
+                            + "(in C#: Networks.ListAsync)."
                     )
                 )
                 .Where(static n => !n.IsIngress()),

@@ -219,7 +219,7 @@ internal static class NetworkDiagnosis
     /// <summary>Gets advice for a service that is not accepting connections.</summary>
     internal static string ListenAdvice(Service service, int port) =>
         $"check that its program listens on port {port} on all addresses, not only on 127.0.0.1. "
-        + $"'swarmctl service logs {NetworkCheckPlan.NameOf(service)}' shows its output";
+        + $"'swarmctl service logs {NetworkCheckPlan.NameOf(service)}' shows its output (in C#: Logs.ReadAsync)";
 
     // The label's first sentence explains why the node cannot join networks.
     private static string GetMissingPart(Node node) =>

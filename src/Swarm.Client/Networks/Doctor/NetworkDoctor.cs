@@ -143,7 +143,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"another check is in progress (the service {ServiceName} exists). Wait for it to finish. If that check was killed, run "
-                    + $"'swarmctl service rm {ServiceName}'.",
+                    + $"'swarmctl service rm {ServiceName}' (in C#: Services.RemoveAsync).",
                 e
             );
         }

@@ -144,7 +144,11 @@ internal static class PathDiagnosis
 
         return receiver.Spec?.Attachment is not null
             ? new NetworkProblem(description, NetworkDiagnosis.AdministratorOf(node), $"run 'docker restart' for this container on {node}")
-            : new NetworkProblem(description, "a cluster operator", "replace the task: run 'swarmctl network doctor --repair'")
+            : new NetworkProblem(
+                description,
+                "a cluster operator",
+                "replace the task: run 'swarmctl network doctor --repair' " + "(in C#: NetworkDoctor.RepairAsync)"
+            )
             {
                 TaskToReplace = receiver.Id,
             };

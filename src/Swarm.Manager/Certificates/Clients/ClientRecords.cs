@@ -84,7 +84,7 @@ internal static class ClientRecords
                 throw new SwarmException(
                     SwarmErrorCode.AlreadyExists,
                     $"client {client.Name} already exists with different permissions. "
-                        + $"Revoke it with 'swarmctl client revoke {client.Name}'"
+                        + $"Revoke it with 'swarmctl client revoke {client.Name}' (in C#: Clients.RevokeAsync)"
                 );
             }
 
@@ -100,7 +100,8 @@ internal static class ClientRecords
         {
             throw new SwarmException(
                 SwarmErrorCode.AlreadyExists,
-                $"client {client.Name} already exists. Revoke it with 'swarmctl client revoke {client.Name}', or use another name"
+                $"client {client.Name} already exists. Revoke it with 'swarmctl client revoke {client.Name}' "
+                    + "(in C#: Clients.RevokeAsync), or use another name"
             );
         }
 
@@ -139,7 +140,10 @@ internal static class ClientRecords
 
         if (stored is null)
         {
-            throw new SwarmException(SwarmErrorCode.NotFound, $"client {reference} not found. 'swarmctl client ls' lists all clients");
+            throw new SwarmException(
+                SwarmErrorCode.NotFound,
+                $"client {reference} not found. 'swarmctl client ls' lists all clients " + "(in C#: Clients.ListAsync)"
+            );
         }
 
         ClientInfo client = Read(stored);

@@ -167,7 +167,8 @@ internal sealed class StateCheck(
             _difference =
                 $"this manager's state differs from that of {string.Join(", ", different)} after entry {index}. "
                 + "Make a backup and check this machine's memory. "
-                + $"If the other managers are healthy, run 'swarmctl node demote {nodeId}', then promote this node again";
+                + $"If the other managers are healthy, run 'swarmctl node demote {nodeId}' "
+                + "(in C#: Nodes.UpdateAsync), then promote this node again";
             ConsensusLog.StateNotTrusted(logger, _difference);
         }
     }

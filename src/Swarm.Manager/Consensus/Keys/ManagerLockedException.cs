@@ -19,7 +19,7 @@ public sealed class ManagerLockedException : Exception
                     + "restore it from a backup"
                 : $"this manager is locked: {file} is encrypted. Start it with the unlock key "
                     + "(--unlock-key SWMKEY-1-… or --unlock-key-file FILE, in C#: SwarmNodeOptions.Storage.UnlockKey). "
-                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager"
+                    + "To get the key, run 'swarmctl cluster unlock-key default' on a running manager (in C#: Clusters.GetUnlockKeyAsync)"
         )
     {
         File = file;

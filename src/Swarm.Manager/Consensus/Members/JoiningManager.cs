@@ -122,7 +122,7 @@ public sealed class JoiningManager : IAsyncDisposable
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first"
+                $"node {nodeId} was demoted to a worker. Promote it first with 'swarmctl node promote {nodeId}' (in C#: Nodes.UpdateAsync)"
             );
         }
     }

@@ -148,7 +148,7 @@ internal sealed class ManagerMembership
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"node {nodeId} cannot become a manager: it was demoted or removed. "
-                    + $"To promote it, run 'swarmctl node promote {nodeId}' first"
+                    + $"Promote it first with 'swarmctl node promote {nodeId}' (in C#: Nodes.UpdateAsync)"
             );
         }
 
@@ -169,7 +169,7 @@ internal sealed class ManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first"
+                $"node {nodeId} was demoted to a worker. Promote it first with 'swarmctl node promote {nodeId}' (in C#: Nodes.UpdateAsync)"
             );
         }
 
@@ -179,8 +179,7 @@ internal sealed class ManagerMembership
             // A SwarmKit leader would never promote the pending learner to voter.
             throw new SwarmException(
                 SwarmErrorCode.Unavailable,
-                $"node {joining} is still joining as a manager. Try again once it has joined, or run 'swarmctl node demote {joining}' "
-                    + "first"
+                $"node {joining} is still joining as a manager. Try again once it has joined, or demote it first"
             );
         }
 

@@ -47,7 +47,7 @@ internal sealed class RaftMembershipService(ManagerMembership membership, RaftMe
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
-                "a manager can remove only itself from the Raft group. To remove another manager, demote it with 'swarmctl node demote'"
+                "a manager can remove only itself from the Raft group. To remove another manager, demote it"
             );
         }
 

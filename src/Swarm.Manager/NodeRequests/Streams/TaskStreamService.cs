@@ -99,7 +99,8 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             {
                 throw new SwarmException(
                     SwarmErrorCode.PermissionDenied,
-                    "an application on a worker can access only runs and sandboxes. For a service's task, it needs a client file: run 'swarmctl client create' on a manager"
+                    "an application on a worker can access only runs and sandboxes. For a service's task, it needs a client file: run "
+                        + "'swarmctl client create' on a manager (in C#: Clients.CreateAsync)"
                 );
             }
 

@@ -58,7 +58,8 @@ internal static class RebalanceRequests
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                "tasks are already being moved. Wait for the moves to complete, or stop them with 'swarmctl service rebalance --stop'"
+                "tasks are already being moved. Wait for the moves to complete, or stop them with 'swarmctl service rebalance --stop' "
+                    + "(in C#: Rebalancing.StopAsync)"
             );
         }
 

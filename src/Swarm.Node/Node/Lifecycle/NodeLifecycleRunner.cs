@@ -469,7 +469,7 @@ internal sealed class NodeLifecycleRunner : IDisposable
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"this node's manager component is not running ({_context.State.ManagerProblem}). "
-                        + $"First run 'swarmctl node demote {nodeId}' on another manager."
+                        + $"First run 'swarmctl node demote {nodeId}' on another manager (in C#: Nodes.UpdateAsync)."
                 );
             }
 
@@ -657,7 +657,8 @@ internal sealed class NodeLifecycleRunner : IDisposable
         {
             SetManagerProblem(
                 $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
-                    + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'"
+                    + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}' "
+                    + "(in C#: Nodes.UpdateAsync)"
             );
             HostingLog.LogUnusable(_context.Logger, nodeId, _context.State.ManagerProblem);
         }

@@ -204,7 +204,8 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         new(
             SwarmErrorCode.FailedPrecondition,
             $"this manager's log or keys for cluster {context.Current.Organization} are missing from {State.Path}. "
-                + $"If there are other managers, run 'swarmctl node demote {context.Current.NodeId}' on one of them, "
+                + $"If there are other managers, run 'swarmctl node demote {context.Current.NodeId}' on one of them "
+                + "(in C#: Nodes.UpdateAsync), "
                 + "empty the directory and rejoin. If Peers is set, emptying the directory is enough. "
                 + "Restore an older copy of the directory only if this is the only manager."
         );
