@@ -9,7 +9,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using Swarm.Scheduler;

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
-using Swarm.Store.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Manager.Tests;

@@ -45,9 +45,7 @@ internal static class NetworkMembers
     private static bool IsIngressPort(PortConfig port) => port.PublishMode == PortConfig.Types.PublishMode.Ingress;
 
     private static IEnumerable<string> GetPorts(Service service) =>
-        (service.Endpoint?.Ports ?? [])
-            .Where(IsIngressPort)
-            .Select(static p => $"Target: {p.TargetPort}, Publish: {p.PublishedPort}");
+        (service.Endpoint?.Ports ?? []).Where(IsIngressPort).Select(static p => $"Target: {p.TargetPort}, Publish: {p.PublishedPort}");
 
     private static IEnumerable<DockerNetworkTask> GetTasks(IStoreReader state, string serviceId, string networkId)
     {

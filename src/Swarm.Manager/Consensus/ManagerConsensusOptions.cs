@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Raft;
 
 namespace Swarm.Manager;

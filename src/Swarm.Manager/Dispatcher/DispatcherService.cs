@@ -10,7 +10,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Rpc.Internal;
 using Swarm.Store;
 

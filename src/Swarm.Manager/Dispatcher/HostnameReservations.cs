@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Store;
-using Swarm.Store.Internal;
 
 namespace Swarm.Manager;
 

@@ -4,7 +4,6 @@ using System.Globalization;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Hosting.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 
 namespace Swarm.Hosting;

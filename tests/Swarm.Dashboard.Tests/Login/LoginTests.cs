@@ -145,7 +145,12 @@ public sealed class LoginTests : IAsyncLifetime
     [Fact]
     public void Create_TooManyLinks_ReplacesTheOldest()
     {
-        string[] codes = [.. Enumerable.Range(0, SwarmDashboardLinks.MaxLinks + 1).Select(_ => CodeOf(_links.Create(new LinkPermissions(IsReadOnly: false, ""))))];
+        string[] codes =
+        [
+            .. Enumerable
+                .Range(0, SwarmDashboardLinks.MaxLinks + 1)
+                .Select(_ => CodeOf(_links.Create(new LinkPermissions(IsReadOnly: false, "")))),
+        ];
 
         Assert.Null(_links.Redeem(codes[0]));
         Assert.False(_links.Redeem(codes[1])?.IsReadOnly);

@@ -3,7 +3,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Swarm.Core;
-using Swarm.Core.Internal;
 using Swarm.Jobs;
 using Swarm.Manager;
 

@@ -10,7 +10,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Testing;

@@ -1,7 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
-
 namespace Swarm.Manager;
 
 /// <summary>Options for <see cref="LeaderForwarding"/>.</summary>

@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Swarm.Api.Ext;
-using Swarm.Core.Internal;
 using Swarm.Rpc.Internal;
 
 namespace Swarm.Manager;

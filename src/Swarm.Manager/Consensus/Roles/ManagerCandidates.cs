@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.Internal;
 using Swarm.Store;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 

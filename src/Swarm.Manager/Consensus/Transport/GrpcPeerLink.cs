@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Raft;
 
 namespace Swarm.Manager;

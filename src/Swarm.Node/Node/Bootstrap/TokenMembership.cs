@@ -3,7 +3,6 @@ using Swarm.Core;
 using Swarm.Hosting.Internal;
 using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 

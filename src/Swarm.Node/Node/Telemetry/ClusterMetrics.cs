@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
-using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;

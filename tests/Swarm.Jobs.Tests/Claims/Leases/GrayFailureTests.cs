@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Swarm.Core.Internal;
 using Swarm.Manager;
 using Swarm.Raft;
 

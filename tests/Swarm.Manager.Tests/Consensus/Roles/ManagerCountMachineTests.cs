@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 
 namespace Swarm.Manager.Tests.Roles;
 

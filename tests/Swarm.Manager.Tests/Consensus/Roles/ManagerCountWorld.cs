@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using NodeState = Swarm.Api.NodeStatus.Types.State;

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using Swarm.Store.Internal;
 
 namespace Swarm.Manager.Tests.Orchestration.Support;
 
