@@ -118,30 +118,37 @@ public partial class SwarmClient : IAsyncDisposable
     public virtual VolumeOperations Volumes { get; }
 
     /// <summary>Gets the operations for custom resources.</summary>
+    [Experimental("SWARM001")]
     public virtual ResourceOperations Resources { get; }
 
     /// <summary>Gets the operations for task logs.</summary>
     public virtual LogOperations Logs { get; }
 
     /// <summary>Gets the operations for backups of the desired state.</summary>
+    [Experimental("SWARM001")]
     public virtual BackupOperations Backups { get; }
 
     /// <summary>Gets the operations for managing remote clients.</summary>
+    [Experimental("SWARM001")]
     public virtual ClientOperations Clients { get; }
 
     /// <summary>Gets the operations that move running tasks to other nodes.</summary>
+    [Experimental("SWARM001")]
     public virtual RebalanceOperations Rebalancing { get; }
 
     /// <summary>Gets the operations for draining nodes.</summary>
+    [Experimental("SWARM001")]
     public virtual DrainOperations Drains { get; }
 
     /// <summary>Gets the operations for cluster events.</summary>
+    [Experimental("SWARM001")]
     public virtual EventOperations Events { get; }
 
     /// <summary>Gets the operations for container images on nodes.</summary>
     public virtual ImageOperations Images { get; }
 
     /// <summary>Gets the operations for sandboxes and warm pools.</summary>
+    [Experimental("SWARM001")]
     public virtual SandboxOperations Sandboxes { get; }
 
     /// <summary>Runs an idempotent operation, and retries it for about 30 seconds if an election or a lost manager interrupts it.</summary>

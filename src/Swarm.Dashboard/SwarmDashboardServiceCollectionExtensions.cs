@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Dashboard;
 using Swarm.Dashboard.Login;
 
@@ -19,6 +20,7 @@ public static class SwarmDashboardServiceCollectionExtensions
     /// hours. The session token is readable only by the dashboard and is sent in a header, because browsers would send a cookie to every
     /// port on the host.
     /// </remarks>
+    [Experimental("SWARM001")]
     public static IServiceCollection AddSwarmDashboardLogin(this IServiceCollection services, SwarmDashboardLinks links)
     {
         ArgumentNullException.ThrowIfNull(services);

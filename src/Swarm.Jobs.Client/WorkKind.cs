@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Jobs;
 
 /// <summary>The kinds of exclusive work that an application can run.</summary>
+[Experimental("SWARM001")]
 public enum WorkKind
 {
     /// <summary>Queued jobs, each run by one host.</summary>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime.Internal;
@@ -7,6 +8,7 @@ using Swarm.Runtime.Internal;
 namespace Swarm.Runtime;
 
 /// <summary>The exception thrown when a task controller call fails. <see cref="Kind"/> tells the caller how to handle it.</summary>
+[Experimental("SWARM001")]
 public sealed class TaskControllerException : Exception
 {
     /// <summary>Creates a fatal error with a default message.</summary>

@@ -55,7 +55,10 @@ public sealed class SandboxApiTests
         calls["default(ServiceBuilder).Replicas(2).Replicas(1, 3)"] = true;
         IEnumerable<SyntaxTree> trees = calls.Keys.Select(
             static (call, i) =>
-                CSharpSyntaxTree.ParseText($"using Swarm.Client; using Swarm.Core; class C{i} {{ object o = {call}; }}", path: call)
+                CSharpSyntaxTree.ParseText(
+                    $"#pragma warning disable SWARM001\nusing Swarm.Client; using Swarm.Core; class C{i} {{ object o = {call}; }}",
+                    path: call
+                )
         );
 
         IEnumerable<string?> rejected = CSharpCompilation

@@ -44,11 +44,11 @@ public sealed class StabilityTests
     public void VisibleMembers_OfAStablePackage_HaveOnlyStableTypes(string package) =>
         AssertNone(
             from type in Assembly.Load(package).GetExportedTypes()
-            where !IsExperimental(package) && !IsHidden(type) && !type.IsDefined(typeof(ExperimentalAttribute))
+            where !IsExperimental(type) && !IsHidden(type)
             from member in type.GetMembers(AllDeclared).Where(member => member is not Type).Prepend(type)
             where !IsHidden(member) && !member.IsDefined(typeof(ExperimentalAttribute))
             from used in GetSignature(member).SelectMany(Flatten)
-            where IsOurs(used.Assembly.GetName().Name) && (IsInternal(used.Namespace) || IsExperimental(used.Assembly.GetName().Name!))
+            where IsOurs(used.Assembly.GetName().Name) && (IsInternal(used.Namespace) || IsExperimental(used))
             select member == type ? $"{type.Name} derives from {used}" : $"{type.Name}.{member.Name} has {used}"
         );
 
@@ -65,6 +65,9 @@ public sealed class StabilityTests
     }
 
     private static bool IsExperimental(string package) => Assembly.Load(package).GetCustomAttribute<ExperimentalAttribute>() is not null;
+
+    private static bool IsExperimental(Type type) =>
+        type.IsDefined(typeof(ExperimentalAttribute)) || IsExperimental(type.Assembly.GetName().Name!);
 
     private static bool IsOurs(string? assembly) => assembly?.StartsWith("Swarm.", StringComparison.Ordinal) == true;
 
@@ -84,6 +87,8 @@ public sealed class StabilityTests
             PropertyInfo property => property.GetAccessors(nonPublic: true).SelectMany(GetMethodSignature),
             EventInfo raised => GetMethodSignature(raised.AddMethod!),
             MethodInfo { IsSpecialName: true } method when !method.Name.StartsWith("op_", StringComparison.Ordinal) => [],
+            // An extension property's accessor is a static method without the property's attributes. A nested type declares the property.
+            MethodInfo { IsStatic: true } method when method.Name.StartsWith("get_", StringComparison.Ordinal) => [],
             MethodBase method => GetMethodSignature(method),
             _ => [],
         };

@@ -66,7 +66,9 @@ public static partial class DocumentedCode
     public static async Task<string> RunAsync(string document, string words, params (string From, string To)[] replaced)
     {
         Match block = Block().Matches(Read(document)).Single(m => m.Groups["code"].Value.Contains(words, StringComparison.Ordinal));
-        string source = Program(document, block);
+
+        // Substituted code may use experimental APIs that the document does not. GetCompileErrors checks the document itself.
+        string source = "#pragma warning disable SWARM001\n" + Program(document, block);
         foreach ((string from, string to) in replaced)
         {
             if (!source.Contains(from, StringComparison.Ordinal))

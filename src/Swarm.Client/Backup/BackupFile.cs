@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -7,6 +8,7 @@ using Swarm.Core;
 namespace Swarm.Client;
 
 /// <summary>Verifies backup files.</summary>
+[Experimental("SWARM001")]
 public static class BackupFile
 {
     /// <summary>Reads and verifies an entire backup. Does not require a cluster.</summary>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Client.Internal;
@@ -11,6 +12,7 @@ using Swarm.Unix.Internal;
 namespace Swarm.Client;
 
 /// <summary>Backs up and restores a cluster's desired state. Thread-safe.</summary>
+[Experimental("SWARM001")]
 public class BackupOperations
 {
     private const string NoBackups =

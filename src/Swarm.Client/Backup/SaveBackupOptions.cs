@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Client;
 
 /// <summary>Options for creating a backup.</summary>
+[Experimental("SWARM001")]
 public sealed class SaveBackupOptions
 {
     /// <summary>Gets or sets whether to replace an existing file once the new backup is complete.</summary>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -9,6 +10,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>Moves all tasks off nodes, for example before maintenance. Thread-safe.</summary>
+[Experimental("SWARM001")]
 public class DrainOperations
 {
     private readonly NodeOperations _nodes;

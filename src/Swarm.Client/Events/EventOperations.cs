@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -7,6 +8,7 @@ using Swarm.Client.Internal;
 namespace Swarm.Client;
 
 /// <summary>Streams cluster events. Thread-safe.</summary>
+[Experimental("SWARM001")]
 public class EventOperations
 {
     private static readonly ObjectKind[] _kinds =

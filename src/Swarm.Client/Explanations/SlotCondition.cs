@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Client;
 
 /// <summary>The state of a slot, which is one replica of a service or a global service's task on one node.</summary>
+[Experimental("SWARM001")]
 public enum SlotCondition
 {
     /// <summary>The task is waiting for a node, a network or another service, or for a delay to elapse.</summary>

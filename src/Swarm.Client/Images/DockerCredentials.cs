@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
 using Swarm.Core;
@@ -9,6 +10,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>Reads the current user's <c>docker login</c> credentials from <c>config.json</c> or a credential helper. Thread-safe.</summary>
+[Experimental("SWARM001")]
 public static class DockerCredentials
 {
     private const string HubKey = "https://index.docker.io/v1/";

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Swarm.Api.Ext;
@@ -14,6 +15,7 @@ namespace Swarm.Client;
 /// for the wrong kind of file, ResourceExhausted for a full disk or an exceeded limit, or Unavailable if a read was interrupted.
 /// Overwriting a file keeps its permissions, unless you upload a file whose mode isn't 0644.
 /// </remarks>
+[Experimental("SWARM001")]
 public class SandboxFiles
 {
     private const int DefaultMaxMemory = 64 << 20;

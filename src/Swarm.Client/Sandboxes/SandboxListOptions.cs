@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Client;
 
 /// <summary>Filters for <see cref="SandboxOperations.ListAsync"/>.</summary>
+[Experimental("SWARM001")]
 public sealed class SandboxListOptions
 {
     /// <summary>Gets the labels that must all match exactly. Default: none.</summary>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
@@ -12,6 +13,7 @@ using Swarm.Rpc;
 namespace Swarm.Client;
 
 /// <summary>Creates, finds and removes sandboxes and warm pools. IDs are case-sensitive and always match exactly. Thread-safe.</summary>
+[Experimental("SWARM001")]
 public class SandboxOperations
 {
     private const string Unsupported = "the leader does not support runs or sandboxes";

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Client;
 
 /// <summary>A sandbox that is removed when you dispose it. If your process crashes first, the sandbox expires as usual.</summary>
+[Experimental("SWARM001")]
 public class TemporarySandbox : Sandbox, IAsyncDisposable
 {
     private readonly SandboxSession? _session;

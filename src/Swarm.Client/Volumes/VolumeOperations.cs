@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -36,6 +37,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>The volumes, ordered by name and node.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
+    [Experimental("SWARM001")]
     public virtual async Task<IReadOnlyList<LocalVolume>> ListLocalAsync(CancellationToken cancellationToken = default)
     {
         ListNodesResponse response = await CallAsync(Control.ListNodesAsync(new(), cancellationToken: cancellationToken));
@@ -83,6 +85,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the volume is in use, or its node is down or didn't confirm the removal. Other codes: the call failed.
     /// </exception>
+    [Experimental("SWARM001")]
     public virtual async Task<bool> RemoveLocalAsync(string name, CancellationToken cancellationToken = default)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);

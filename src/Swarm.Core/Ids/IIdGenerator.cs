@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
 /// <summary>Generates IDs for objects, nodes and sessions. The IDs are not suitable as secrets.</summary>
+[Experimental("SWARM001")]
 public interface IIdGenerator
 {
     /// <summary>Generates a unique ID.</summary>

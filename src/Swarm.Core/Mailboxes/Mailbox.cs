@@ -12,6 +12,7 @@ namespace Swarm.Core;
 /// other members must be used from within the mailbox. Never block in a mailbox. Do not use <c>Task.WhenAny</c> or <c>Task.WhenAll</c> with
 /// completion sources that run continuations asynchronously, because execution would leave the mailbox and become nondeterministic.
 /// </remarks>
+[Experimental("SWARM001")]
 public abstract class Mailbox : SynchronizationContext
 {
     /// <summary>Gets the name used in logs and traces.</summary>

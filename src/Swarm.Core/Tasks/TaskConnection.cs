@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Core;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Swarm.Core;
 /// <see cref="IOException"/>.
 /// </summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Naming", "CA1710", Justification = "The name Stream is used for the transport.")]
+[Experimental("SWARM001")]
 public abstract class TaskConnection : Stream
 {
     /// <inheritdoc/>

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
 namespace Swarm.Core;
 
 /// <summary>The type of a <see cref="TaskFile"/>.</summary>
+[Experimental("SWARM001")]
 public enum TaskFileKind
 {
     /// <summary>A regular file.</summary>

@@ -17,17 +17,20 @@ public static partial class SwarmBuilderExtensions
 {
     /// <summary>Sets a fixed list of managers.</summary>
     /// <param name="addresses">The manager addresses, in HOST:PORT format.</param>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder UseManagers(this ISwarmBuilder builder, params string[] addresses) =>
         builder.UseManagerDiscovery(_ => new StaticManagerDiscovery(addresses));
 
     /// <summary>Discovers managers by resolving a DNS name.</summary>
     /// <param name="name">The DNS name.</param>
     /// <param name="port">The port on which the managers listen.</param>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder UseManagersFromDns(this ISwarmBuilder builder, string name, int port) =>
         builder.UseManagerDiscovery(_ => new DnsManagerDiscovery(name, port));
 
     /// <summary>Uses a custom manager discovery provider, replacing any configured earlier.</summary>
     /// <param name="create">A factory that creates the provider.</param>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder UseManagerDiscovery(this ISwarmBuilder builder, Func<IServiceProvider, IManagerDiscovery> create)
     {
         ArgumentNullException.ThrowIfNull(builder);
@@ -45,6 +48,7 @@ public static partial class SwarmBuilderExtensions
     /// the controller shares its name with another, including a built-in one.
     /// </remarks>
     /// <typeparam name="T">The controller type. Its constructor can take singleton services.</typeparam>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddController<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -136,6 +140,7 @@ public static partial class SwarmBuilderExtensions
     /// nodes that can become managers. The leader logs any mismatch between managers.
     /// </summary>
     /// <typeparam name="T">The plugin type. Its constructor can take singleton services, but not the node or its client.</typeparam>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddPlacementPlugin<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder
     )
@@ -174,6 +179,7 @@ public static partial class SwarmBuilderExtensions
     /// </summary>
     /// <param name="name">The name that volumes use to select the plugin.</param>
     /// <param name="socketPath">The path of the Unix socket on which the plugin listens.</param>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddVolumePlugin(this ISwarmBuilder builder, string name, string socketPath)
     {
         ArgumentNullException.ThrowIfNull(builder);

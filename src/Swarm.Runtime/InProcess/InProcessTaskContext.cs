@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,6 +14,7 @@ namespace Swarm.Runtime;
 /// <summary>
 /// Gives in-process work access to its task's arguments, configuration, secrets, log, ports and health. This type is thread-safe.
 /// </summary>
+[Experimental("SWARM001")]
 public class InProcessTaskContext
 {
     private readonly InProcessRun? _run;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -6,6 +7,7 @@ using Swarm.Core.Internal;
 namespace Swarm.Client;
 
 /// <summary>Describes a run: a program that starts at most once, and has a result. Start with <see cref="Image"/> or <see cref="Process"/>.</summary>
+[Experimental("SWARM001")]
 public class RunBuilder : WorkloadBuilder
 {
     internal RunBuilder()

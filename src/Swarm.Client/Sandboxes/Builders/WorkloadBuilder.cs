@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
@@ -12,6 +13,7 @@ namespace Swarm.Client;
 /// Describes a run or a sandbox. <see cref="WorkloadBuilderExtensions"/> has the settings. Builders are immutable and thread-safe, so a
 /// shared template never leaks one user's input to another.
 /// </summary>
+[Experimental("SWARM001")]
 public abstract class WorkloadBuilder
 {
     internal const long DefaultMaxOutput = 16 << 20;

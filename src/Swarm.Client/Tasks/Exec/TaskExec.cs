@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -12,6 +13,7 @@ namespace Swarm.Client;
 /// A process started in a task by <see cref="TaskOperations.ExecAsync"/>. Disposing it terminates the process. Thread-safe, but the output
 /// supports only one reader.
 /// </summary>
+[Experimental("SWARM001")]
 public class TaskExec : IAsyncDisposable
 {
     private bool _inputEnded;
@@ -66,9 +68,7 @@ public class TaskExec : IAsyncDisposable
     /// <exception cref="SwarmException">
     /// The connection to the node was lost or the task was removed. Either one terminates the process.
     /// </exception>
-    public virtual async IAsyncEnumerable<ExecChunk> ReadOutputAsync(
-        [EnumeratorCancellation] CancellationToken cancellationToken = default
-    )
+    public virtual async IAsyncEnumerable<ExecChunk> ReadOutputAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (await ReadAsync(cancellationToken) is { } frame)
         {
