@@ -61,7 +61,7 @@ public class JobAttempt
     public JobBatch? Batch { get; init; }
 
     /// <summary>Gets the batch's outcomes if this is the final job passed to <c>IJobBatches.StartAsync</c>; otherwise, null.</summary>
-    public JobBatchResult? BatchResult { get; init; }
+    public JobBatchProgress? BatchResult { get; init; }
 
     /// <summary>Gets the last checkpoint saved by an earlier attempt, or an empty string if there is none.</summary>
     public string Checkpoint { get; init; } = "";

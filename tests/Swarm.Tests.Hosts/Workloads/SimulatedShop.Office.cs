@@ -189,7 +189,7 @@ internal sealed partial class SimulatedShop
             case StepKind.EndOfBatch:
                 RequireOneJob(attempt.JobId, attempt);
                 HashSet<string> members = _batchMembers[attempt.JobId];
-                JobBatchResult result = attempt.BatchResult!;
+                JobBatchProgress result = attempt.BatchResult!;
                 Require(result.Failed > 0 || members.IsSubsetOf(_done), $"{attempt.JobId} completed before its jobs");
                 Require(
                     result.Failed > 0 || result.Succeeded == members.Count,

@@ -105,12 +105,13 @@ internal sealed class HostedAttempt : JobAttempt
     private static BatchHandle? ReadBatch(string claimId, IServiceProvider services) =>
         claimId.Split('/', 3) is [_, var kind, var key] ? new BatchHandle(kind, key, services) : null;
 
-    private static JobBatchResult ReadCounts(BatchRecord.Types.Counts counts) =>
+    private static JobBatchProgress ReadCounts(BatchRecord.Types.Counts counts) =>
         new()
         {
             Succeeded = counts.Succeeded,
             Failed = counts.Failed,
             Canceled = counts.Canceled,
+            IsClosed = true,
         };
 }
 
