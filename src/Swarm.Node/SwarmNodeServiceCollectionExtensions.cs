@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using System.Security.Cryptography;
 using System.Text;
@@ -140,6 +141,14 @@ public static class SwarmNodeServiceCollectionExtensions
             );
         return services.AddSwarmNodeCore(options => NodeConfiguration.Bind(configuration, options, featureSections));
     }
+
+    /// <summary>
+    /// Disables the node, so that any call that needs it throws with the given message. Can be called before or after <c>AddSwarmNode</c>.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public static void DisableSwarmNode(this IServiceCollection services, string error) =>
+        ApplicationWithoutNode.Configure(services, new InspectionTool("test") { Error = error });
 
     private static SwarmNode CreateNode(IServiceProvider services)
     {

@@ -33,7 +33,7 @@ public static class SwarmTestServiceCollectionExtensions
     public static IServiceCollection AddFakeJobs(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
-        ApplicationWithoutNode.Configure(services, FakeJobs.NeedsCluster);
+        services.DisableSwarmNode(FakeJobs.NeedsCluster);
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<IJobOutboxObserver, FakeJobs.ListSink>(static s => s.GetRequiredService<FakeJobs>().Sink)
         );
