@@ -10,8 +10,7 @@ using Swarm.Runtime;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds keyed work, leader-only work and locks, which one host at a time holds under its lease.</summary>
-public static class SwarmBuilderLeaseExtensions
+public static partial class SwarmBuilderJobExtensions
 {
     /// <summary>
     /// Adds a hosted service that runs once per key, such as a tenant or device. Keys are distributed across hosts, and each has at most
@@ -26,6 +25,7 @@ public static class SwarmBuilderLeaseExtensions
     /// If the service throws, it restarts with exponential backoff. If it completes, it does not run again until the key has a new owner.
     /// </remarks>
     /// <exception cref="ArgumentException">The name is invalid, or keyed work with this name or type is already registered.</exception>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddKeyedWork<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string name,
@@ -79,6 +79,7 @@ public static class SwarmBuilderLeaseExtensions
     /// </remarks>
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">The application already has 500 kinds of work.</exception>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddLeaderOnly<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
         this ISwarmBuilder builder,
         string? name = null
@@ -106,6 +107,7 @@ public static class SwarmBuilderLeaseExtensions
     }
 
     /// <summary>Registers <see cref="IClusterLocks"/>. Calling it again has no effect.</summary>
+    [Experimental("SWARM001")]
     public static ISwarmBuilder AddLocks(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);

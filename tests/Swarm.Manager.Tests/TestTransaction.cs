@@ -5,13 +5,12 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
-using Swarm.Store.Internal;
 using Swarm.Testing;
 
 namespace Swarm.Manager.Tests;
 
 /// <summary>A transaction that writes directly to a <see cref="TestState"/>.</summary>
-internal sealed class TestTransaction(TestState state) : IStoreTransaction, IHostnameIndex
+internal sealed class TestTransaction(TestState state) : IStoreTransaction
 {
     public ulong Index => state.View.Index;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Grpc.Core;
@@ -9,6 +10,7 @@ namespace Swarm.Dashboard;
 
 /// <summary>Creates single-use dashboard sign-in links for applications that have no user accounts. Thread-safe.</summary>
 /// <remarks>Links are kept in memory and do not survive a restart.</remarks>
+[Experimental("SWARM001")]
 public sealed class SwarmDashboardLinks
 {
     /// <summary>The maximum number of unused links. At the limit, each new link evicts the oldest.</summary>
@@ -44,9 +46,10 @@ public sealed class SwarmDashboardLinks
     /// <summary>Gets the dashboard URL, with a trailing slash.</summary>
     public Uri Address { get; }
 
-    /// <summary>Creates a sign-in link.</summary>
+    /// <summary>Creates a sign-in link that is valid for <see cref="Lifetime"/>.</summary>
     /// <param name="isReadOnly">True to grant read-only access.</param>
-    public DashboardLink Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, ""));
+    /// <returns>The URL to open in a browser. Anyone who has it can redeem it.</returns>
+    public Uri Create(bool isReadOnly) => Create(new LinkPermissions(isReadOnly, "")).Address;
 
     /// <summary>Creates the gRPC service for <c>swarmctl dashboard login</c>.</summary>
     /// <remarks>Host it in a manager feature that declares <c>MethodPolicy.DashboardLinks</c>, without forwarding to the leader.</remarks>

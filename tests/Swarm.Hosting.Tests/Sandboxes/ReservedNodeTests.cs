@@ -10,7 +10,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Testing;
@@ -316,7 +315,7 @@ public sealed class ReservedNodeTests : IDisposable
             _world.Start(reserved, options =>
             {
                 options.Hostname = lost.Name;
-                options.Placement.EngineLabels[ManagerSite.Label] = lost.Endpoint;
+                options.Placement.EngineLabels[NodeProcesses.ManagerAddressLabel] = lost.Endpoint;
             });
 
             // The first round outlasts the delay after which a manager is replaced.

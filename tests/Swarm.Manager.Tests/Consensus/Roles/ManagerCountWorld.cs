@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
-using Swarm.Manager.Internal;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
@@ -71,7 +70,7 @@ internal sealed class ManagerCountWorld(int wanted)
         node.Description = new NodeDescription
         {
             Hostname = hostname ?? id,
-            Engine = new EngineDescription { Labels = { [ManagerSite.Label] = _addresses[id], ["zone"] = zone } },
+            Engine = new EngineDescription { Labels = { [NodeProcesses.ManagerAddressLabel] = _addresses[id], ["zone"] = zone } },
         };
         if (isManager)
         {
