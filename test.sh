@@ -159,7 +159,7 @@ run_on_net11() {
 projects_for() {
   local folder kind
   kind=$(kind_of "$1")
-  for folder in tests/Swarm.{Hosting,Jobs,Manager,Testing,EndToEnd,Docker,DashboardPage,Install,Kernel}.Tests tests/*.Tests; do
+  for folder in tests/Swarm.{Node,Jobs,Manager,Testing,EndToEnd,Docker,DashboardPage,Install,Kernel}.Tests tests/*.Tests; do
     if [ -z "$1" ]; then
       # Projects that default to the long suite have next to no fast tests.
       ! $quick || ! grep -qsF 'assembly: Level(TestLevel.Long)' "$folder/AssemblyAttributes.cs" || continue

@@ -43,7 +43,7 @@ jobs:
         with:
           global-json-file: global.json
       - run: >-
-          dotnet test -c Release --project tests/Swarm.Hosting.Tests --fail-skips on
+          dotnet test -c Release --project tests/Swarm.Node.Tests --fail-skips on
           --filter-trait Level=Smoke --filter-class Swarm.Hosting.Tests.PlatformTests
 
   net11:

@@ -70,20 +70,20 @@ simulate_hosts() {
   seeds "${1:-1}" "${2:-1000}"
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedHostsTests.RandomFaults_*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*SimulatedHostsTests.RandomFaults_*'
 }
 
 simulate_managers() {
   seeds "${1:-1}" "${2:-20000}"
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedManagersTests.RandomScenarios_*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*SimulatedManagersTests.RandomScenarios_*'
 }
 
 simulate_peers() {
   seeds "${1:-1}" "${2:-1000000}"
   export "${large_generation[@]}"
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*BootstrapSimulationTests.Seeds_*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*BootstrapSimulationTests.Seeds_*'
 }
 
 simulate_raft() {
@@ -96,20 +96,20 @@ simulate_rollouts() {
   seeds "${1:-1}" "${2:-20000}"
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*RolloutSimulationTests.RandomActions_*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*RolloutSimulationTests.RandomActions_*'
 }
 
 simulate_sandboxes() {
   seeds "${1:-1}" "${2:-300}"
   export "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_SIM_ACTIONS=$3
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedSandboxTests.RandomFaults*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*SimulatedSandboxTests.RandomFaults*'
 }
 
 simulate_two_clusters() {
   seeds "${1:-1}" "${2:-200}"
   export "${large_generation[@]}"
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*TwoClustersTests.RandomFaultsAndCommands_*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*TwoClustersTests.RandomFaultsAndCommands_*'
 }
 
 run_named simulate "$@"

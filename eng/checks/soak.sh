@@ -133,7 +133,7 @@ soak_strangers() {
 
 soak_year() {
   export SWARM_YEAR_SEED=${1:-1} SWARM_YEAR_DAYS=${2:-365} DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1
-  build_and_test tests/Swarm.Hosting.Tests --filter-method '*SimulatedYearTests.AllEvents_*'
+  build_and_test tests/Swarm.Node.Tests --filter-method '*SimulatedYearTests.AllEvents_*'
 }
 
 soak_tests() {

@@ -113,10 +113,10 @@ test_project() {
   sed -i 's/\r$//' "$log"
   read -r good bad skip < <(count_tests "$log" $code)
   list_left_out "$log" >>"$report"
-  # Catch stale entries for tests that have been renamed.
+  # Catch stale entries for tests that have been renamed. A project's namespaces can differ from its name.
   while read -r name; do
     grep -qE "^skipped $name\b" "$log" || { echo "Error: $left_out lists $name, but there is no such test."; bad=$((bad + 1)); }
-  done < <(grep "^  $1\\." "$left_out")
+  done < <(grep -rhoP --include='*.cs' '^namespace \KSwarm\.[\w.]+?\.Tests\b' "tests/$1" | sort -u | sed 's/.*/  &./' | grep -Ff - "$left_out")
   passed=$((passed + good)) failed=$((failed + bad)) skipped=$((skipped + skip))
   [ $((good + bad + skip)) -gt 0 ] || { rm "$log"; return; }
   printf '%-40s %5d passed %3d failed %3d left out %4d s\n' "Wine-$1" "$good" "$bad" "$skip" $((SECONDS - started))

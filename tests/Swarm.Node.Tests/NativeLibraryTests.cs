@@ -10,7 +10,7 @@ public sealed class NativeLibraryTests
     public void Hosting_AndAllItsDependencies_HaveNoNativeLibrary()
     {
         using JsonDocument file = JsonDocument.Parse(
-            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Swarm.Hosting.Tests.deps.json"))
+            File.ReadAllText(Path.Combine(AppContext.BaseDirectory, "Swarm.Node.Tests.deps.json"))
         );
         Dictionary<string, JsonElement> packages = file
             .RootElement.GetProperty("targets")
