@@ -17,10 +17,11 @@ cd "$(dirname "$0")" || exit 1
 . eng/lib/need.sh
 
 # declares class|method NAME FOLDER...: checks the source for a match. NAME may be qualified, as in the output of a failed test.
+# A class also matches by its namespace, which selects the tests of a package that shares a project.
 declares() {
-  local keyword=class
-  [ "$1" = class ] || keyword='public (async )?(void|Task|ValueTask)'
-  grep -rqiE --include='*.cs' "$keyword \w*${2##*.}" "${@:3}"
+  local prefix='(class |^namespace Swarm\.)'
+  [ "$1" = class ] || prefix='public (async )?(void|Task|ValueTask) '
+  grep -rqiE --include='*.cs' "$prefix\w*${2##*.}" "${@:3}"
 }
 
 # kind_of NAME: prints project, class or method. Fails if NAME matches none.
@@ -159,7 +160,7 @@ run_on_net11() {
 projects_for() {
   local folder kind
   kind=$(kind_of "$1")
-  for folder in tests/Swarm.{Node,Jobs,Manager,Testing,EndToEnd,Docker,DashboardPage,Install,Kernel}.Tests tests/*.Tests; do
+  for folder in tests/Swarm.{Node,Jobs,Manager,Adapters,Testing,EndToEnd,Docker,DashboardPage,Install,Kernel}.Tests tests/*.Tests; do
     if [ -z "$1" ]; then
       # Projects that default to the long suite have next to no fast tests.
       ! $quick || ! grep -qsF 'assembly: Level(TestLevel.Long)' "$folder/AssemblyAttributes.cs" || continue

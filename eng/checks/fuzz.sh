@@ -46,10 +46,10 @@ guided() {
 
 fuzz_gateway() { guided Gateway GatewayFuzzTests Swarm.Gateway "$@"; }
 fuzz_joining() { guided Node JoinFuzzTests "Swarm.Rpc Swarm.Manager Swarm.Node" "$@"; }
-fuzz_certificates() { guided Rpc CertificateFuzzTests Swarm.Rpc "$@"; }
-fuzz_links() { guided Rpc LinkFuzzTests Swarm.Rpc "$@"; }
+fuzz_certificates() { guided Node CertificateFuzzTests Swarm.Rpc "$@"; }
+fuzz_links() { guided Node LinkFuzzTests Swarm.Rpc "$@"; }
 fuzz_hpack() { guided Node HpackFuzzTests Swarm.Node "$@"; }
-fuzz_compose() { guided Compose ComposeFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
+fuzz_compose() { guided Client ComposeFuzzTests "Swarm.Compose Swarm.Core" "$@"; }
 fuzz_dns() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*DnsFuzzTests'; }
 fuzz_netlink() { SWARM_FUZZ_INPUTS=${1:-10000000} build_and_test tests/Swarm.Networking.Tests --filter-class '*NetlinkFuzzTests'; }
 
