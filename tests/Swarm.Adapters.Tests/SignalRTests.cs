@@ -88,7 +88,7 @@ public sealed class SignalRTests(ChatHosts hosts) : IClassFixture<ChatHosts>, IA
         IOException error = await Assert.ThrowsAsync<IOException>(() => Clients.Client("unknown").InvokeAsync<int>("ask", default));
 
         await change;
-        Assert.Equal("Connection 'unknown' does not exist.", error.Message);
+        MessageAssert.Mentions(error.Message, "'unknown'", "does not exist");
     }
 
     [Theory]

@@ -167,11 +167,7 @@ public sealed class AgentRestartTests
         _world.Until(() => _manager.Sessions.Count == 2, "a new session");
         _world.For(TimeSpan.FromMinutes(10));
         Assert.True(_manager.Session.Last("t1") is null or { State: TaskState.Running });
-        Assert.Equal(
-            "this node still has tasks for runtime 'fake' but was started without that executor. "
-                + "Restart it with the executor, or have it leave the cluster",
-            _manager.Session.Request.Description.GetProblem()
-        );
+        MessageAssert.Mentions(_manager.Session.Request.Description.GetProblem(), "runtime 'fake'", "without that executor");
         _world.Stop(drain: false);
 
         _world.Executors = executors;

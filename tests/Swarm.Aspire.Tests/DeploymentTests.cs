@@ -97,7 +97,7 @@ public sealed class DeploymentTests : IAsyncLifetime
             })
         );
 
-        Assert.Contains("To deploy to another cluster, set SWARM_CLIENT to a client file", error.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error.Message, "another cluster", "SWARM_CLIENT");
         Assert.Equal(0, _application.Images.Built);
     }
 

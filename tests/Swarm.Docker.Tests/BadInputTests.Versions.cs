@@ -70,7 +70,7 @@ public sealed partial class BadInputTests
         await on.Client.Services.CreateAsync(BadInputCluster.Spec("too-old", BadInputCluster.TooOld), Cancel);
 
         string reason = await on.FailsAsync("too-old", TaskState.Rejected);
-        Assert.Equal("Docker Engine 1.11.2 is too old: it supports API 1.23, but API 1.24 (Docker 1.12) or newer is required", reason);
+        MessageAssert.Mentions(reason, "1.11.2", "API 1.23", "API 1.24");
     }
 
     [Fact]

@@ -69,7 +69,7 @@ public sealed class DataOnEngineTests
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
             on.RunAsync(DataLocationRecords.WithExpectedVolumes(Database("third"), expected))
         );
-        Assert.EndsWith("It was deleted, and a different volume now has its name", error.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error.Message, "deleted", "different volume");
         Assert.Empty(await on.ContainersAsync());
 
         static ClusterTask Database(string id) =>

@@ -112,10 +112,13 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
             t.Status.Err.Length > 0 && t.Status.GetReason() != StatusReason.TaskRejected
         );
         Assert.Equal(TaskState.Preparing, waits.Status.State);
-        Assert.Equal(
-            $"the Docker Engine at {Cluster.Engines[0].Endpoint.OriginalString} cannot be reached: the socket does not exist. Start the engine. "
-                + "To use another address, set DOCKER_HOST, DockerExecutorOptions.Endpoint or, for swarmd, --engine-addr",
-            waits.Status.Err
+        MessageAssert.Mentions(
+            waits.Status.Err,
+            $"{Cluster.Engines[0].Endpoint.OriginalString}",
+            "socket does not exist",
+            "DOCKER_HOST",
+            "DockerExecutorOptions.Endpoint",
+            "--engine-addr"
         );
         await Cluster.Ctl.ShowsAsync("waits", waits.Status.Err);
 

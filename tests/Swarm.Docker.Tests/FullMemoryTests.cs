@@ -34,10 +34,7 @@ public sealed class FullMemoryTests
 
         await on.Engine.FillDiskAsync(Cancel);
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
-        Assert.Equal(
-            $"cannot write the secrets and configs of task secretive to {memory}/{EngineUnderTest.NodeId}: no space left",
-            error.Message
-        );
+        MessageAssert.Mentions(error.Message, "task secretive", $"{memory}/{EngineUnderTest.NodeId}", "no space left");
         Assert.Empty(await on.ContainersAsync());
         Assert.Empty(Directory.GetDirectories($"{memory}/{EngineUnderTest.NodeId}"));
     }

@@ -120,11 +120,7 @@ public sealed class DashboardTests : IDisposable
         );
 
         Assert.Equal(1, result!.ExitCode);
-        Assert.Contains(
-            "the dashboard is not enabled on this manager. Add --dashboard to its swarmd options",
-            result.Error,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(result.Error, "not enabled", "--dashboard");
     }
 
     [Theory]

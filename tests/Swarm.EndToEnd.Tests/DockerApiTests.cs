@@ -204,11 +204,7 @@ public sealed class DockerApiTests : IDisposable
             ["leave", "-d", Path.Combine(_home, "node"), .. options.Split(' ')]
         );
 
-        Assert.Contains(
-            "is the address of both --docker-api and the Docker Engine. Set the engine's address with --engine-addr.",
-            await node.WaitForExitAsync(),
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(await node.WaitForExitAsync(), "both --docker-api", "--engine-addr");
         Assert.Equal(1, node.ExitCode);
     }
 

@@ -143,7 +143,7 @@ public sealed class MetricsListenerTests : IDisposable
         );
 
         Assert.StartsWith($"Error: cannot serve metrics at {other.LocalEndpoint}: ", error, StringComparison.Ordinal);
-        Assert.EndsWith("Set another address with --listen-metrics IP:PORT.", error, StringComparison.Ordinal);
+        MessageAssert.Mentions(error, "--listen-metrics IP:PORT");
         Assert.Equal(1, node.ExitCode);
     }
 

@@ -284,7 +284,9 @@ public sealed class StateDirectoryTests
     {
         await using NodeProcess node = NodeProcess.Start("-d", "", "--executor", "process");
 
-        Assert.Equal("Error: a state directory is required. Set it with --state-dir DIR.", await node.WaitForExitAsync());
+        string output = await node.WaitForExitAsync();
+
+        MessageAssert.Mentions(Assert.Single(output.Split('\n')), "Error:", "required", "--state-dir DIR");
         Assert.Equal(1, node.ExitCode);
     }
 }

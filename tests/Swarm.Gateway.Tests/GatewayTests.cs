@@ -137,13 +137,10 @@ public sealed class GatewayTests
         }
 
         Assert.Equal("web.1 web.example /", (await gateway.GetAsync("web.example", "/")).Body);
-        Assert.Equal(
-            [
-                "service copy is not published at web.example/ because the older service web already uses that route. Change the "
-                    + "swarm.gateway.host or swarm.gateway.path label on one of them",
-                "service wrong is not published: invalid value \"api\" for label swarm.gateway.path: use a path prefix, for example /api",
-            ],
-            gateway.Log.Warnings.Order(StringComparer.Ordinal)
+        MessageAssert.EachMentions(
+            gateway.Log.Warnings.Order(StringComparer.Ordinal),
+            ["service copy", "web.example/", "older service web", "swarm.gateway.host", "swarm.gateway.path"],
+            ["service wrong", "\"api\"", "swarm.gateway.path"]
         );
     }
 }

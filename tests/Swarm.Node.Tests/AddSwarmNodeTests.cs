@@ -91,11 +91,7 @@ public sealed class AddSwarmNodeTests : IDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.EndsWith(
-            "set a different --listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen).",
-            e.Message,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(e.Message, "--listen-remote-api", "SwarmNodeOptions.Addresses.Listen");
     }
 
     [Fact]

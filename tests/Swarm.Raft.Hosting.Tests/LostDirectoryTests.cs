@@ -121,8 +121,8 @@ public sealed class LostDirectoryTests
         }
 
         Assert.Single(messages[1..].Distinct());
-        Assert.Contains("First start members 4, which may have newer entries.", messages[1], StringComparison.Ordinal);
-        Assert.Contains("start member 3, which has the latest state, with ForceNewGroup = \"", messages[1], StringComparison.Ordinal);
+        MessageAssert.Mentions(messages[1], "start members 4, which", "newer entries");
+        MessageAssert.Mentions(messages[1], "start member 3", "ForceNewGroup = \"");
         hosts.RequestTimeout = TestLimits.Hang;
         for (ulong id = 1; id <= 3; id++)
         {

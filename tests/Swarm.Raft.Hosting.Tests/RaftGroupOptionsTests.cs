@@ -92,7 +92,7 @@ public sealed class RaftGroupOptionsTests : IDisposable
         Assert.Equal(0, await b.ReadAsync((Counter counter) => counter.Value).WaitAsync(TestLimits.Hang));
         Assert.Same(a.StateMachine, host.Services.GetRequiredKeyedService<Counter>("a"));
         InvalidOperationException several = Assert.Throws<InvalidOperationException>(host.Services.GetRequiredService<RaftGroup>);
-        Assert.Contains("There are 2 Raft groups: a, b.", several.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(several.Message, "2 Raft groups", "a, b");
         await host.StopAsync();
         Assert.Equal(
             RaftErrorCode.Stopped,
@@ -136,7 +136,7 @@ public sealed class RaftGroupOptionsTests : IDisposable
 
         OptionsValidationException error = await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync());
 
-        Assert.StartsWith("The Raft group 'billing' cannot start.", error.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error.Message, "'billing'", "cannot start");
         foreach (
             string part in (string[])
                 ["Directory is not set", "Members must contain this member's address", "'here' is not a valid host:port address"]

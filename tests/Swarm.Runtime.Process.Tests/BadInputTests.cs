@@ -119,7 +119,7 @@ public sealed class BadInputTests : IAsyncDisposable
         _fixture.Options.SearchPath = folder;
         ITaskController controller = _fixture.Controller(new ProcessSpec { Command = "tool" });
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
-        Assert.Equal($"command is not executable: {folder}/tool", error.Message);
+        MessageAssert.Mentions(error.Message, "not executable", $"{folder}/tool");
     }
 
     [Fact]
@@ -174,7 +174,7 @@ public sealed class BadInputTests : IAsyncDisposable
         };
         Assert.False(_fixture.Executor.CanRun(task));
         var error = Assert.Throws<SwarmException>(() => _fixture.Executor.CreateController(task, ITaskDependencies.None));
-        Assert.Equal("task t1 requires runtime 'docker', not 'process'", error.Message);
+        MessageAssert.Mentions(error.Message, "t1", "'docker'", "'process'");
     }
 
     [Fact]

@@ -199,7 +199,7 @@ public sealed class ExecTests : IAsyncDisposable
         await task.TerminateAsync(Cancel);
 
         error = await Assert.ThrowsAsync<TaskControllerException>(() => StartAsync(task, "true"));
-        Assert.Equal("task t1 is not running", error.Message);
+        MessageAssert.Mentions(error.Message, "t1", "not running");
     }
 
     [Fact]

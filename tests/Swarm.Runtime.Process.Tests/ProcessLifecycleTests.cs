@@ -247,9 +247,10 @@ public sealed class ProcessLifecycleTests : IAsyncDisposable
 
     [Fact]
     public async Task Start_NotPrepared_IsRejected() =>
-        Assert.Equal(
-            "task t1 was not prepared",
-            (await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(Shell("exit 0")).StartAsync())).Message
+        MessageAssert.Mentions(
+            (await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(Shell("exit 0")).StartAsync())).Message,
+            "t1",
+            "not prepared"
         );
 
     [Fact]

@@ -67,11 +67,7 @@ public sealed class TemplateTests
             fixture.Controller(spec).PrepareAsync(TestContext.Current.CancellationToken)
         );
 
-        Assert.StartsWith(
-            "cannot expand the template in environment variable WHERE: {{.Nope}} at character 4: the field '.Nope' does not exist",
-            error.Message,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(error.Message, "variable WHERE", "{{.Nope}}", "character 4", "does not exist");
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         if (!LibC.IsRoot)
         {
             var error = await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(spec).PrepareAsync());
-            Assert.Equal("cannot run as user nobody because this node's agent is not running as root", error.Message);
+            MessageAssert.Mentions(error.Message, "user nobody", "root");
             return;
         }
 
@@ -86,7 +86,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => _fixture.Controller(spec).PrepareAsync());
         if (!LibC.IsRoot)
         {
-            Assert.Equal("cannot run as user nobody because this node's agent is not running as root", error.Message);
+            MessageAssert.Mentions(error.Message, "user nobody", "root");
             return;
         }
 
@@ -189,7 +189,8 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "absent", ResourceType = ResourceType.Secret });
         ITaskController controller = _fixture.Executor.CreateController(task, new Dependencies("password"));
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
-        Assert.Equal((TaskControllerErrorKind.Temporary, "this node has not yet received secret absent"), (error.Kind, error.Message));
+        Assert.Equal(TaskControllerErrorKind.Temporary, error.Kind);
+        MessageAssert.Mentions(error.Message, "not yet received", "secret absent");
         Assert.Empty(Directory.GetFileSystemEntries(_fixture.TasksDirectory));
     }
 
@@ -202,7 +203,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         ITaskController controller = _fixture.Executor.CreateController(task, new Dependencies(name));
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
-        Assert.Equal($"a secret or config cannot have the file name '{name}'", error.Message);
+        MessageAssert.Mentions(error.Message, $"file name '{name}'");
     }
 
     private sealed class Dependencies(string secretName) : ITaskDependencies

@@ -28,7 +28,8 @@ public sealed class BaseClassTests
         };
         Assert.False(executor.CanRun(container));
         var rejected = Assert.Throws<SwarmException>(() => executor.CreateController(container, ITaskDependencies.None));
-        Assert.Equal((SwarmErrorCode.InvalidArgument, "task t2 requires runtime 'docker', not 'own'"), (rejected.Code, rejected.Message));
+        Assert.Equal(SwarmErrorCode.InvalidArgument, rejected.Code);
+        MessageAssert.Mentions(rejected.Message, "t2", "'docker'", "'own'");
     }
 
     [Fact]

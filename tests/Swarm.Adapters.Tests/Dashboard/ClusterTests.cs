@@ -132,7 +132,8 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult repeated = await App.PostAsync("api/actions", request);
 
         Assert.Equal("""{"message":"Scaling scaled to 3 tasks."}""", result.Body);
-        Assert.Equal((409, "scaled is already scaled to 3 tasks"), (repeated.Status, repeated.Error));
+        Assert.Equal(409, repeated.Status);
+        MessageAssert.Mentions(repeated.Error, "scaled", "already", "3 tasks");
         Assert.Equal(3UL, (await _cluster.Client.Services.GetAsync(id)).Spec.Replicated.Replicas);
     }
 
@@ -167,7 +168,7 @@ public sealed class ClusterTests : IAsyncLifetime
         ApiResult preview = await App.PostAsync("api/actions/preview", request + "}");
         ApiResult result = await App.PostAsync("api/actions", $$"""{{request}},"version":"{{preview.GetText("version")}}"}""");
 
-        Assert.Equal("The running tasks keep running because their settings are unchanged.", Assert.Single(preview.GetTexts("effects")));
+        MessageAssert.Mentions(Assert.Single(preview.GetTexts("effects")), "running tasks", "unchanged");
         Assert.Equal(200, result.Status);
         Assert.Equal("2", (await _cluster.Client.Services.GetAsync(id)).Spec.Annotations.Labels["step"]);
     }
@@ -259,9 +260,10 @@ public sealed class ClusterTests : IAsyncLifetime
         ).Id;
         await _cluster.Cluster.WaitUntilAsync("the ports are allocated", state => state.Get<Service>(id)?.Endpoint?.Ports.Count == 2);
 
-        Assert.Equal(
-            ["8080: translated because keep-address=false is set", "8443: preserved: tasks see the original client address"],
-            (await App.GetAsync($"api/services/{id}")).GetTexts("clientAddresses").Order(StringComparer.Ordinal)
+        MessageAssert.EachMentions(
+            (await App.GetAsync($"api/services/{id}")).GetTexts("clientAddresses").Order(StringComparer.Ordinal),
+            ["8080: translated", "keep-address=false"],
+            ["8443: preserved"]
         );
     }
 

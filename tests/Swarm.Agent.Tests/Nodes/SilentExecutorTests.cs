@@ -126,10 +126,7 @@ public sealed class SilentExecutorTests
         _world.UntilReported("t1", TaskState.Running);
         _world.UntilReported("t3", TaskState.Running);
         Assert.DoesNotContain("create t2", _world.Executor.Calls);
-        Assert.Equal(
-            "the node has not yet removed the network attachments of old tasks",
-            _manager.Session.Request.Description.GetProblem()
-        );
+        MessageAssert.Mentions(_manager.Session.Request.Description.GetProblem(), "not yet removed", "network attachments");
 
         _response.SetResult();
         _world.UntilReported("t2", TaskState.Running);

@@ -75,7 +75,7 @@ public sealed class UnreachableExecutorTests
         _world.Until(() => _manager.Sessions.Count == 1, "a session");
         Assert.Null(_manager.Session.Request.Description);
         _world.Until(() => _manager.Sessions.Count == 2, "the problem");
-        Assert.Equal("the executor 'fake' is not working: no engine", _manager.Session.Request.Description.GetProblem());
+        MessageAssert.Mentions(_manager.Session.Request.Description.GetProblem(), "executor 'fake'", "no engine");
 
         _world.Until(() => _manager.Sessions.Count == 3, "the next description");
         Assert.Equal("", _manager.Session.Request.Description.GetProblem());

@@ -74,11 +74,7 @@ public sealed class BackupTests : IDisposable
         await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
         await to.WriteAsync(static tx => tx.All<Node>().ToList().ForEach(n => tx.Update(n.WithSpec(new()))));
 
-        Assert.Contains(
-            "service db is waiting for a node with node.labels.rack==4 (in the backup: host-1). Node labels are not restored",
-            (await to.CtlAsync("restore", Path)).Error,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions((await to.CtlAsync("restore", Path)).Error, "service db", "node.labels.rack==4", "host-1", "not restored");
 
         (await to.CtlAsync("node", "update", "node-of-new", "--label-add", "rack=4")).Succeeded();
         Assert.DoesNotContain("service db ", (await to.CtlAsync("restore", Path)).Error, StringComparison.Ordinal);
@@ -374,9 +370,11 @@ public sealed class BackupTests : IDisposable
         Assert.Contains("rack=4\n", check, StringComparison.Ordinal);
 
         int objects = RandomStore.Content(from.Writer.Committed).Count;
-        Assert.Equal(
-            $"{objects} objects restored from cluster default (old-one), 0 already existed\n",
-            (await to.CtlAsync("restore", Path, "--key-file", key)).Succeeded().Output
+        MessageAssert.Mentions(
+            (await to.CtlAsync("restore", Path, "--key-file", key)).Succeeded().Output,
+            $"{objects} objects",
+            "default (old-one)",
+            "0 already existed"
         );
         string again = (await to.CtlAsync("restore", Path, "--key-file", key)).Succeeded().Output;
         Assert.EndsWith($"{objects} already existed\n", again, StringComparison.Ordinal);

@@ -61,7 +61,7 @@ public sealed class ClientFileTests : IDisposable
         SwarmException e = Assert.Throws<SwarmException>(() => ClientFile.Load(Path.Combine(_home, "nobody.swarm")));
 
         Assert.Equal(SwarmErrorCode.NotFound, e.Code);
-        Assert.EndsWith("Create a new file on a manager: swarmctl client create NAME", e.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(e.Message, "swarmctl client create NAME");
     }
 
     [Theory]

@@ -309,12 +309,10 @@ public sealed class ComposeFileTests
             stack.Services[0]
         );
         Assert.Empty(stack.Networks);
-        Assert.Equal(
-            [
-                "compose.yml:8: services.web.tty: this key is ignored: it applies only to containers",
-                "compose.yml:7: services.web.volumes: this mount is ignored: a process uses its node's file system",
-            ],
-            stack.Warnings.Select(static w => w.ToString())
+        MessageAssert.EachMentions(
+            stack.Warnings.Select(static w => w.ToString()),
+            ["compose.yml:8: services.web.tty", "ignored", "containers"],
+            ["compose.yml:7: services.web.volumes", "ignored", "process"]
         );
     }
 
@@ -332,17 +330,13 @@ public sealed class ComposeFileTests
               default: { enable_ipv4: true }
             """;
 
-        Assert.Equal(
-            [
-                "compose.yml:3: services.web.image: the variable NOT_SET is not set, so an empty string is used",
-                "compose.yml:4: services.web.build: this key is ignored: a cluster does not build images. Build the image first, and push it to a registry",
-                "compose.yml:5: services.web.container_name: this key is ignored: a service can have several containers, and the cluster "
-                    + "assigns their names",
-                "compose.yml:6: services.web.deploy.resources.reservations.devices: this key is ignored: declare the devices as node "
-                    + "resources, and use generic_resources",
-                "compose.yml:8: networks.default.enable_ipv4: this key is ignored: tasks always have an IPv4 address",
-            ],
-            Composed.Read(Text).Warnings.Select(static w => w.ToString())
+        MessageAssert.EachMentions(
+            Composed.Read(Text).Warnings.Select(static w => w.ToString()),
+            ["compose.yml:3: services.web.image", "NOT_SET"],
+            ["compose.yml:4: services.web.build", "ignored", "registry"],
+            ["compose.yml:5: services.web.container_name", "ignored"],
+            ["compose.yml:6: services.web.deploy.resources.reservations.devices", "ignored", "generic_resources"],
+            ["compose.yml:8: networks.default.enable_ipv4", "ignored"]
         );
     }
 

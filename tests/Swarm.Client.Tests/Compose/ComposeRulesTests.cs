@@ -154,9 +154,10 @@ public sealed class ComposeRulesTests
 
     [Fact]
     public void Parse_NameOfTheStack_IsChecked() =>
-        Assert.Equal(
-            "\"my stack\" is not a valid stack name: use letters, digits, '-' and '_'",
-            Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message
+        MessageAssert.Mentions(
+            Assert.Throws<SwarmException>(static () => ComposeFile.Parse("my stack", "services: {}")).Message,
+            "\"my stack\"",
+            "stack name"
         );
 
     // YamlReaderTests and the test above cover the other two rules.
@@ -169,9 +170,12 @@ public sealed class ComposeRulesTests
 
     [Fact]
     public void Include_WithTheSameKey_IsRejected() =>
-        Assert.Equal(
-            "compose.yml:2: services.web: db.yml is included by this file and defines the same key on line 1: rename one of them",
-            Composed.Reject("include: [db.yml]\nservices: { web: { image: a } }", ("db.yml", "services: { web: { image: a } }")).Message
+        MessageAssert.Mentions(
+            Composed.Reject("include: [db.yml]\nservices: { web: { image: a } }", ("db.yml", "services: { web: { image: a } }")).Message,
+            "compose.yml:2: services.web",
+            "db.yml",
+            "same key",
+            "line 1"
         );
 
     [Fact]

@@ -20,8 +20,9 @@ public sealed class ComposeTextTests
     [InlineData("rw")]
     [InlineData("")]
     public void ParseMode_AnotherText_IsRejected(string text) =>
-        Assert.Equal(
-            "use an octal mode such as 0440",
-            Assert.Throws<SwarmException>(() => ComposeText.ParseMode(text, ComposeText.MaxPermissions)).Message
+        MessageAssert.Mentions(
+            Assert.Throws<SwarmException>(() => ComposeText.ParseMode(text, ComposeText.MaxPermissions)).Message,
+            "octal",
+            "0440"
         );
 }

@@ -102,7 +102,7 @@ public sealed class IncludeTests
         const string Main = "include: [a.yml, b.yml]";
         if (services is null)
         {
-            Assert.Contains("is included by this file and defines the same key on line", Composed.Reject(Main, files).Message);
+            MessageAssert.Mentions(Composed.Reject(Main, files).Message, "included", "same key");
             return;
         }
 

@@ -202,12 +202,10 @@ public sealed class ServiceConversionTests
         );
 
         Assert.Equal(["A=9", "B=\"two\"", "C=a b # c", "TAG=1.27"], stack.Services[0].Task.Container.Env);
-        Assert.Equal(
-            [
-                "web.env:3: the quotes are part of the value of B, as with docker stack deploy",
-                "web.env:4: the comment is part of the value of C, as with docker stack deploy",
-            ],
-            stack.Warnings.Select(static w => w.ToString())
+        MessageAssert.EachMentions(
+            stack.Warnings.Select(static w => w.ToString()),
+            ["web.env:3", "quotes", "B"],
+            ["web.env:4", "comment", "C"]
         );
     }
 

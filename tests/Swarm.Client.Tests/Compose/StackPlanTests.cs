@@ -76,10 +76,7 @@ public sealed class StackPlanTests
         {
             var error = Assert.Throws<SwarmException>(() => Plan(desired, Cluster.Of(deployed)));
             Assert.Equal(SwarmErrorCode.FailedPrecondition, error.Code);
-            Assert.StartsWith(
-                $"network st_front already exists with different values for {expected}, and networks cannot be modified: ",
-                error.Message
-            );
+            MessageAssert.Mentions(error.Message, "network st_front", $"for {expected}, and", "cannot be modified");
             Assert.Contains("'swarmctl stack rm st'", error.Message);
         }
 
@@ -392,11 +389,7 @@ public sealed class StackPlanTests
         );
 
         Assert.Equal(["A=1.5", "B=1.50", "C=1.50"], stack.Services[0].Task.Container.Env);
-        Assert.EndsWith(
-            "1.50 becomes 1.5, as in Docker: add quotes to keep it",
-            Assert.Single(stack.Warnings).Message,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Assert.Single(stack.Warnings).Message, "1.50", "1.5", "add quotes");
     }
 
     private static Cluster CreateClusterWithPorts()

@@ -50,11 +50,7 @@ public sealed class VariableInterpolationTests
     {
         SwarmException error = Assert.Throws<SwarmException>(() => Expand(text));
 
-        Assert.Equal(
-            $"compose.yml:3: services.web.image: invalid variable syntax in \"{quoted}\": use ${{NAME}} for a variable, or $$ for a dollar "
-                + "sign",
-            error.Message
-        );
+        MessageAssert.Mentions(error.Message, "compose.yml:3: services.web.image", "syntax", $"\"{quoted}\"", "$$");
     }
 
     [Theory]

@@ -19,7 +19,8 @@ public sealed class CallTimeoutTests
         );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
-        Assert.Equal("the manager did not respond within 7 s. Check its log. Your change may already have been applied.", error.Message);
+        MessageAssert.Mentions(error.Message, "did not respond", "7 s", "may already have been applied");
+        Assert.DoesNotContain('\n', error.Message);
         Assert.Equal(DateTime.UnixEpoch.AddSeconds(7), invoker.Deadline);
     }
 

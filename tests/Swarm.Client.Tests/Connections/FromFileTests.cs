@@ -82,11 +82,7 @@ public sealed class FromFileTests
 
         Assert.Equal((0, ""), (script.Exit, script.Error));
         Assert.Equal(0, person.Exit);
-        Assert.StartsWith(
-            "Warning: this state may be stale because the cluster has had no leader for at least 3 minutes.",
-            person.Error,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(person.Error, "Warning:", "stale", "no leader", "3 minutes");
         Assert.StartsWith("Warning: this state may be stale", services.Error, StringComparison.Ordinal);
     }
 

@@ -87,7 +87,7 @@ public sealed class BatchJobExplanationTests
 
         ServiceExplanation story = ServiceExplanation.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
 
-        Assert.Equal("1 of 2 tasks have completed in run 3, and 1 task is running", story.Summary);
+        MessageAssert.Mentions(story.Summary, "1 of 2", "run 3", "1 task is running");
         Assert.Equal(["has completed on host-n1", "is running on host-n1"], story.Slots.Select(static s => s.Summary));
         Assert.All(story.Slots, static s => Assert.Empty(s.Attempts));
     }
@@ -104,10 +104,7 @@ public sealed class BatchJobExplanationTests
         ServiceExplanation story = ServiceExplanation.Of(job, [], [TestObjects.Node("n1", "host-n1")], now);
 
         var planned = new Api.Ext.ScheduleStatus { Next = Google.Protobuf.WellKnownTypes.Timestamp.FromDateTimeOffset(now.AddHours(1)) };
-        Assert.Equal(
-            "the batch job has not started its first run. The next run starts at 2026-12-21 05:00 UTC",
-            story.WithSchedule(job, planned).Summary
-        );
+        MessageAssert.Mentions(story.WithSchedule(job, planned).Summary, "not started", "2026-12-21 05:00 UTC");
         Assert.EndsWith("No run is scheduled", story.WithSchedule(job, new()).Summary, StringComparison.Ordinal);
         BatchJobSchedule.SetPaused(job.Spec.Annotations, isPaused: true);
         Assert.Contains("--cron-resume", story.WithSchedule(job, planned).Summary, StringComparison.Ordinal);

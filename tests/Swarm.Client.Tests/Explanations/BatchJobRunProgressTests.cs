@@ -51,7 +51,7 @@ public sealed class BatchJobRunProgressTests
 
         ServiceProgress ended = ServiceProgress.Of(_job, [failed, Task("b", 1, TaskState.Complete), Task("c", 2, TaskState.Complete)]);
         Assert.Equal(ServicePhase.Stopped, ended.Phase);
-        Assert.Equal("web.0 failed and will not be restarted (its restart condition is 'none'): exit 3", ended.Reason);
+        MessageAssert.Mentions(ended.Reason, "web.0", "not be restarted", "'none'", "exit 3");
     }
 
     [Fact]

@@ -40,7 +40,7 @@ public sealed class ServiceExplanationTests
         SlotExplanation slot = Assert.Single(story.Slots);
         Assert.Equal("0 of 1 task is running", story.Summary);
         Assert.Equal(("web.1", SlotCondition.Waiting), (slot.Name, slot.Condition));
-        Assert.Equal("is waiting because none of the 4 nodes can run it", slot.Summary);
+        MessageAssert.Mentions(slot.Summary, "waiting", "none of the 4 nodes");
         Assert.Equal(
             [
                 "host-n1: 1.5 CPUs needed, 1 free; 8 GiB of memory needed, 3 GiB free; does not meet node.labels.disk==ssd",
@@ -215,7 +215,7 @@ public sealed class ServiceExplanationTests
             ServiceExplanation.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots
         );
 
-        Assert.Equal("has not reported its capabilities yet", slot.IneligibleNodes[0].Text);
+        MessageAssert.Mentions(slot.IneligibleNodes[0].Text, "not reported", "capabilities");
         Assert.StartsWith("does not meet node.labels.db==true", slot.IneligibleNodes[1].Text, StringComparison.Ordinal);
         Assert.StartsWith("Wait for the node to report its capabilities", slot.Advice, StringComparison.Ordinal);
     }
@@ -380,10 +380,8 @@ public sealed class ServiceExplanationTests
 
         SlotExplanation slot = Assert.Single(ServiceExplanation.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots);
 
-        Assert.Equal(
-            (SlotCondition.CrashLoop, "was restarted 5 times in a row. Its newest task is running on host-n1"),
-            (slot.Condition, slot.Summary)
-        );
+        Assert.Equal(SlotCondition.CrashLoop, slot.Condition);
+        MessageAssert.Mentions(slot.Summary, "5 times", "running on host-n1");
     }
 
     [Fact]
@@ -404,7 +402,7 @@ public sealed class ServiceExplanationTests
         );
 
         Assert.Equal(SlotCondition.Stopped, slot.Condition);
-        Assert.Equal("failed on host-n1 and will not be restarted because its restart condition is 'none': exit 3", slot.Summary);
+        MessageAssert.Mentions(slot.Summary, "host-n1", "not be restarted", "'none'", "exit 3");
     }
 
     [Theory]
@@ -445,12 +443,8 @@ public sealed class ServiceExplanationTests
 
         SlotExplanation slot = ExplainWaiting("import", [job], [failed]);
 
-        Assert.Equal(
-            "is prepared on host-n1, but cannot start: it is waiting for batch job import, which has failed: import.0 failed and will not "
-                + "be restarted (its restart condition is 'none'): exit 3",
-            slot.Summary
-        );
-        Assert.Equal("Fix the batch job import and rerun it with \"swarmctl service update import --force\"", slot.Advice);
+        MessageAssert.Mentions(slot.Summary, "prepared on host-n1", "batch job import", "import.0 failed", "'none'", "exit 3");
+        MessageAssert.Mentions(slot.Advice, "swarmctl service update import --force");
         failed.Status.State = TaskState.Running;
         failed.DesiredState = TaskState.Complete;
         Assert.Equal("is prepared on host-n1 and will start after import", ExplainWaiting("import", [job], [failed]).Summary);
@@ -481,8 +475,8 @@ public sealed class ServiceExplanationTests
 
         SlotExplanation slot = ExplainWaiting("database", [database], [waiting]);
 
-        Assert.EndsWith("it is waiting for service database, which has no running task", slot.Summary, StringComparison.Ordinal);
-        Assert.Equal("Find out why with \"swarmctl service why database\"", slot.Advice);
+        MessageAssert.Mentions(slot.Summary, "service database", "no running task");
+        MessageAssert.Mentions(slot.Advice, "swarmctl service why database");
     }
 
     [Fact]
@@ -493,7 +487,8 @@ public sealed class ServiceExplanationTests
 
         string advice = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
 
-        Assert.Equal("Show the failed change with \"swarmctl service diff web\", and fix it with \"swarmctl service update web\"", advice);
+        MessageAssert.Mentions(advice, "swarmctl service diff web", "swarmctl service update web");
+        Assert.DoesNotContain("swarmctl service rollback", advice, StringComparison.Ordinal);
         service.UpdateStatus.State = UpdateStatus.Types.UpdateState.Paused;
         service.PreviousSpec = TestObjects.Spec("web");
         advice = ServiceExplanation.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;

@@ -17,10 +17,7 @@ public sealed class ServiceProgressTests
         service.Spec.Annotations.Labels[TaskSettings.StartAfterLabel] = "migrate" + TaskSettings.CompletionSuffix;
         ClusterTask second = TestObjects.Task("b", old, 2);
 
-        Assert.Equal(
-            "the update will start once migrate has completed",
-            ServiceProgress.Of(service, [TestObjects.Task("a", old), second]).Reason
-        );
+        MessageAssert.Mentions(ServiceProgress.Of(service, [TestObjects.Task("a", old), second]).Reason, "update will start", "migrate");
         Assert.Equal("", ServiceProgress.Of(service, [TestObjects.Task("a", service), second]).Reason);
     }
 

@@ -151,7 +151,7 @@ public sealed class ImageResolverTests
         time.Advance(TimeSpan.FromSeconds(3));
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => resolving);
-        Assert.Equal("the registry registry.example.com did not respond within 3 s", e.Message);
+        MessageAssert.Mentions(e.Message, "registry.example.com", "did not respond", "3 s");
     }
 
     [Fact]

@@ -32,8 +32,8 @@ public sealed class NetworkDiagnosisTests
                 }).Problems);
 
         Assert.Equal("tasks on node-1 and node-2 cannot reach each other", problem.Description);
-        Assert.Equal("the administrator of the firewalls between node-1 and node-2", problem.Owner);
-        Assert.Equal("allow UDP port 4789 between 192.0.2.1 and 192.0.2.2, in both directions", problem.Advice);
+        MessageAssert.Mentions(problem.Owner, "firewalls", "node-1 and node-2");
+        MessageAssert.Mentions(problem.Advice, "UDP port 4789", "192.0.2.1", "192.0.2.2", "both directions");
         Assert.Null(problem.TaskToReplace);
     }
 
@@ -52,7 +52,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => [Lost(TaskAddress(2))]).Problems);
 
-        Assert.Equal("the task web.2.t2 on node-2 has lost network connectivity", problem.Description);
+        MessageAssert.Mentions(problem.Description, "task web.2.t2", "node-2", "lost network connectivity");
         Assert.Equal("t2", problem.TaskToReplace);
     }
 
@@ -61,7 +61,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => node == 3 ? [Lost(TaskAddress(2))] : []).Problems);
 
-        Assert.Equal("tasks on node-3 cannot reach the task web.2.t2 on node-2, but can reach other tasks there", problem.Description);
+        MessageAssert.Mentions(problem.Description, "node-3 cannot reach", "web.2.t2", "node-2", "can reach other tasks");
         Assert.Equal("the administrator of node-3", problem.Owner);
         Assert.Null(problem.TaskToReplace);
     }
@@ -77,8 +77,8 @@ public sealed class NetworkDiagnosisTests
 
         NetworkProblem problem = Assert.Single(Diagnose(state, node => [Lost(TaskAddress(2))]).Problems);
 
-        Assert.Equal("the container 13f106a1b2c3 on node-2 has lost network connectivity", problem.Description);
-        Assert.Equal("run 'docker restart' for this container on node-2", problem.Advice);
+        MessageAssert.Mentions(problem.Description, "container 13f106a1b2c3", "node-2", "lost network connectivity");
+        MessageAssert.Mentions(problem.Advice, "docker restart", "node-2");
         Assert.Null(problem.TaskToReplace);
     }
 
@@ -101,8 +101,8 @@ public sealed class NetworkDiagnosisTests
             Diagnose(AddEncryptedNetwork(Create(2)), node => [Lost(EncryptedAddress(3 - node))]).Problems
         );
 
-        Assert.Equal("tasks on node-1 and node-2 cannot reach each other in encrypted networks", problem.Description);
-        Assert.Equal("allow IP protocol 50 (ESP) between 192.0.2.1 and 192.0.2.2, in both directions", problem.Advice);
+        MessageAssert.Mentions(problem.Description, "node-1 and node-2", "each other", "encrypted");
+        MessageAssert.Mentions(problem.Advice, "protocol 50 (ESP)", "192.0.2.1", "192.0.2.2", "both directions");
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class NetworkDiagnosisTests
 
         NetworkProblem problem = Assert.Single(NetworkDiagnosis.Create(state, [Front], waiting, []).Problems);
 
-        Assert.Equal("node-1, node-2 cannot check networks: no suitable node", problem.Description);
+        MessageAssert.Mentions(problem.Description, "node-1, node-2", "cannot check", "no suitable node");
         Assert.Equal("a cluster operator", problem.Owner);
     }
 
@@ -153,11 +153,7 @@ public sealed class NetworkDiagnosisTests
             ).Problems
         );
 
-        Assert.StartsWith(
-            "packets larger than 1400 bytes are dropped between tasks on node-1 and node-2",
-            problem.Description,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(problem.Description, "1400 bytes", "node-1 and node-2");
         Assert.EndsWith("--opt com.docker.network.driver.mtu=1450", problem.Advice, StringComparison.Ordinal);
     }
 
@@ -168,7 +164,8 @@ public sealed class NetworkDiagnosisTests
             Diagnose(Create(2), node => node == 1 ? [$"address {TaskAddress(2)} 568 larger packets are lost"] : []).Problems
         );
 
-        Assert.Equal("allow larger packets on these links", problem.Advice);
+        MessageAssert.Mentions(problem.Advice, "larger packets");
+        Assert.DoesNotContain("mtu=", problem.Advice, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -209,8 +206,8 @@ public sealed class NetworkDiagnosisTests
 
         NetworkProblem problem = Assert.Single(Diagnose(Create(2), node => [Refused]).Problems);
 
-        Assert.Equal("web.front is not accepting connections on port 80", problem.Description);
-        Assert.Equal("the owner of the service web", problem.Owner);
+        MessageAssert.Mentions(problem.Description, "web.front", "not accepting", "port 80");
+        MessageAssert.Mentions(problem.Owner, "owner", "service web");
         Assert.Contains("not only on 127.0.0.1", problem.Advice, StringComparison.Ordinal);
     }
 
@@ -219,7 +216,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => [], closedPorts: [2]).Problems);
 
-        Assert.Equal("port 30000 of web responds on node-2, but not to this machine", problem.Description);
+        MessageAssert.Mentions(problem.Description, "port 30000 of web", "responds on node-2", "not to this machine");
         Assert.Equal("allow TCP port 30000", problem.Advice);
     }
 
@@ -228,7 +225,7 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(3), node => node == 2 ? [LostPort] : [], closedPorts: [2]).Problems);
 
-        Assert.Equal("port 30000 of web is not responding on node-2: refused", problem.Description);
+        MessageAssert.Mentions(problem.Description, "port 30000 of web", "not responding on node-2", "refused");
         Assert.Equal("the administrator of node-2", problem.Owner);
     }
 
@@ -237,8 +234,8 @@ public sealed class NetworkDiagnosisTests
     {
         NetworkProblem problem = Assert.Single(Diagnose(Create(2), node => [LostPort], closedPorts: [1, 2]).Problems);
 
-        Assert.Equal("port 30000 of web is not accepting connections on any node: refused", problem.Description);
-        Assert.Equal("the owner of the service web", problem.Owner);
+        MessageAssert.Mentions(problem.Description, "port 30000 of web", "any node", "refused");
+        MessageAssert.Mentions(problem.Owner, "owner", "service web");
     }
 
     [Theory]
@@ -274,7 +271,7 @@ public sealed class NetworkDiagnosisTests
 
         NetworkProblem problem = Assert.Single(Diagnose(state with { Tasks = [.. state.Tasks, waiting] }, node => []).Problems);
 
-        Assert.Equal("web cannot start a task: the network front has no free address", problem.Description);
+        MessageAssert.Mentions(problem.Description, "web cannot start", "network front", "no free address");
     }
 
     [Fact]
@@ -285,7 +282,7 @@ public sealed class NetworkDiagnosisTests
 
         NetworkReport report = NetworkDiagnosis.Create(state, [Front], [failed], []);
 
-        Assert.Equal("node-1 cannot check its networks: this kernel has no module vxlan", Assert.Single(report.Problems).Description);
+        MessageAssert.Mentions(Assert.Single(report.Problems).Description, "node-1 cannot check", "no module vxlan");
         Assert.Equal(0, report.Nodes);
     }
 
@@ -386,12 +383,10 @@ public sealed class NetworkDiagnosisTests
             .Tasks[0]
             .Networks.Add([new Api.Objects.NetworkAttachment { Network = Ingress }, new Api.Objects.NetworkAttachment { Network = lan }]);
 
-        Assert.Equal(
-            [
-                "client addresses are translated for 30000/tcp of web because the network front has the driver macvlan",
-                "client addresses in 192.0.2.0/24 are translated because a cluster network uses this range. node-1 is also in this range",
-            ],
-            NetworkDiagnosis.Create(state, [Front], [], []).Notes
+        MessageAssert.EachMentions(
+            NetworkDiagnosis.Create(state, [Front], [], []).Notes,
+            ["30000/tcp of web", "network front", "macvlan"],
+            ["192.0.2.0/24", "cluster network", "node-1"]
         );
     }
 

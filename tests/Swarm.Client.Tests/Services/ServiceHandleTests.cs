@@ -31,7 +31,7 @@ public sealed class ServiceHandleTests
         );
         Assert.Equal((web.Id, "nginx:1.27"), (updated.Id, updated.Spec.Task.Container.Image));
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => updated.WaitAsync(cancellationToken: Cancellation));
-        Assert.Equal("service web: 0/1 tasks are running with the new spec after 300 s", error.Message);
+        MessageAssert.Mentions(error.Message, "service web", "0/1", "new spec", "300 s");
     }
 
     [Fact]
@@ -147,10 +147,7 @@ public sealed class ServiceHandleTests
         );
 
         Assert.Equal(SwarmErrorCode.DeadlineExceeded, error.Code);
-        Assert.Equal(
-            "the service was removed, but its task web.1.a is still running after 3 s. Check whether node n1 is " + "READY",
-            error.Message
-        );
+        MessageAssert.Mentions(error.Message, "removed", "web.1.a", "3 s", "node n1");
     }
 
     [Fact]

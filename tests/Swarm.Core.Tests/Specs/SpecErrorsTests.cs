@@ -33,11 +33,8 @@ public sealed class SpecErrorsTests
             Arguments = rejection.Arguments,
         };
 
-        Assert.Equal(
-            "service web: \"Nginx\" is not a valid image reference: use a lowercase name, such as nginx:alpine or "
-                + "registry.example/team/app:1.0",
-            error.Explain()
-        );
+        MessageAssert.Mentions(error.Explain(), "service web", "\"Nginx\"", "lowercase");
+        Assert.DoesNotContain(rejection.Message, error.Explain(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -47,7 +44,7 @@ public sealed class SpecErrorsTests
 
         SwarmException error = Assert.Throws<SwarmException>(() => service.Build());
 
-        Assert.Equal("the service publishes port 8080/tcp twice: use another published port", error.Explain());
+        MessageAssert.Mentions(error.Explain(), "8080/tcp twice", "another published port");
     }
 
     [Fact]

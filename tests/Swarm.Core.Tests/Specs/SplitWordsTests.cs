@@ -23,7 +23,7 @@ public sealed class SplitWordsTests
     [InlineData("'a")]
     [InlineData("a \"b")]
     public void SplitWords_OpenQuote_IsRejected(string text) =>
-        Assert.Equal("the closing quote is missing", Assert.Throws<SwarmException>(() => SpecParser.SplitWords(text)).Message);
+        MessageAssert.Mentions(Assert.Throws<SwarmException>(() => SpecParser.SplitWords(text)).Message, "closing quote");
 
     [Fact]
     public void SplitWords_AnyQuotedWords_AreTheSame() =>

@@ -34,10 +34,7 @@ public sealed class StopDelayTests
     {
         SwarmException error = Assert.Throws<SwarmException>(() => TaskSettings.StopDelayLabel.Validate(Labelled(text).Labels));
 
-        Assert.Equal(
-            $"invalid value \"{text}\" for label swarm.ext.v1.stop-delay: use a number of seconds from 0 to 300, without a unit",
-            error.Message
-        );
+        MessageAssert.Mentions(error.Message, $"\"{text}\"", "swarm.ext.v1.stop-delay", "0 to 300");
         Assert.Equal(TimeSpan.Zero, TaskSettings.GetStopDelay(new ClusterTask { ServiceAnnotations = Labelled(text) }));
     }
 

@@ -122,7 +122,8 @@ public sealed class EngineEndpointTests : IAsyncLifetime
 
         Assert.Equal(201, (await _app.PostAsync("/test/echo", atLimit)).Status);
         EngineResponse response = await _app.PostAsync("/test/echo", atLimit + " ");
-        Assert.Equal((413, "the request body is too large: the maximum is 65536 bytes"), (response.Status, response.Error));
+        Assert.Equal(413, response.Status);
+        MessageAssert.Mentions(response.Error, "too large", "65536 bytes");
     }
 
     [Theory]

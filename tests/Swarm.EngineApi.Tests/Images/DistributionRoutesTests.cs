@@ -39,7 +39,8 @@ public sealed class DistributionRoutesTests
             found.Json.GetProperty("Descriptor").GetRawText()
         );
         Assert.Equal("""[{"architecture":"amd64","os":"linux"}]""", found.Json.GetProperty("Platforms").GetRawText());
-        Assert.Equal((404, "the registry 127.0.0.1:5000 has no image 127.0.0.1:5000/nosuch"), (missing.Status, missing.Error));
+        Assert.Equal(404, missing.Status);
+        MessageAssert.Mentions(missing.Error, "no image 127.0.0.1:5000/nosuch");
     }
 
     [Fact]

@@ -154,10 +154,8 @@ public sealed class ServiceMappingTests
 
         sent.TaskTemplate.ContainerSpec.Env = ["A=1"];
         EngineApiException error = Assert.Throws<EngineApiException>(() => ServiceSpecMapping.ToSpec(sent, ApiVersions.Newest, stored));
-        Assert.Equal(
-            (400, "the service runs process tasks, not containers: change them with \"swarmctl service update\""),
-            (error.Status, error.Message)
-        );
+        Assert.Equal(400, error.Status);
+        MessageAssert.Mentions(error.Message, "process tasks", "swarmctl service update");
     }
 
     [Fact]

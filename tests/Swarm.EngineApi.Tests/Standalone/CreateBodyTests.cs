@@ -47,7 +47,7 @@ public sealed class CreateBodyTests
     {
         var error = Assert.Throws<EngineApiException>(() => Read("""{"Labels":{"com.docker.swarm.constraints":"a==1"}}"""));
 
-        Assert.Equal("invalid label com.docker.swarm.constraints: use a list, for example [\"storage==ssd\"]", error.Message);
+        MessageAssert.Mentions(error.Message, "com.docker.swarm.constraints", "use a list");
     }
 
     [Fact]

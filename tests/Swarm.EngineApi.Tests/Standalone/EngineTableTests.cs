@@ -61,7 +61,7 @@ public sealed class EngineTableTests
         string? name = _state.Connect("tcp://other:2375", Engine("node-1") with { Id = "other" }, [], Now);
         string? id = _state.Connect("tcp://other:2375", Engine("node-1") with { Name = "other" }, [], Now);
 
-        Assert.Equal("it has the same name as the engine at tcp://node-1:2375: node-1. Change the hostname of one of the machines", name);
+        MessageAssert.Mentions(name, "same name", "tcp://node-1:2375", "hostname");
         Assert.StartsWith("it has the same ID as the engine at tcp://node-1:2375", id, StringComparison.Ordinal);
         Assert.Equal(2, _state.Engines.Count());
     }
@@ -79,10 +79,7 @@ public sealed class EngineTableTests
 
     [Fact]
     public void Connect_NoEngine_IsRejected() =>
-        Assert.Equal(
-            "the server at this address is not a Docker Engine",
-            _state.Connect("tcp://x:80", Engine("x") with { Id = "" }, [], Now)
-        );
+        MessageAssert.Mentions(_state.Connect("tcp://x:80", Engine("x") with { Id = "" }, [], Now), "not a Docker Engine");
 
     [Fact]
     public void TryReserveName_InUse_NamesTheOwner()

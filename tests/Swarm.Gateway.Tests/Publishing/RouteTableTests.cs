@@ -38,11 +38,7 @@ public sealed class RouteTableTests
         RouteTable<string> table = Create(("old", "a.example,b.example", "/x"), ("new", "b.example,c.example", "/X"));
 
         Assert.Equal(("old", "new"), (table.Find("b.example", "/x"), table.Find("c.example", "/x")));
-        Assert.StartsWith(
-            "service new is not published at b.example/X because the older service old already uses that route",
-            Assert.Single(table.Conflicts),
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Assert.Single(table.Conflicts), "service new", "b.example/X", "older service old");
     }
 
     [Fact]

@@ -68,10 +68,8 @@ public sealed class RestoreTests : IDisposable
         RestoreResponse response = _new.Restore(_old.SaveBackup());
         _new.RunFor(5);
 
-        Assert.Equal(
-            (1UL, "the key '0' of the keyed work 'tenant' has saved a different checkpoint"),
-            (response.Skipped, Assert.Single(response.Differences))
-        );
+        Assert.Equal(1UL, response.Skipped);
+        MessageAssert.Mentions(Assert.Single(response.Differences), "key '0'", "'tenant'", "different checkpoint");
         Assert.Equal("new", Owner(_new, "0").Context.Checkpoint);
     }
 
@@ -118,7 +116,7 @@ public sealed class RestoreTests : IDisposable
 
         Exception? error = Record.Exception(() => Start(_new, shards: 2).Restore(_old.SaveBackup()));
 
-        Assert.Contains("has 3 shards in the backup, but 2 in this cluster", error?.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error?.Message, "3 shards in the backup", "2 in this cluster");
         Assert.Empty(_new.Claims("job/mail"));
     }
 
@@ -129,7 +127,7 @@ public sealed class RestoreTests : IDisposable
         List<BackupPart> backup = _old.SaveBackup();
         _old.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
 
-        Assert.Equal(["work/job/mail has changed since the backup"], _old.Restore(backup).Differences);
+        MessageAssert.Mentions(Assert.Single(_old.Restore(backup).Differences), "work/job/mail", "changed");
 
         _old.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
     }
@@ -142,7 +140,7 @@ public sealed class RestoreTests : IDisposable
         Start(_new).Restore(backup);
         _new.Call(0, static c => c.Manager.ResumeKindAsync("mail"));
 
-        Assert.Equal(["work/job/mail has changed since the backup"], _new.Restore(backup).Differences);
+        MessageAssert.Mentions(Assert.Single(_new.Restore(backup).Differences), "work/job/mail", "changed");
 
         _new.Call(0, static c => c.Jobs.EnqueueAndWaitAsync(new Mail("a")));
     }

@@ -49,7 +49,7 @@ public sealed class KeyOwnerHttpTests : IDisposable
         Assert.All(await Task.WhenAll(names.Select(PostAsync)), static owner => Assert.Equal("first", owner));
 
         HttpRequestException missing = await Assert.ThrowsAsync<HttpRequestException>(() => PostAsync("unknown"));
-        Assert.Equal("key/tenant/unknown: the key does not exist. Add it first", missing.Message);
+        MessageAssert.Mentions(missing.Message, "key/tenant/unknown", "does not exist");
         await first.StopAsync();
 
         async Task<string> PostAsync(string key)

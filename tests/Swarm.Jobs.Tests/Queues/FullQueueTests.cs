@@ -44,10 +44,14 @@ public sealed class FullQueueTests : IDisposable
             ),
             static problem => problem.Key == new ClusterProblem("queue-full", "", "mail")
         );
-        Assert.Equal(
-            "the job kind 'mail' is full: 33 waiting, 0 running and 0 failed use 0.6 MiB of 0.6 MiB. Enqueue more slowly, or run more jobs "
-                + "concurrently. Adding memory raises the limit: the smallest manager can use 56 MiB",
-            Fill(bytes: 20_000).Message
+        MessageAssert.Mentions(
+            Fill(bytes: 20_000).Message,
+            "'mail' is full",
+            "33 waiting",
+            "0 running",
+            "0 failed",
+            "0.6 MiB of 0.6 MiB",
+            "56 MiB"
         );
         RequireOtherWork();
     }

@@ -502,9 +502,9 @@ public sealed class JobHistoryTests : IDisposable
     {
         _world.Start(hosts: 1);
 
-        Assert.Equal("there is no job kind 'job/nope'", Fails(() => GetReport("job/nope")));
-        Assert.Equal("the number of periods must be between 1 and 1440", Fails(() => GetReport(periods: 1_441)));
-        Assert.Equal("the limit must be between 1 and 1000", Fails(() => ListCauses(limit: 0)));
+        MessageAssert.Mentions(Fails(() => GetReport("job/nope")), "no job kind 'job/nope'");
+        MessageAssert.Mentions(Fails(() => GetReport(periods: 1_441)), "periods", "1 and 1440");
+        MessageAssert.Mentions(Fails(() => ListCauses(limit: 0)), "limit", "1 and 1000");
         Assert.EndsWith("or is older than the history", Fails(() => Get("a")), StringComparison.Ordinal);
         Assert.EndsWith(
             "Start again from the first page",

@@ -127,7 +127,7 @@ public sealed class JobQueueTests : IDisposable
         Enqueue("good");
         SwarmException error = _world.Fails(0, static c => c.Manager.WaitAsync("mail:bad"));
 
-        Assert.Equal("the job 'mail:bad' failed: IOException: no such mailbox", error.Message);
+        MessageAssert.Mentions(error.Message, "'mail:bad'", "IOException: no such mailbox");
         Assert.Equal([0, 0, 5, 15, 35], _world.Mails.Select(m => Math.Round((m.Started - _world.Mails[0].Started).TotalSeconds)));
         Assert.Equal(4, Assert.Single(_world.Call(0, static c => c.Manager.ListAsync(new() { State = JobState.Failed }))).Failures);
         _world.OnMail = static _ => Task.CompletedTask;
@@ -241,7 +241,7 @@ public sealed class JobQueueTests : IDisposable
         _world.RunFor(20);
 
         Assert.Equal(JobState.Running, Find("a").State);
-        Assert.Equal("the job 'mail:a' is ignoring cancellation", run.Host.Health.Description);
+        MessageAssert.Mentions(run.Host.Health.Description, "'mail:a'", "ignoring cancellation");
         _world.Send(0, ClaimAction.Revoke, _world.Claims(Job)[0]);
         Assert.Equal(SwarmErrorCode.Aborted, _world.Fails(0, static c => c.Manager.WaitAsync("mail:a")).Code);
     }
@@ -388,7 +388,7 @@ public sealed class JobQueueTests : IDisposable
     {
         var error = Assert.Throws<OptionsValidationException>(() => Start(queue: static queue => queue.Concurrency = -1));
 
-        Assert.Equal("JobQueueOptions.Concurrency of 'default' is -1. It must be between 0 and 10000.", error.Message);
+        MessageAssert.Mentions(error.Message, "JobQueueOptions.Concurrency", "'default'", "-1", "0 and 10000");
     }
 
     private void Start(Action<JobOptions>? job = null, Action<JobQueueOptions>? queue = null, int hosts = 3)

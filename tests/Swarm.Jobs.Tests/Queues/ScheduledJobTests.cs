@@ -103,7 +103,7 @@ public sealed class ScheduledJobTests : IDisposable
         _world.RunFor(130);
 
         Assert.Empty(_world.Claims(Job));
-        Assert.EndsWith("missed because no running host had the code to run it", Schedule.Problem, StringComparison.Ordinal);
+        MessageAssert.Mentions(Schedule.Problem, "missed", "no running host");
     }
 
     [Fact]

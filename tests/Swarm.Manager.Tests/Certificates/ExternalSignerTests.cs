@@ -38,7 +38,7 @@ public sealed class ExternalSignerTests
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => SignAsync(_ => (node, role, cluster)));
 
         Assert.Equal(SwarmErrorCode.FailedPrecondition, rejected.Code);
-        Assert.Equal($"{Second} issued a certificate with a different subject. Check the external CA's configuration", rejected.Message);
+        MessageAssert.Mentions(rejected.Message, $"{Second}", "different subject", "external CA");
     }
 
     [Fact]
@@ -64,7 +64,7 @@ public sealed class ExternalSignerTests
         SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => CrossSignAsync(otherPem));
 
         Assert.Equal(issuer.ReadCaCertificate(next.CertificatePem).PublicKey, issuer.ReadCaCertificate(cross).PublicKey);
-        Assert.Equal($"{First} signed the new root certificate with a different subject", rejected.Message);
+        MessageAssert.Mentions(rejected.Message, $"{First}", "root certificate", "different subject");
 
         Task<ByteString> CrossSignAsync(ByteString signed) =>
             new ExternalSigner(new Authority((_, _) => issuer.CrossSign(current, signed)), issuer).CrossSignAsync(

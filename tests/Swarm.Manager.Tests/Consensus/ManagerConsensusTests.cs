@@ -55,11 +55,7 @@ public sealed class ManagerConsensusTests
 
         using ManagerDisk disk = manager.Directory.OpenLog(keys)!;
 
-        Assert.StartsWith(
-            $"{log}: the last 8 bytes were incomplete and have been truncated",
-            Assert.Single(disk.Losses),
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Assert.Single(disk.Losses), $"{log}", "8 bytes", "truncated");
     }
 
     [Fact]

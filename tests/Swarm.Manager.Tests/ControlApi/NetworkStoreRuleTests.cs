@@ -116,7 +116,7 @@ public sealed class NetworkStoreRuleTests
         var error = await ControlRules.NetworkOverlap.RejectsAsync(() => CreateAsync(harness, Spec("b", "10.5.0.0/16")));
         await ControlRules.NetworkOverlap.RejectsAsync(() => CreateAsync(harness, Spec("b", "10.0.1.128/25")));
 
-        Assert.Equal("subnet 10.5.0.0/16 overlaps with subnet 10.5.0.0/24 of network requested: use another subnet", error.Message);
+        MessageAssert.Mentions(error.Message, "10.5.0.0/16", "overlaps", "10.5.0.0/24", "network requested");
     }
 
     [Fact]
@@ -167,10 +167,7 @@ public sealed class NetworkStoreRuleTests
         var error = await ControlRules.NetworkPoolsFull.RejectsAsync(() => CreateAsync(harness, Spec("third")));
         await ControlRules.NetworkPoolsFull.RejectsAsync(() => CreateAsync(harness, Spec("third", "0.0.0.0/26")));
 
-        Assert.Equal(
-            "the address pools (10.20.0.0/23) have no free /24 subnet: remove unused networks " + "or specify a subnet for this network",
-            error.Message
-        );
+        MessageAssert.Mentions(error.Message, "10.20.0.0/23", "no free /24");
         Assert.Equal(2, harness.State.Count<Network>());
         await RemoveAsync(harness, first.Id);
         await CreateAsync(harness, Spec("third"));

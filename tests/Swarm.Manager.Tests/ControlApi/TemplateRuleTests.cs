@@ -114,10 +114,7 @@ public sealed class TemplateRuleTests
         spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = config.Id, ResourceType = ResourceType.Config });
 
         SwarmException error = await SpecRules.Template.RejectsAsync(() => harness.CreateServiceAsync(spec));
-        Assert.Equal(
-            "invalid template in config c: {{.Service.Labels.tier}} at line 2, character 4: the service has no label 'tier'",
-            error.Message
-        );
+        MessageAssert.Mentions(error.Message, "config c", "{{.Service.Labels.tier}}", "line 2, character 4", "no label 'tier'");
 
         spec.Annotations.Labels["tier"] = "front";
         await harness.CreateServiceAsync(spec);

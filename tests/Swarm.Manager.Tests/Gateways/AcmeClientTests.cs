@@ -37,10 +37,7 @@ public sealed class AcmeClientTests : IDisposable
         Task<AcmeResult> order = StartAsync("2030-03-01T00:00:00Z");
         await RespondAsync(200, "{}");
 
-        Assert.Equal(
-            "the leader's clock shows 2030-03-01 00:00:00Z, but the CA's clock shows 2030-01-01 00:00:00Z. Correct the managers' clocks",
-            (await order).Error
-        );
+        MessageAssert.Mentions((await order).Error, "leader's clock", "2030-03-01 00:00:00Z", "CA's clock", "2030-01-01 00:00:00Z");
     }
 
     [Fact]

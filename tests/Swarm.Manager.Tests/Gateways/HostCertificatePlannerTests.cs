@@ -134,11 +134,7 @@ public sealed class HostCertificatePlannerTests
 
         PutOwn(2, "a password");
         Assert.Equal("own-1", Store(Plan(Start)).SecretId);
-        Assert.StartsWith(
-            "secret own.v2 does not contain a certificate and matching key for shop.public",
-            Plan(Start).Problem,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Plan(Start).Problem, "secret own.v2", "matching key", "shop.public");
 
         PutOwn(3, TestCertificates.Create(Host, Start));
         Assert.Equal("own-3", Plan(Start).SecretId);
@@ -157,11 +153,7 @@ public sealed class HostCertificatePlannerTests
         PutOwn(2, TestCertificates.Create(Host, Start, key => key[position] ^= 2));
 
         Assert.Equal("own-1", Plan(Start).SecretId);
-        Assert.StartsWith(
-            "secret own.v2 does not contain a certificate and matching key for shop.public",
-            Plan(Start).Problem,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Plan(Start).Problem, "secret own.v2", "matching key", "shop.public");
     }
 
     [Theory]

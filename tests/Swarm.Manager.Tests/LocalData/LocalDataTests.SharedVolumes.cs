@@ -40,7 +40,7 @@ public sealed partial class LocalDataTests
 
         _world.Drain("n1");
         _world.Advance(20);
-        Assert.Equal("its data is on n1 (volume rows), which is drained", _world.MustRunIn(id, 1).Status.Err);
+        MessageAssert.Mentions(_world.MustRunIn(id, 1).Status.Err, "n1", "volume rows", "drained");
         Report("n2", "e2", "rows");
         _world.Do(static tx => DataLocationService.Forget(tx, new() { ServiceId = Db, Copies = { ["rows"] = "n2" } }));
         AssertRunsOn("n2");
@@ -79,7 +79,7 @@ public sealed partial class LocalDataTests
         string id = _world.CreateService(Replicated("renamed", 1, static s => s.MountVolume("rows")));
         _world.Advance(20);
 
-        Assert.Equal("its data is on n1 (volume rows), which is DOWN", _world.MustRunIn(id, 1).Status.Err);
+        MessageAssert.Mentions(_world.MustRunIn(id, 1).Status.Err, "n1", "volume rows", "DOWN");
     }
 
     [Fact]

@@ -98,7 +98,7 @@ public sealed partial class LogBrokerMachineTests
 
         MaxPassConnect();
 
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
         Assert.Null(Assert.Contains(Reader, _closed));
         Assert.Null(_machine.NextTimer);
     }

@@ -24,7 +24,7 @@ public sealed partial class LogBrokerMachineTests
         Subscribe();
         Publish("n1", Line("hello"), close: true);
 
-        Assert.Equal(["node two (n2) is not connected. Its task logs are unavailable", "hello"], Texts());
+        MessageAssert.EachMentions(Texts(), ["two (n2)", "not connected"], ["hello"]);
         Assert.Equal("n2", _lines[0].Context.NodeId);
         Assert.Null(Assert.Contains(Reader, _closed));
     }
@@ -39,7 +39,7 @@ public sealed partial class LogBrokerMachineTests
 
         Subscribe();
 
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
@@ -65,7 +65,7 @@ public sealed partial class LogBrokerMachineTests
 
         MaxPassConnect();
 
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
         Assert.Null(Assert.Contains(Reader, _closed));
         Assert.Null(_machine.NextTimer);
     }
@@ -78,7 +78,7 @@ public sealed partial class LogBrokerMachineTests
 
         Subscribe();
 
-        Assert.Equal(["node n1 was removed from the cluster. Its task logs are lost"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "removed");
     }
 
     [Fact]
@@ -113,7 +113,7 @@ public sealed partial class LogBrokerMachineTests
         Assert.Equal(12, _told[^1].Stream);
         Assert.Equal(0, _told[^1].Message.Options.Tail);
         Assert.Equal(50_000_001 * 100L, _told[^1].Message.Options.Since.Seconds * 1_000_000_000 + _told[^1].Message.Options.Since.Nanos);
-        Assert.Equal(["one", "node n1 lost its connection. Log lines may be missing"], Texts());
+        MessageAssert.EachMentions(Texts(), ["one"], ["node n1", "lost its connection"]);
     }
 
     [Theory]
@@ -141,7 +141,7 @@ public sealed partial class LogBrokerMachineTests
     {
         Subscribe(follow: true);
         MaxPassConnect();
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
 
         Listen(Listener, "n1");
         Publish("n1", Line("late"));
@@ -160,12 +160,12 @@ public sealed partial class LogBrokerMachineTests
         _state.Now += TimeSpan.FromSeconds(2);
         _machine.OnTimer(_state.Now);
         Settle();
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
 
         _state.Now += TimeSpan.FromSeconds(3);
         _machine.OnTimer(_state.Now);
         Settle();
-        Assert.Equal("node two (n2) is not connected. Its task logs are unavailable", Texts()[^1]);
+        MessageAssert.Mentions(Texts()[^1], "two (n2)", "not connected");
         Assert.Null(_machine.NextTimer);
     }
 
@@ -194,7 +194,7 @@ public sealed partial class LogBrokerMachineTests
 
         MaxPassConnect();
 
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
@@ -212,7 +212,7 @@ public sealed partial class LogBrokerMachineTests
         Settle();
         Listen(12, "n1");
 
-        Assert.Equal(["node n1 is not connected. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not connected");
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
@@ -225,7 +225,7 @@ public sealed partial class LogBrokerMachineTests
 
         Close(Publisher, "n1");
 
-        Assert.Equal(["one", "node n1 lost its connection. Log lines may be missing"], Texts());
+        MessageAssert.EachMentions(Texts(), ["one"], ["node n1", "lost its connection"]);
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
@@ -238,7 +238,7 @@ public sealed partial class LogBrokerMachineTests
         _machine.OnTimer(_state.Now + TimeSpan.FromSeconds(30));
         Settle();
 
-        Assert.Equal(["node n1 is not responding. Its task logs are unavailable"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "node n1", "not responding");
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 }

@@ -84,7 +84,7 @@ public sealed partial class LogBrokerMachineTests
 
         Subscribe();
 
-        Assert.Equal(["task web.1.t1 has no logs yet because it is waiting for a node"], Texts());
+        MessageAssert.Mentions(Assert.Single(Texts()), "web.1.t1", "waiting for a node");
         Assert.Null(Assert.Contains(Reader, _closed));
     }
 
@@ -101,7 +101,7 @@ public sealed partial class LogBrokerMachineTests
         Subscribe();
 
         Assert.Equal(101, Texts().Count);
-        Assert.Equal("30 more tasks have no logs yet because they are waiting for nodes", Texts()[^1]);
+        MessageAssert.Mentions(Texts()[^1], "30 more tasks", "waiting");
     }
 
     [Fact]

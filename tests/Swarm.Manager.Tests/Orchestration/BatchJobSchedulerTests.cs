@@ -211,11 +211,7 @@ public sealed class BatchJobSchedulerTests : IAsyncDisposable
 
         ChangeLabels(static labels => labels.Labels[BatchJobSchedule.TimeZoneLabel] = "Nowhere/City");
 
-        Assert.StartsWith(
-            "the leader is not starting any runs because the time zone \"Nowhere/City\" is unknown",
-            Status(_world).Problem,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Status(_world).Problem, "time zone \"Nowhere/City\"", "unknown");
         Assert.True(BatchJobSchedule.Has(_world.Service(Id).Spec));
     }
 

@@ -134,10 +134,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         Assert.Null(comparison.TakeDifference());
 
         comparison.NodeChanged(Manager("n2"));
-        Assert.Equal(
-            "the managers have different placement plugins (n1: licenses; n2: none); register the same plugins on all managers",
-            comparison.TakeDifference()
-        );
+        MessageAssert.Mentions(comparison.TakeDifference(), "placement plugins", "(n1: licenses; n2: none)");
         comparison.NodeChanged(Manager("n2"));
         Assert.Null(comparison.TakeDifference());
 

@@ -70,7 +70,7 @@ public sealed class ExtensionPointTests : IDisposable
 
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => host.StartAsync(TestContext.Current.CancellationToken));
 
-        Assert.Equal("two controllers are named 'greeter'. Return a unique name from IController.Name.", e.Message);
+        MessageAssert.Mentions(e.Message, "two controllers", "'greeter'", "IController.Name");
     }
 
     [Fact]

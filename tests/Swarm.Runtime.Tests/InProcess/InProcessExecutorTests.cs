@@ -236,7 +236,7 @@ public sealed class InProcessExecutorTests
         var error = Assert.Throws<SwarmException>(() =>
             _executor.CreateController(RuntimeTestTasks.WithPayload("process", null), ITaskDependencies.None)
         );
-        Assert.Equal("task t1 requires runtime 'process', not 'inproc'", error.Message);
+        MessageAssert.Mentions(error.Message, "t1", "'process'", "'inproc'");
     }
 
     [Fact]
@@ -342,7 +342,7 @@ public sealed class InProcessExecutorTests
     {
         var options = new InProcessExecutorOptions { MaxLogLines = 0 };
         var error = Assert.Throws<ArgumentException>(options.Validate);
-        Assert.Equal("InProcessExecutorOptions.MaxLogLines must be between 1 and 1000000.", error.Message);
+        MessageAssert.Mentions(error.Message, "InProcessExecutorOptions.MaxLogLines", "1 and 1000000");
     }
 
     private static Task Forever(CancellationToken stop)

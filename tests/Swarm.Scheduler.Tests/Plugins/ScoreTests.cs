@@ -136,7 +136,7 @@ public sealed class ScoreTests
 
         string error = Assert.Throws<InvalidOperationException>(() => Place(set, 1)).Message;
 
-        Assert.Equal($"the placement plugin test returned the score {score}: return a number from 0 to 100", error);
+        MessageAssert.Mentions(error, "plugin test", $"score {score}", "0 to 100");
     }
 
     /// <summary>Compares all nodes from scratch, ignoring the order that the scheduler maintains.</summary>

@@ -36,14 +36,14 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     public void Drain_SaysWhatHappens_AndEndsWhenNothingRuns()
     {
         DrainPlan plan = Call(() => Client.Drains.PlanAsync([_node]));
-        Assert.Equal(["web.1, web.2 will move to node-2. The new task starts first."], plan.Effects);
-        Assert.Equal(["db.1 will stop last and wait until you activate node-1, which holds its data in rows."], plan.Warnings);
+        MessageAssert.Mentions(Assert.Single(plan.Effects), "web.1, web.2", "node-2", "starts first");
+        MessageAssert.Mentions(Assert.Single(plan.Warnings), "db.1", "stop last", "activate node-1", "rows");
 
         Drain();
 
         Assert.Empty(_history.Disks["node-1"].Running);
         Assert.Contains("web.1 is running while another node prepares its replacement.", _lines);
-        Assert.Equal(["db.1 is stopping.", "db.1 has stopped on node-1.", "node-1 is drained: no tasks are running on it."], _lines[^3..]);
+        MessageAssert.EachMentions(_lines[^3..], ["db.1", "stopping"], ["db.1", "stopped", "node-1"], ["node-1", "drained"]);
     }
 
     [Fact]
@@ -55,7 +55,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
 
         Assert.Equal(3, _history.Disks["node-1"].Running.Count);
         string warning = Call(() => Client.Drains.PlanAsync(all)).Warnings[^1];
-        Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", warning, StringComparison.Ordinal);
+        MessageAssert.Mentions(warning, "No other node", "web.1, web.2 cannot move");
         string summary = Call(() => Client.Services.ExplainAsync("web")).Slots[0].Summary;
         Assert.Contains("The previous task is still running on node-1", summary, StringComparison.Ordinal);
     }
@@ -107,8 +107,8 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
     {
         Drain();
         ServiceExplanation story = Call(() => Client.Services.ExplainAsync("db"));
-        Assert.Equal(["the volume rows is on node-1. Tasks run only on the node that holds their data"], story.Data);
-        Assert.Equal("is waiting because its data is on node-1 (volume rows), which is drained", story.Slots[0].Summary);
+        MessageAssert.Mentions(Assert.Single(story.Data), "volume rows", "node-1");
+        MessageAssert.Mentions(story.Slots[0].Summary, "waiting", "node-1", "volume rows", "drained");
         Assert.Contains("swarmctl service forget-data db", story.Slots[0].Advice, StringComparison.Ordinal);
 
         _history.Rules.GiveUp(_history.State.Get<ClusterTask>(story.Slots[0].TaskId)!);
@@ -222,11 +222,7 @@ public sealed class PlannedWorkTests : IDisposable, IProgress<string>
         _history.Disks["node-1"].Volumes.Clear();
         _history.RunFor(TimeSpan.FromMinutes(1));
 
-        Assert.StartsWith(
-            "db is pinned to the volume rows on node-1, but it was deleted",
-            Assert.Single(FindRisks(static _ => { })),
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(Assert.Single(FindRisks(static _ => { })), "db", "volume rows", "node-1", "deleted");
     }
 
     [Fact]

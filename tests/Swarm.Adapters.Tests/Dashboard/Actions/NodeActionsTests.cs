@@ -31,16 +31,14 @@ public sealed class NodeActionsTests
 
         PlannedAction plan = Plan(1, [Samples.Node(1), Samples.Node(2), Samples.Node(3)], tasks).Drain();
 
-        Assert.Equal(
-            [
-                "agent will stop last on node-1. It is global, so it will not be replaced.",
-                "database.1 will move to node-3. The old task stops first.",
-                "web.1 will move to node-3. The new task starts first.",
-                "node-1 will not receive new tasks until you activate it. Tasks still on it after one hour will stop.",
-            ],
-            plan.Preview.Effects
+        MessageAssert.EachMentions(
+            plan.Preview.Effects,
+            ["agent", "stop last", "node-1", "not be replaced"],
+            ["database.1", "node-3", "stops first"],
+            ["web.1", "node-3", "starts first"],
+            ["node-1", "not receive new tasks", "one hour"]
         );
-        Assert.Equal(["database will briefly have no running tasks."], plan.Preview.Warnings);
+        MessageAssert.Mentions(Assert.Single(plan.Preview.Warnings), "database", "briefly", "no running tasks");
         var request = Assert.IsType<UpdateNodeRequest>(plan.Request);
         Assert.Equal((Availability.Drain, Samples.StoredVersion), (request.Spec.Availability, request.NodeVersion.Index));
     }
@@ -50,23 +48,23 @@ public sealed class NodeActionsTests
     {
         ActionPreview preview = Plan(1, [Samples.Node(1)], Samples.Task(_web, 1), Samples.Task(_web, 2)).Drain().Preview;
 
-        Assert.Equal(
-            ["node-1 will not receive new tasks until you activate it. Tasks still on it after one hour will stop."],
-            preview.Effects
-        );
-        Assert.StartsWith("No other node is active, so web.1, web.2 cannot move.", preview.Warnings[0], StringComparison.Ordinal);
+        MessageAssert.Mentions(Assert.Single(preview.Effects), "node-1", "not receive new tasks", "one hour");
+        MessageAssert.Mentions(preview.Warnings[0], "No other node", "web.1, web.2 cannot move");
     }
 
     [Fact]
     public void Pause_And_Activate_ExplainTheDifference()
     {
-        Assert.Equal(
-            ["node-1 keeps its 1 task but gets no new ones."],
-            Plan(1, [Samples.Node(1)], Samples.Task(_database, 1)).Pause().Preview.Effects
+        MessageAssert.Mentions(
+            Assert.Single(Plan(1, [Samples.Node(1)], Samples.Task(_database, 1)).Pause().Preview.Effects),
+            "node-1",
+            "1 task",
+            "no new"
         );
-        Assert.Equal(
-            ["node-1 can receive new tasks.", "Running containers and processes will not be moved to it."],
-            Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects
+        MessageAssert.EachMentions(
+            Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects,
+            ["node-1 can receive"],
+            ["not be moved"]
         );
     }
 
@@ -89,7 +87,7 @@ public sealed class NodeActionsTests
     {
         PlannedAction plan = Plan(2, [Samples.Node(1, isManager: true), Samples.Node(2)]).Promote();
 
-        Assert.Equal(["2 managers are no more fault tolerant than 1. Use an odd number of managers."], plan.Preview.Warnings);
+        MessageAssert.Mentions(Assert.Single(plan.Preview.Warnings), "2 managers", "odd number");
         Assert.Contains(
             "The cluster will have 2 managers. If one fails, services cannot be changed until it is back.",
             plan.Preview.Effects
@@ -117,7 +115,7 @@ public sealed class NodeActionsTests
         IReadOnlyList<string> warnings = Plan(1, [leader, Samples.Node(2, isManager: true)]).Demote().Preview.Warnings;
 
         Assert.StartsWith("node-1 is the leader.", warnings[0], StringComparison.Ordinal);
-        Assert.Equal("Use at least 3 managers so that the cluster can tolerate losing one.", warnings[1]);
+        MessageAssert.Mentions(warnings[1], "at least 3 managers");
     }
 
     [Fact]

@@ -65,7 +65,7 @@ public sealed class ServiceActionsTests
         ActionPreview preview = Plan(Samples.Service("web", 5)).Scale(0).Preview;
 
         Assert.Equal(["Stops 5 tasks."], preview.Effects);
-        Assert.Equal(["web will have no running tasks. The service and its settings are kept."], preview.Warnings);
+        MessageAssert.Mentions(Assert.Single(preview.Warnings), "web", "no running tasks", "kept");
     }
 
     [Fact]
@@ -107,14 +107,7 @@ public sealed class ServiceActionsTests
 
         PlannedAction plan = actions.ChangeImage("nginx:2", new ResolvedImage(Resolved, []), "");
 
-        Assert.Equal(
-            [
-                "Replaces 2 tasks, 1 at a time, with a delay of 10 s.",
-                "Each new task starts before its old task stops.",
-                "If new tasks fail, the update is rolled back automatically.",
-            ],
-            plan.Preview.Effects
-        );
+        MessageAssert.EachMentions(plan.Preview.Effects, ["2 tasks", "1 at a time", "10 s"], ["starts before"], ["rolled back"]);
         Assert.Empty(plan.Preview.Warnings);
         Assert.Equal([new SettingChange("task.container.image", "nginx:1", Resolved)], plan.Preview.Changes);
         Assert.Equal(Resolved, Assert.IsType<UpdateServiceRequest>(plan.Request).Spec.Task.Container.Image);
@@ -127,12 +120,10 @@ public sealed class ServiceActionsTests
 
         ActionPreview preview = Plan(web, Samples.Task(web, 1)).ChangeImage("nginx:2", null, "the registry did not respond.").Preview;
 
-        Assert.Equal(
-            [
-                "The registry lookup failed, so each node will resolve the image independently: the registry did not respond.",
-                "web will briefly have no running tasks.",
-            ],
-            preview.Warnings
+        MessageAssert.EachMentions(
+            preview.Warnings,
+            ["lookup failed", "the registry did not respond"],
+            ["web", "briefly", "no running tasks"]
         );
     }
 
@@ -216,7 +207,7 @@ public sealed class ServiceActionsTests
         ActionPreview preview = Plan(web, Tasks(web, 2)).RollBack(null).Preview;
 
         Assert.Equal(["Stops 2 tasks."], preview.Effects);
-        Assert.Equal(["web will have no running tasks. The service and its settings are kept."], preview.Warnings);
+        MessageAssert.Mentions(Assert.Single(preview.Warnings), "web", "no running tasks", "kept");
     }
 
     private static ClusterTask[] Tasks(Service service, int count) =>

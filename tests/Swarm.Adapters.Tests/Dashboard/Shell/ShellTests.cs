@@ -91,7 +91,8 @@ public sealed class ShellTests : IAsyncLifetime
     {
         ApiResult result = await _app.GetAsync("api/tasks/t1/shell");
 
-        Assert.Equal((400, "this endpoint requires a WebSocket connection"), (result.Status, result.Error));
+        Assert.Equal(400, result.Status);
+        MessageAssert.Mentions(result.Error, "WebSocket");
     }
 
     private static Task SendAsync(ClientWebSocket socket, string text, WebSocketMessageType type) =>

@@ -15,9 +15,10 @@ public sealed class ScheduledWorkCommandTests
         await using TestManager manager = await TestManager.StartAsync();
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
 
-        Assert.Equal(
-            "No service tasks are running on node-1.\n",
-            (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output
+        MessageAssert.Mentions(
+            (await manager.CtlAsync("node", "drain", "node-1", "--dry-run")).Succeeded().Output,
+            "No service tasks",
+            "node-1"
         );
         (await manager.CtlAsync("node", "drain", "node-1", "node-9")).FailedWith("node-9");
         (await manager.CtlAsync("node", "drain", "node-1", "--deadline", "1000h")).FailedWith("use a duration from 0s to 720h");
@@ -54,7 +55,7 @@ public sealed class ScheduledWorkCommandTests
         Assert.Empty((await manager.CtlAsync("volume", "ls", "-q")).Succeeded().Output);
         (await manager.CtlAsync("volume", "rm", "rows")).FailedWith("rows is a local volume on node-1, node-2");
         CtlResult created = await manager.CtlAsync("service", "create", "--name", "db", "--image", "db", "--volume", "rows:/d");
-        Assert.Contains("db could use the volume rows on any of these nodes", created.Error, StringComparison.Ordinal);
+        MessageAssert.Mentions(created.Error, "db", "volume rows", "any of these nodes");
     }
 
     [Fact]

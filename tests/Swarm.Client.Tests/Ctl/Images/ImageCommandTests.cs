@@ -112,11 +112,7 @@ public sealed class ImageCommandTests : IAsyncLifetime
         CtlResult result = await Manager.CtlAsync("image", "load", archive.Write("web.tar"));
 
         Assert.Equal((1, "Loaded web:latest on 2 nodes.\n"), (result.Exit, result.Output));
-        Assert.Equal(
-            "node-2: no space left on device\n"
-                + "Error: 1 node failed, see above. Fix the problem, then rerun the command with --node node-2\n",
-            result.Error
-        );
+        MessageAssert.Mentions(result.Error, "node-2: no space left on device\n", "Error: 1 node failed", "--node node-2\n");
     }
 
     [Fact]

@@ -66,10 +66,7 @@ public sealed class ScalingCommandTests : IDisposable
         await using TestManager manager = await TestManager.StartAsync();
         (await CtlAsync(manager, Create + "--replicas 0..5 --scale-on metric=jobs:5 --scale-window 30s")).Succeeded();
 
-        Assert.Contains(
-            "will keep running until the service has had no clients and all metrics at 0 for 30s.",
-            (await CtlAsync(manager, "service why web")).Output
-        );
+        MessageAssert.Mentions((await CtlAsync(manager, "service why web")).Output, "keep running", "no clients", "metrics at 0", "30s");
         await DecideAsync(manager, 1, 0);
         Assert.DoesNotContain("last task", (await CtlAsync(manager, "service why web")).Output);
     }

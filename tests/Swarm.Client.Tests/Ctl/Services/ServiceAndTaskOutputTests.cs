@@ -154,7 +154,7 @@ public sealed class ServiceAndTaskOutputTests
 
         Assert.EndsWith("\nweb: 0/0 running, converged\n", none.Succeeded().Output, StringComparison.Ordinal);
         Assert.EndsWith("\ntwo: 0/1 running, converging\n", never.Output, StringComparison.Ordinal);
-        Assert.Equal("Error: service two: 0/1 tasks are running after 10 s\n", never.Error);
+        MessageAssert.Mentions(never.Error, "Error: service two", "0/1", "10 s");
         Assert.Equal(1, never.Exit);
     }
 

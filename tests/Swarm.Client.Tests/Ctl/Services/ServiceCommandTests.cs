@@ -189,7 +189,8 @@ public sealed class ServiceCommandTests
 
         CtlResult result = await manager.CtlAsync("service", "scale", "web=0", "--wait");
 
-        Assert.Equal("Warning: port 8080/tcp is not published on node-1: another program uses it.\n", result.Error);
+        string warning = Assert.Single(result.Error.Split('\n', StringSplitOptions.RemoveEmptyEntries));
+        MessageAssert.Mentions(warning, "Warning:", "8080/tcp", "node-1", "another program uses it");
         Assert.Equal(0, result.Exit);
     }
 

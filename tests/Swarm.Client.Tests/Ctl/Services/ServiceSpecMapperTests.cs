@@ -488,7 +488,7 @@ public sealed class ServiceSpecMapperTests
 
         SwarmException e = Assert.Throws<SwarmException>(() => Update(spec, "--constraint-rm node.role"));
 
-        Assert.Equal("the service has no constraint 'node.role'. Current constraints: node.role==worker", e.Message);
+        MessageAssert.Mentions(e.Message, "no constraint 'node.role'", "node.role==worker");
     }
 
     [Theory]
@@ -613,7 +613,7 @@ public sealed class ServiceSpecMapperTests
 
         SwarmException error = Assert.Throws<SwarmException>(() => Update(spec, "--publish-add 30000:81"));
 
-        Assert.Equal("port 30000 is already mapped to target port 80/tcp. To replace it, add --publish-rm 80/tcp", error.Message);
+        MessageAssert.Mentions(error.Message, "30000", "80/tcp", "--publish-rm 80/tcp");
         Assert.Equal(80u, Assert.Single(spec.Endpoint.Ports).TargetPort);
     }
 

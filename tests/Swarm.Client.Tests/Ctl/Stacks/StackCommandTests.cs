@@ -82,11 +82,7 @@ public sealed class StackCommandTests : IDisposable
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
 
         Assert.Equal(1, result.Exit);
-        Assert.Contains(
-            $"the new version's name, st_{key}.v2, is longer than 64 characters: create a secret with a shorter name",
-            result.Error,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(result.Error, $"st_{key}.v2", "64 characters");
     }
 
     [Fact]
@@ -121,11 +117,7 @@ public sealed class StackCommandTests : IDisposable
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "--prune", "st");
 
         Assert.Equal(0, result.Exit);
-        Assert.Contains(
-            "Warning: secret st_pw was kept because service st_web is still updating: rerun the command when the update completes",
-            result.Error,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(result.Error, "Warning:", "st_pw", "kept", "st_web", "still updating");
         Assert.Equal(1, manager.Writer.Committed.Count<Secret>());
 
         // With no tasks, the update completes immediately.

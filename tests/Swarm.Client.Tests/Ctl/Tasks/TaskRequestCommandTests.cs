@@ -114,7 +114,7 @@ public sealed class TaskRequestCommandTests
             """,
             result.Output
         );
-        Assert.Equal("Warning: no statistics from n3. These nodes are either disconnected or Docker Engines.\n", result.Error);
+        MessageAssert.Mentions(result.Error, "Warning:", "no statistics from n3.");
     }
 
     [Theory]

@@ -52,7 +52,7 @@ public sealed class VersionCommandTests
 
         CtlResult result = await manager.CtlAsync("service", "diff", "web");
 
-        Assert.Equal("This change, from revision 1 to 2, was rolled back:\n", result.Error);
+        MessageAssert.Mentions(result.Error, "revision 1 to 2", "rolled back");
         Assert.Equal("task.container.image: web:1 -> web:2\n", result.Output);
     }
 

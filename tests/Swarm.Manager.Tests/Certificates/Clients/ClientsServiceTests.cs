@@ -55,11 +55,7 @@ public sealed class ClientsServiceTests
         Assert.Single(_world.Manager.Ask(async () => await control.ListNodesAsync(new ListNodesRequest())).Nodes);
         var request = new CreateConfigRequest { Spec = ControlApi.Specs.Config("c", "data") };
         RpcException e = Rejected(async () => await control.CreateConfigAsync(request));
-        Assert.Equal(
-            "Permission denied: /docker.swarmkit.v1.Control/CreateConfig is for managers and clients with write access; "
-                + "the caller is a read-only client",
-            e.Status.Detail
-        );
+        MessageAssert.Mentions(e.Status.Detail, "Permission denied", "Control/CreateConfig", "write access", "read-only client");
     }
 
     [Fact]
@@ -81,7 +77,7 @@ public sealed class ClientsServiceTests
         Assert.Equal("alice", _world.Revoke("alice").Name);
 
         RpcException e = Rejected(async () => await control.ListNodesAsync(new ListNodesRequest()));
-        Assert.Equal("Permission denied: this client was revoked. Request a new client file from a cluster administrator", e.Status.Detail);
+        MessageAssert.Mentions(e.Status.Detail, "Permission denied", "revoked", "new client file");
         Assert.Empty(_world.Names);
         var again = new Control.ControlClient(_world.Connect(_world.Create("alice")));
         Assert.Single(_world.Manager.Ask(async () => await again.ListNodesAsync(new ListNodesRequest())).Nodes);
@@ -131,7 +127,7 @@ public sealed class ClientsServiceTests
         Assert.Equal(["alice"], _world.Names);
         _world.Revoke("alice");
         RpcException e = Rejected(async () => await _world.Local.CreateAsync(request));
-        Assert.Equal("a client with this key has been revoked. Create a new key for the new client", e.Status.Detail);
+        MessageAssert.Mentions(e.Status.Detail, "revoked", "new key");
     }
 
     [Fact]

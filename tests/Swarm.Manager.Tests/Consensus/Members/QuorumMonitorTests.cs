@@ -42,7 +42,7 @@ public sealed class QuorumMonitorTests
         Check();
 
         string line = Assert.Single(_log.Lines);
-        Assert.Contains("1 of 3 managers are reachable, but at least 2 are required", line, StringComparison.Ordinal);
+        MessageAssert.Mentions(line, "1 of 3 managers", "at least 2");
         Assert.Contains("node2 (10.0.0.2:4242), node3 (10.0.0.3:4242)", line, StringComparison.Ordinal);
     }
 

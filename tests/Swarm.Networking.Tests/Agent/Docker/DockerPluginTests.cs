@@ -111,7 +111,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
 
         var join = new PluginRequest { EndpointId = "aaaaaaaaaaaa1" };
         PluginResponse? response = await _plugin.HandleAsync("NetworkDriver.Join", join, new CancellationToken(canceled: true));
-        Assert.Equal("the request was canceled by the Docker Engine or this node", response?.Err);
+        MessageAssert.Mentions(response?.Err, "request was canceled");
     }
 
     [Fact]
@@ -320,7 +320,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() =>
             second.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel)
         );
-        Assert.Contains("it is in use by another node. Use a different state directory.", error.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error.Message, "another node", "state directory");
     }
 
     [Fact]

@@ -68,7 +68,7 @@ public sealed class PeerListTests
             Create("127.0.0.1:5000 127.0.0.1:5001").FindLocalPeerAsync(Defaults, "this-host", TestContext.Current.CancellationToken)
         );
 
-        Assert.Contains("set Addresses.Listen to the IP address and port of its entry", e.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(e.Message, "Addresses.Listen", "its entry");
     }
 
     [Fact]

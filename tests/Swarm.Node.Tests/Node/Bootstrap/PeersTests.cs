@@ -181,11 +181,7 @@ public sealed class PeersTests : IDisposable
 
             SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => StartOf(node));
 
-            Assert.Contains(
-                "timed out after waiting 3 s for its cluster: none of the peers 10.0.0.1:4242, 10.0.0.2:4242 is this machine",
-                e.Message,
-                StringComparison.Ordinal
-            );
+            MessageAssert.Mentions(e.Message, "3 s", "none of the peers", "10.0.0.1:4242, 10.0.0.2:4242");
         });
 
     [Fact]

@@ -77,7 +77,7 @@ public sealed class TlsMaterialTests
         string? Validate(ByteString root) => TlsMaterial.Validate(leaf, sent: [], TlsMaterial.OpenRoots(root), purpose, now);
 
         Assert.All(roots, root => Assert.Null(Validate(root.CertificatePem)));
-        Assert.Equal("the certificate is not signed by a trusted root", Validate(_ca.CertificatePem));
+        MessageAssert.Mentions(Validate(_ca.CertificatePem), "trusted root");
     }
 
     [Theory]

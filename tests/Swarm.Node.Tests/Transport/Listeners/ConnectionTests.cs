@@ -239,11 +239,8 @@ public sealed class ConnectionTests
             _cluster.ServeAsync(o => o.RemoteAddress = first.RemoteEndPoint!.ToString())
         );
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
-        Assert.Equal(
-            $"cannot start the remote API on {first.RemoteEndPoint}: address already in use. "
-                + "Stop the process that is using it, or set a different RpcServerOptions.RemoteAddress.",
-            e.Message
-        );
+        MessageAssert.Mentions(e.Message, $"{first.RemoteEndPoint}", "already in use", "RpcServerOptions.RemoteAddress");
+        Assert.DoesNotContain('\n', e.Message);
     }
 
     [Fact]

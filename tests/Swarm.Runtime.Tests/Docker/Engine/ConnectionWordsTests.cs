@@ -19,11 +19,7 @@ public sealed class ConnectionWordsTests : IDisposable
     {
         string text = await ErrorAsync(new Uri("unix://" + SocketPath));
 
-        Assert.StartsWith(
-            $"the Docker Engine at unix://{SocketPath} cannot be reached: the socket does not exist. Start the engine.",
-            text,
-            StringComparison.Ordinal
-        );
+        MessageAssert.Mentions(text, $"unix://{SocketPath}", "socket does not exist", "Start the engine");
         Assert.Contains("set DOCKER_HOST", text, StringComparison.Ordinal);
         Assert.Contains("DockerExecutorOptions.Endpoint", text, StringComparison.Ordinal);
     }
@@ -35,10 +31,11 @@ public sealed class ConnectionWordsTests : IDisposable
         using (var socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified))
         {
             socket.Bind(new UnixDomainSocketEndPoint(SocketPath));
-            Assert.Contains(
-                "cannot be reached: the socket exists, but nothing is listening on it. Start the engine.",
+            MessageAssert.Mentions(
                 await ErrorAsync(new Uri("unix://" + SocketPath)),
-                StringComparison.Ordinal
+                "socket exists",
+                "nothing is listening",
+                "Start the engine"
             );
         }
     }

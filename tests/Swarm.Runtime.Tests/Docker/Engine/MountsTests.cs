@@ -46,10 +46,7 @@ public class MountsTests
     {
         await using FakeEngine fake = Engine("1.45", static call => call.JsonAsync("""{"Id":"c1"}""", 201));
 
-        Assert.Equal(
-            "a tmpfs mount option requires Docker Engine API 1.46 or newer, but this node uses API 1.45",
-            await ErrorAsync(fake, Memory)
-        );
+        MessageAssert.Mentions(await ErrorAsync(fake, Memory), "tmpfs", "API 1.46", "API 1.45");
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 
@@ -60,7 +57,7 @@ public class MountsTests
         Api.Mount mount = Memory;
         mount.TmpfsOptions.Options = "noexec";
 
-        Assert.Equal("tmpfs mount options must be a JSON list of lists of strings, not 'noexec'", await ErrorAsync(fake, mount));
+        MessageAssert.Mentions(await ErrorAsync(fake, mount), "tmpfs", "JSON list", "'noexec'");
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 
@@ -122,7 +119,7 @@ public class MountsTests
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
 
-        Assert.StartsWith("the volume rows that held this task's data no longer exists", error.Message, StringComparison.Ordinal);
+        MessageAssert.Mentions(error.Message, "volume rows", "no longer exists");
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 

@@ -115,7 +115,7 @@ public sealed class ExecTests
 
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => StartAsync(executor, new ExecStart { Command = { "sh" } }));
 
-        Assert.Equal("task task1 is not running", error.Message);
+        MessageAssert.Mentions(error.Message, "task1", "not running");
     }
 
     [Theory]

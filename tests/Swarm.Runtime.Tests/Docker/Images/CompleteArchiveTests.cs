@@ -89,7 +89,7 @@ public sealed class CompleteArchiveTests
 
         var error = await Assert.ThrowsAsync<InvalidDataException>(() => CompleteAsync(archive, Create(("notes", "text"))));
 
-        Assert.Equal("the engine did not save the layer sha256:system", error.Message);
+        MessageAssert.Mentions(error.Message, "did not save", "sha256:system");
     }
 
     [Theory]

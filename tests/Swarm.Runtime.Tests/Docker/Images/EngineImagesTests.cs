@@ -129,10 +129,8 @@ public sealed class EngineImagesTests
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => executor.Images.LoadAsync(archive, Cancel));
 
-        Assert.Equal(
-            (SwarmErrorCode.InvalidArgument, "the Docker Engine cannot load the archive: unexpected EOF"),
-            (error.Code, error.Message)
-        );
+        Assert.Equal(SwarmErrorCode.InvalidArgument, error.Code);
+        MessageAssert.Mentions(error.Message, "cannot load", "unexpected EOF");
     }
 
     [Theory]

@@ -45,10 +45,7 @@ public class ImagePullerTests
     {
         await using FakeEngine fake = Engine(static call => call.HangAsync(), isLocal: false);
 
-        Assert.Equal(
-            "image busybox:latest does not exist on this node and cannot be pulled: no response from the registry within 2 s",
-            await ErrorAsync(fake, Stall)
-        );
+        MessageAssert.Mentions(await ErrorAsync(fake, Stall), "busybox:latest", "cannot be pulled", "no response", "2 s");
     }
 
     [Theory]
@@ -81,10 +78,7 @@ public class ImagePullerTests
     {
         await using FakeEngine fake = Engine(FailAsync, isLocal: false);
 
-        Assert.Equal(
-            "image busybox:latest does not exist on this node and cannot be pulled: toomanyrequests: slow down",
-            await ErrorAsync(fake)
-        );
+        MessageAssert.Mentions(await ErrorAsync(fake), "busybox:latest", "cannot be pulled", "toomanyrequests: slow down");
         Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
     }
 

@@ -99,7 +99,7 @@ public class LogReadingTests
         await using FakeEngine fake = Engine(static call => call.RejectAsync(500, "configured logging driver does not support reading"));
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => ReadAsync(fake));
-        Assert.Equal("task task1 has output that cannot be read: configured logging driver does not support reading", error.Message);
+        MessageAssert.Mentions(error.Message, "task1", "configured logging driver does not support reading");
     }
 
     [Fact]

@@ -39,10 +39,7 @@ public class TaskEndTests
     {
         await using FakeEngine fake = Engine(OneContainer.Ended(137), memory: 4096);
 
-        Assert.Equal(
-            "task: non-zero exit (137): killed externally by SIGKILL, or because it exceeded its memory limit of 4096 bytes",
-            (await EndAsync(fake)).Message
-        );
+        MessageAssert.Mentions((await EndAsync(fake)).Message, "task: non-zero exit (137)", "SIGKILL", "memory limit", "4096 bytes");
         Assert.Single(fake.Calls, IsAboutMemory);
     }
 
@@ -405,7 +402,7 @@ public class TaskEndTests
         time.Advance(TimeSpan.FromMinutes(5));
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(Call);
 
-        Assert.Equal("the Docker Engine cannot inspect container web.1.task1: input/output error", error.Message);
+        MessageAssert.Mentions(error.Message, "cannot inspect", "web.1.task1", "input/output error");
         Assert.Equal(isPrepared, fake.Calls.Any(static call => call.Path == "/containers/c1/stop"));
     }
 

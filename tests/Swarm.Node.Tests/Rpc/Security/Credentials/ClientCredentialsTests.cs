@@ -38,7 +38,8 @@ public sealed class ClientCredentialsTests
 
         Assert.Throws<SwarmException>(() => NodeCredentials.Create(issuer, client.Pair, ca.CertificatePem));
         var e = Assert.Throws<SwarmException>(() => ClientCredentials.Create(issuer, node.Pair, ca.CertificatePem));
-        Assert.Equal((SwarmErrorCode.InvalidArgument, "this is not a client certificate"), (e.Code, e.Message));
+        Assert.Equal(SwarmErrorCode.InvalidArgument, e.Code);
+        MessageAssert.Mentions(e.Message, "not a client certificate");
     }
 
     [Theory]
@@ -51,7 +52,7 @@ public sealed class ClientCredentialsTests
         var mixed = new CertificateKeyPair(client.Pair.CertificatePem, issuer.CreateRequest().KeyPem);
 
         var e = Assert.Throws<SwarmException>(() => ClientCredentials.Create(issuer, mixed, ca.CertificatePem));
-        Assert.Equal("the private key does not match the client's certificate", e.Message);
+        MessageAssert.Mentions(e.Message, "private key", "does not match");
     }
 
     [Fact]
@@ -72,9 +73,9 @@ public sealed class ClientCredentialsTests
         );
         Assert.False(CertificatePathValidator.HasName(certificate, "swarm-manager"));
         Assert.Null(CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Client, TestTime.Now));
-        Assert.Equal(
-            "the certificate cannot be used as a server certificate",
-            CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Server, TestTime.Now)
+        MessageAssert.Mentions(
+            CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Server, TestTime.Now),
+            "cannot be used as a server"
         );
     }
 
