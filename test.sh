@@ -19,7 +19,7 @@ cd "$(dirname "$0")" || exit 1
 # declares class|method NAME FOLDER...: checks the source for a match. NAME may be qualified, as in the output of a failed test.
 # A class also matches by its namespace, which selects the tests of a package that shares a project.
 declares() {
-  local prefix='(class |^namespace Swarm\.)'
+  local prefix='(class |^namespace Swarm\.(\w+\.)*)'
   [ "$1" = class ] || prefix='public (async )?(void|Task|ValueTask) '
   grep -rqiE --include='*.cs' "$prefix\w*${2##*.}" "${@:3}"
 }
@@ -27,7 +27,9 @@ declares() {
 # kind_of NAME: prints project, class or method. Fails if NAME matches none.
 kind_of() {
   local projects=(tests/*.Tests)
-  if [[ ${projects[*],,} == *"${1,,}"* ]]; then
+  if [ ! -d "tests/Swarm.$1.Tests" ] && grep -rqF --include='*.cs' "namespace Swarm.$1.Tests" "${projects[@]}"; then
+    echo class # a package that shares a project
+  elif [[ ${projects[*],,} == *"${1,,}"* ]]; then
     echo project
   elif [[ $1 != *[!.]Tests.* ]] && declares class "$1" "${projects[@]}"; then
     echo class
