@@ -22,6 +22,7 @@
 #   backplanes                the Swarm and Redis SignalR backplanes, on three processes. Installs Redis and starts a temporary server
 #   raft-peers                writes and linearizable reads on RaftGroup and DotNext, three processes each (about 3 minutes)
 #   embedded                  a small web application without a node, with a node and with Orleans: startup, memory and idle CPU time
+#   native                    size and memory of an empty, a jobs-only and a containers-only web application with Native AOT. Requires root
 #   nodes [SWARMKIT]          1,000 nodes join, idle and run 10,000 tasks: on native swarmd, on swarmd with the JIT, and on SwarmKit's
 #                             swarmd if you pass its path
 #   writes                    writes per second on swarmd and etcd, three processes each. Downloads Debian's etcd
@@ -110,6 +111,33 @@ bench_embedded() {
   build_with_dotnet benchmarks/SmallHost
   run_generator compare-hosts artifacts/bin/SmallHost/release/SmallHost $precompiled/SmallHost \
     artifacts/bin/Peers/release/Peers
+}
+
+bench_native() {
+  local app out=$PWD/artifacts/aot/small-host linker=gcc engine state memory
+  need_engine && need_native "$architecture_here" && need_guest || exit 1
+  ! command -v clang >/dev/null 2>&1 || linker=clang
+  for app in Empty Jobs Containers; do
+    attended dotnet publish benchmarks/SmallHost --use-current-runtime -p:NativeApp=$app -p:CppCompilerAndLinker=$linker \
+      -p:SwarmSkipAnalysis=true -p:TreatWarningsAsErrors=false -o "$out/$app" -v:q -nologo
+  done
+  dotnet restore benchmarks/SmallHost -v:q
+
+  # The engine exits when this script does, at the end of its standard input.
+  coproc eng/labs/engine.sh --commanded
+  read -r _ engine <&"${COPROC[0]}"
+  echo start >&"${COPROC[1]}"
+  read -r state <&"${COPROC[0]}"
+  [ "$state" = ok ] || { echo "Error: the engine did not start: $state" >&2; exit 1; }
+  for app in Empty Jobs Containers; do
+    memory=$(for _ in 1 2 3; do
+      state=$(mktemp -d)
+      DOCKER_HOST=unix://$engine/docker.sock "$out/$app/SmallHost" --urls=http://127.0.0.1:0 --contentRoot="$out/$app" \
+        --Swarm:StateDirectory="$state" || exit 1
+      rm -rf "$state"
+    done | sort -n | sed -n 2p)
+    echo "$app: executable $(($(stat -c %s "$out/$app/SmallHost") >> 20)) MiB, memory $((memory >> 20)) MiB (median of 3)"
+  done
 }
 
 bench_nodes() {
