@@ -154,4 +154,12 @@ internal static partial class DockerLog
             + "Run hostile code only on a host with cgroup v2."
     )]
     public static partial void SocketBuffersNotLimited(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 627,
+        Level = LogLevel.Warning,
+        Message = "Restored egress rules that another program had removed. In the meantime, {Count} running container(s) may have "
+            + "reached forbidden addresses. Don't flush the firewall while containers have an egress policy."
+    )]
+    public static partial void EgressRulesRestored(ILogger logger, int count);
 }

@@ -44,21 +44,27 @@ internal sealed class EgressHost
         ];
 
     /// <summary>Installs rules. Unless forced, does so only if they have changed or some are missing.</summary>
+    /// <returns>True if rules were missing, or if the first call found none that enforce anything.</returns>
     /// <exception cref="TaskControllerException">The firewall could not be read or changed.</exception>
-    public async Task ApplyAsync(EgressRules rules, bool force)
+    public async Task<bool> ApplyAsync(EgressRules rules, bool force)
     {
+        bool wereMissing = false;
         foreach (string tool in Tools)
         {
             string saved = await RunAsync(tool + "-save", [], "");
             string script = rules.CreateScript(tool == "ip6tables", saved);
             (string Table, string Rule)[] wanted = [.. rules.FindNodeRules(script)];
-            (string Table, string Rule)[] applied = _applied.GetValueOrDefault((rules.Prefix, tool)) ?? [];
-            if (force || !Enumerable.SequenceEqual(applied, wanted) || rules.FindNodeRules(saved).Count() != wanted.Length)
+            (string Table, string Rule)[] installed = [.. rules.FindNodeRules(saved)];
+            (string Table, string Rule)[]? applied = _applied.GetValueOrDefault((rules.Prefix, tool));
+            wereMissing |= applied is null ? !installed.Any(static r => r.Table == "mangle") : installed.Length < applied.Length;
+            if (force || !Enumerable.SequenceEqual(applied ?? [], wanted) || installed.Length != wanted.Length)
             {
                 await RunAsync(tool + "-restore", ["--noflush", "--wait"], script);
                 _applied[(rules.Prefix, tool)] = wanted;
             }
         }
+
+        return wereMissing;
     }
 
     // The kernel lists only this network namespace's sockets, which rules out rootless engines and sockets mounted into a container.

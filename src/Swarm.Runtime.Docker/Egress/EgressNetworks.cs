@@ -255,7 +255,12 @@ internal sealed class EgressNetworks(
             _hasInternetUsers = links.Any(static link => link.Policy.AllowsInternet);
 
             // Rules go first, because a sweep after a crash only finds what still has a network.
-            await _host.ApplyAsync(new EgressRules(EgressLink.GetPrefix(nodeId), links, GetBlocked(all), EgressHost.GetResolvers()), force);
+            var rules = new EgressRules(EgressLink.GetPrefix(nodeId), links, GetBlocked(all), EgressHost.GetResolvers());
+            if (await _host.ApplyAsync(rules, force) && own.Count > 0)
+            {
+                await ReportExposedAsync(own, stop);
+            }
+
             foreach (NetworkResponse network in unused)
             {
                 await access.CallAsync((client, token) => client.Networks.DeleteNetworkAsync(network.ID, token), stop);
@@ -266,6 +271,17 @@ internal sealed class EgressNetworks(
         finally
         {
             _changes.Release();
+        }
+    }
+
+    // Rules are also missing after a reboot and before the first task starts, but then no container is running.
+    private async Task ReportExposedAsync(List<NetworkResponse> own, CancellationToken stop)
+    {
+        string[] names = [.. own.Select(static n => n.Name)];
+        var running = await access.ListContainersAsync(EngineAccess.Filters(("network", names), ("status", ["running"])), stop);
+        if (running.Count > 0)
+        {
+            DockerLog.EgressRulesRestored(logger, running.Count);
         }
     }
 

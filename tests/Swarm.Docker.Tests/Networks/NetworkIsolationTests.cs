@@ -14,6 +14,7 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
 {
     private const string Everything = $"{Internet} {Name} {OtherNode} {Host} {IsolationLab.Containers} {Forwarded} {Private}";
     private const string Allowed = $"{Internet} {Name}";
+    private const string RulesRestored = "Restored egress rules";
     private const string Leftovers =
         "{ iptables-save; ip6tables-save; docker network ls; } | grep -E 'eg[0-9a-f]{9}-|swarm-egress' || true";
     private readonly IsolationLab _lab = new();
@@ -62,6 +63,10 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
         await AddNodeAddressesAsync();
         await UntilReachableAsync(box, Everything, Allowed);
 
+        Assert.DoesNotContain(RulesRestored, _node.Output);
+        await _lab.ShellAsync("iptables -t mangle -F");
+        await UntilRepairIsLoggedAsync();
+
         await _node.KillAsync();
         Assert.Equal(Allowed, await _lab.ProbeAsync(box, Everything));
         string address = await _lab.GetAddressesAsync(box);
@@ -80,6 +85,7 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
 
         (_node, _client) = await _lab.StartNodeAsync("first", 4242);
         await UntilReachableAsync(box, Everything, Allowed);
+        await UntilRepairIsLoggedAsync();
         await _client.Sandboxes.RemoveAsync("box", Cancel);
         await UntilCleanAsync();
     }
@@ -180,6 +186,8 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
             async () => await _lab.ProbeAsync(container, tried) == expected,
             () => _lab.ProbeAsync(container, tried)
         );
+
+    private Task UntilRepairIsLoggedAsync() => Eventually.TrueAsync(() => _node.Output.Contains(RulesRestored), () => _node.Output);
 
     private Task UntilCleanAsync() =>
         Eventually.TrueAsync("rules and networks are gone", async () => (await _lab.ShellAsync(Leftovers)).Length == 0);
