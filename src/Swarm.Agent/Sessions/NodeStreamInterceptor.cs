@@ -66,7 +66,7 @@ internal sealed class NodeStreamInterceptor(CallInvoker manager, Mailbox mailbox
                 return null;
             }
 
-            if (_current is null or { HasEnded: true })
+            if (_current is null || _current.HasEnded)
             {
                 _current = new SharedCall(new NodeStream.NodeStreamClient(manager).Follow(cancellationToken: closed), closed);
                 mailbox.Post(_current.ReadAsync);

@@ -303,7 +303,8 @@ internal sealed class TaskManagerMachine
     )
     {
         ApplyRuntimeStatus(runtimeStatus);
-        bool isUnreachable = outcome is { Kind: TaskOutcomeKind.Temporary, Operation: TaskOperation.Shutdown or TaskOperation.Terminate };
+        bool isUnreachable =
+            outcome.Kind == TaskOutcomeKind.Temporary && outcome.Operation is TaskOperation.Shutdown or TaskOperation.Terminate;
         _unreachableSince = isUnreachable && IsDraining ? _unreachableSince ?? now : null;
         _isAbandoned |= now - _unreachableSince >= MaxStopRetryTime;
 
@@ -321,7 +322,7 @@ internal sealed class TaskManagerMachine
 
         // An unconfirmed run can turn out to have exited before it was told to stop.
         bool isUnconfirmedRun = _status.State == TaskState.Starting && MayHaveBeenUsed;
-        if (decision.State == TaskState.Shutdown && isUnconfirmedRun && exit is { Outcome: TaskExit.Types.Outcome.Exited })
+        if (decision.State == TaskState.Shutdown && isUnconfirmedRun && exit?.Outcome == TaskExit.Types.Outcome.Exited)
         {
             decision =
                 exit.ExitCode == 0
@@ -329,7 +330,7 @@ internal sealed class TaskManagerMachine
                     : new TaskDecision(TaskState.Failed, "failed", exit.Message, TaskOperation.None);
         }
 
-        bool isUnused = !MayHaveBeenUsed || exit is { Outcome: TaskExit.Types.Outcome.FailedToStart };
+        bool isUnused = !MayHaveBeenUsed || exit?.Outcome == TaskExit.Types.Outcome.FailedToStart;
         if (decision.State == TaskState.Failed && exit is not null)
         {
             decision = decision with { Message = decision.Message + TaskExits.CreateTag(exit) };

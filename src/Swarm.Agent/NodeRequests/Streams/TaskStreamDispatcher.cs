@@ -142,9 +142,12 @@ internal sealed class TaskStreamDispatcher(
             throw new SwarmException(SwarmErrorCode.Unavailable, $"task {id} is not ready yet: its executor is starting. Try again later");
         }
 
-        return tasks.Find(id) is { Machine: { IsUnassigned: false, Task.DesiredState: not TaskState.Remove } } task
-            ? task
-            : throw TaskChannel.TaskGone(id);
+        if (tasks.Find(id) is not { } task || task.Machine.IsUnassigned || task.Machine.Task.DesiredState == TaskState.Remove)
+        {
+            throw TaskChannel.TaskGone(id);
+        }
+
+        return task;
     }
 
     private async Task RunAsync(TaskRunner task, TaskChannel channel, CancellationToken closed)

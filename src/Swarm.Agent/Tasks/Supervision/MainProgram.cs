@@ -165,7 +165,7 @@ internal sealed class MainProgram(
         record.KillReason ??= Outcome.Canceled;
         ProgramWatchdog watchdog = CreateWatchdog(isGraceful: true);
         TaskExit? exit = await watchdog.RunAsync(() => cancellationToken.IsCancellationRequested);
-        Exit = exit is { Outcome: Outcome.Exited } ? exit : null;
+        Exit = exit?.Outcome == Outcome.Exited ? exit : null;
         if (watchdog.Error is TaskControllerException { Reason: StatusReason.ContainerNotStarted } notStarted)
         {
             _mayHaveRun = false;

@@ -103,7 +103,7 @@ internal sealed class SandboxCommands
         await _scope.UntilAsync(() => _handles.ContainsKey(command) || command.Result is not null || closed.IsCancellationRequested);
         _scope.ThrowIfClosed(closed);
         await channel.SendAsync(new TaskFrame { End = true }, closed);
-        if (start.Follow || command.Result is { Outcome: Outcome.FailedToStart })
+        if (start.Follow || command.Result?.Outcome == Outcome.FailedToStart)
         {
             await command.ServeAsync(new OutputPosition(), channel, closed);
         }
