@@ -76,7 +76,8 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
             }
 
             bool isRefused =
-                e is RpcException { StatusCode: not (StatusCode.Unavailable or StatusCode.Cancelled or StatusCode.DeadlineExceeded) };
+                e is RpcException rpc
+                && rpc.StatusCode is not (StatusCode.Unavailable or StatusCode.Cancelled or StatusCode.DeadlineExceeded);
             throw new TaskControllerException(
                 taskId is null && !isRefused ? TaskControllerErrorKind.Temporary : TaskControllerErrorKind.Fatal,
                 limit.IsCancellationRequested || e is not RpcException rejection

@@ -54,7 +54,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
                 var attachments = new SortedDictionary<string, string>(StringComparer.Ordinal);
                 foreach ((string id, DriverEndpoint endpoint) in _driver.State.Endpoints)
                 {
-                    if (endpoint is { IsAttachment: true, Sandbox: not null })
+                    if (endpoint.IsAttachment && endpoint.Sandbox is not null)
                     {
                         attachments.Add(id, endpoint.TaskId);
                     }

@@ -43,7 +43,7 @@ internal sealed record DriverEndpoint(string NetworkId, IReadOnlyList<string> Ad
     public IReadOnlyList<string> DnsServers { get; init; } = [];
 
     /// <summary>Determines whether a link name can be derived from an endpoint ID.</summary>
-    public static bool IsId(string? id) => id is { Length: >= LinkDigits } && id.All(char.IsAsciiLetterOrDigit);
+    public static bool IsId(string? id) => id?.Length >= LinkDigits && id.All(char.IsAsciiLetterOrDigit);
 
     /// <summary>Converts this endpoint to a <c>ContainerEndpoint</c>.</summary>
     public ContainerEndpoint ToContainer(string id)

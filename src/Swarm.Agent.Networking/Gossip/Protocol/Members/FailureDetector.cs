@@ -101,7 +101,7 @@ internal sealed class FailureDetector(GossipContext context, MemberList members,
     /// <summary>Immediately probes an unreachable member that has just contacted us.</summary>
     public void OnContact(string name)
     {
-        if (members.Find(name) is { LostAt: not null, State: not MemberState.Left } member)
+        if (members.Find(name) is { } member && member.LostAt is not null && member.State != MemberState.Left)
         {
             Start(member);
         }

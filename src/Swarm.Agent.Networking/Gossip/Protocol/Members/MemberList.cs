@@ -182,7 +182,12 @@ internal sealed class MemberList
     /// </summary>
     public void OnContact(MemberAnnouncement record)
     {
-        if (Find(record.Name) is { LostAt: not null, State: not MemberState.Left } member && record.State == MemberState.Alive)
+        if (
+            Find(record.Name) is { } member
+            && member.LostAt is not null
+            && member.State != MemberState.Left
+            && record.State == MemberState.Alive
+        )
         {
             member.Record = record with { Incarnation = Math.Max(record.Incarnation, member.Record.Incarnation) };
         }

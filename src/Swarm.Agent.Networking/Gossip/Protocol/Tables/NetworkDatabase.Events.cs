@@ -41,7 +41,8 @@ internal sealed partial class NetworkDatabase
             OnOwnAttachment(message);
         }
         else if (
-            members.Find(message.Member) is { State: not MemberState.Left }
+            members.Find(message.Member) is { } member
+            && member.State != MemberState.Left
             && Attachments.Apply(message.Member, message.Network, message.Time, message.HasLeft)
         )
         {

@@ -116,7 +116,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
                         Time = n.Value.Time,
                         Member = members.Self.Name,
                     }),
-                    Attachments.ToMessages().Where(a => members.Find(a.Member) is { State: not MemberState.Left }),
+                    Attachments.ToMessages().Where(a => members.Find(a.Member) is { } member && member.State != MemberState.Left),
                 },
             }
         );
@@ -196,9 +196,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
             tables.Remove(e => e.DeletedUntil < context.Now);
 
             // An unreachable member's entries are already hidden, and it resends them if it returns.
-            tables.Remove(e =>
-                members.Find(e.Owner) is { LostAt: { } lost } && context.Now - lost > context.Options.TombstoneRetention / 2
-            );
+            tables.Remove(e => members.Find(e.Owner)?.LostAt is { } lost && context.Now - lost > context.Options.TombstoneRetention / 2);
         }
 
         Attachments.Forget();
