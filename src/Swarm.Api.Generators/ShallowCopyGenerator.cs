@@ -34,11 +34,14 @@ public sealed class ShallowCopyGenerator : IIncrementalGenerator
     /// each message matches once.
     /// </summary>
     private static bool IsMessage(SyntaxNode node) =>
-        node is ClassDeclarationSyntax { BaseList: { } bases } declaration
+        node is ClassDeclarationSyntax declaration
+        && declaration.BaseList is not null
         && declaration.Modifiers.Any(SyntaxKind.PartialKeyword)
-        && bases.Types.Any(static b =>
-            b.Type
-                is QualifiedNameSyntax { Right: GenericNameSyntax { Identifier.ValueText: "IMessage" } }
-                    or AliasQualifiedNameSyntax { Name: GenericNameSyntax { Identifier.ValueText: "IMessage" } }
-        );
+        && declaration.BaseList.Types.Any(static b => IsMessageInterface(b.Type));
+
+    private static bool IsMessageInterface(TypeSyntax type)
+    {
+        SimpleNameSyntax? name = (type as QualifiedNameSyntax)?.Right ?? (type as AliasQualifiedNameSyntax)?.Name;
+        return name is GenericNameSyntax && name.Identifier.ValueText == "IMessage";
+    }
 }
