@@ -29,9 +29,9 @@ internal sealed class ServiceWriter(
     public async Task<JsonObject> WriteAsync(IResource resource, CancellationToken cancellationToken)
     {
         var service = new JsonObject { ["image"] = WriteImage(resource) };
-        if (resource is ContainerResource { Entrypoint: { } entrypoint })
+        if (resource is ContainerResource container && container.Entrypoint is not null)
         {
-            service["entrypoint"] = new JsonArray(ValueWriter.Escape(entrypoint));
+            service["entrypoint"] = new JsonArray(ValueWriter.Escape(container.Entrypoint));
         }
 
         await WriteArgumentsAsync(resource, service, cancellationToken);
