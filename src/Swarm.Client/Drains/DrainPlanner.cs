@@ -180,7 +180,7 @@ internal sealed class DrainPlanner
     }
 
     private static bool IsWritableFolder(Mount mount) =>
-        mount is { Type: Mount.Types.Type.Bind, Readonly: false } && !mount.Source.EndsWith(".sock", StringComparison.Ordinal);
+        mount.Type == Mount.Types.Type.Bind && !mount.Readonly && !mount.Source.EndsWith(".sock", StringComparison.Ordinal);
 
     private string DescribeDeadline() =>
         _deadline == TimeSpan.Zero

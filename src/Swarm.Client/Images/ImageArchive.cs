@@ -85,9 +85,12 @@ public static class ImageArchive
             },
             cancellationToken
         );
-        return manifest is JsonArray { Count: 1 } images && images[0] is JsonObject image && digest.Compute(image) is { } text
-            ? text
-            : throw Reject(path, "exactly one image");
+        if (manifest is not JsonArray images || images.Count != 1 || images[0] is not JsonObject image)
+        {
+            throw Reject(path, "exactly one image");
+        }
+
+        return digest.Compute(image) ?? throw Reject(path, "exactly one image");
     }
 
     /// <summary>Copies a single-image archive, renaming the image.</summary>

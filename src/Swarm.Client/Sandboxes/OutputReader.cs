@@ -182,7 +182,7 @@ internal sealed class OutputReader(SandboxSession session, string commandId, lon
             throw Interruption;
         }
 
-        if (_exit is { Outcome: Outcome.FailedToStart } or { Outcome: Outcome.NodeLost, OutputTruncated: true })
+        if (_exit?.Outcome == Outcome.FailedToStart || (_exit?.Outcome == Outcome.NodeLost && _exit.OutputTruncated))
         {
             // A command can fail or be lost while its sandbox keeps running.
             throw commandId.Length == 0

@@ -98,7 +98,7 @@ public abstract class ProgramHandle
     private protected async Task<RunResult> ReadResultAsync(Stream? outputCopy, Stream? errorCopy, CancellationToken cancellationToken)
     {
         bool isRun = _commandId.Length == 0;
-        bool hasEnded = isRun && Session.Info.Exit is { Outcome: not TaskExit.Types.Outcome.Canceled };
+        bool hasEnded = isRun && Session.Info.Exit is { } exit && exit.Outcome != TaskExit.Types.Outcome.Canceled;
         OutputReader reader = CreateReader();
         RunResult result = await reader.ReadResultAsync(outputCopy, errorCopy, cancellationToken);
         bool isRemoved = reader.Interruption?.InnerException is SwarmException { Code: SwarmErrorCode.NotFound };

@@ -83,7 +83,7 @@ public class RunHandle : ProgramHandle
                 await Session.OnNodeAsync(() => CollectAsync(either.Token), either.Token);
             }
             catch (Exception e)
-                when (e is SwarmException { Code: not SwarmErrorCode.Aborted }
+                when ((e is SwarmException error && error.Code != SwarmErrorCode.Aborted)
                     || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested)
                 )
             {

@@ -53,7 +53,7 @@ public partial class Sandbox
             refused.Clear();
             var request = new TaskRequest { TaskId = SandboxSession.GetCurrentTaskId(Info), ListRefusals = true };
             await using TaskChannel channel = await Session.OpenAsync(request, cancellationToken);
-            while (refused.Count < RefusedConnection.MaxListed && await channel.ReadAsync(cancellationToken) is { Refusal: { } refusal })
+            while (refused.Count < RefusedConnection.MaxListed && (await channel.ReadAsync(cancellationToken))?.Refusal is { } refusal)
             {
                 refused.Add(RefusedConnection.From(refusal));
             }

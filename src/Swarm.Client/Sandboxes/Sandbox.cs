@@ -199,7 +199,7 @@ public partial class Sandbox
         {
             commands.Clear();
             await using TaskChannel channel = await Session.OpenAsync(new TaskRequest { ListCommands = true }, cancellationToken);
-            while (commands.Count < maxCommands && await channel.ReadAsync(cancellationToken) is { Command: { } status })
+            while (commands.Count < maxCommands && (await channel.ReadAsync(cancellationToken))?.Command is { } status)
             {
                 commands.Add(new SandboxCommand(Session, status, WorkloadBuilder.DefaultMaxOutput));
             }

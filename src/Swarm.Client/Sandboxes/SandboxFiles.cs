@@ -188,7 +188,7 @@ public class SandboxFiles
         {
             return Describe(path, await ListAsync(path, depth: 0, cancellationToken).FirstAsync(cancellationToken));
         }
-        catch (SwarmException e) when (e is { Code: SwarmErrorCode.NotFound, Reason: null })
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && e.Reason is null)
         {
             return null;
         }
@@ -226,7 +226,7 @@ public class SandboxFiles
         {
             await Session.OnRunningTaskAsync(taskId => Session.CallAsync(CreateRequest(taskId), cancellationToken), cancellationToken);
         }
-        catch (SwarmException e) when (e is { Code: SwarmErrorCode.NotFound, Reason: null })
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.NotFound && e.Reason is null)
         {
             // It is already gone.
         }

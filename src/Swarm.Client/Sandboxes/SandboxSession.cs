@@ -128,7 +128,9 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
     public async Task StartAsync(SandboxInput input, IProgress<string>? progress, CancellationToken cancellationToken)
     {
         await WaitForNodeAsync(progress, cancellationToken);
-        if (Info is { State: State.Starting or State.Unreachable } and not { CanSuspend: true, Generation: > 0 })
+        SandboxInfo info = Info;
+        bool hasResumed = info.CanSuspend && info.Generation > 0;
+        if (info.State is State.Starting or State.Unreachable && !hasResumed)
         {
             await OnNodeAsync(SendAsync, cancellationToken);
         }
@@ -239,7 +241,8 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
     /// <summary>Throws if there is no result to fetch from a node because the task was lost or never started.</summary>
     public void ThrowIfGone()
     {
-        if (Info is { State: State.Lost } or { Exit.Outcome: TaskExit.Types.Outcome.FailedToStart } or { NodeId.Length: 0 })
+        SandboxInfo info = Info;
+        if (info.State == State.Lost || info.Exit?.Outcome == TaskExit.Types.Outcome.FailedToStart || info.NodeId.Length == 0)
         {
             ThrowIfStopped();
         }
@@ -247,7 +250,8 @@ internal sealed partial class SandboxSession(ApiCalls calls, SandboxInfo created
 
     public void ThrowIfStopped()
     {
-        if (Info is not { Exit: { } exit } info)
+        SandboxInfo info = Info;
+        if (info.Exit is not { } exit)
         {
             return;
         }

@@ -650,13 +650,14 @@ public class ServiceOperations : ObjectOperations<Service, Filters>
             );
 
         // The history contains no credentials for registries.
+        ContainerSpec? current = service.Spec.Task?.Container;
         if (
             spec.Task?.Container is { } container
-            && service.Spec.Task?.Container is { PullOptions: { } credentials } current
+            && current?.PullOptions is not null
             && ImageReference.HaveSameRegistry(container.Image, current.Image)
         )
         {
-            spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
+            spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(current.PullOptions)));
         }
 
         return await SendUpdateAsync(

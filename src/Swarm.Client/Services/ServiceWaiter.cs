@@ -76,7 +76,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
             }
 
             DateTimeOffset now = clock.Now;
-            bool mayFinish = seen is not ({ Phase: ServicePhase.Converging } or { IsGrowing: true });
+            bool mayFinish = seen.Phase != ServicePhase.Converging && !seen.IsGrowing;
             if (!cache.IsConfirmed && ((mayFinish && seen != last) || now - start - canaryTime >= options.Timeout))
             {
                 await cache.ReadAsync(cancellationToken);
@@ -117,7 +117,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
                 await ThrowIfUnsupportedAsync(service, all.ExceptBy(oldFailures, static t => t.Id), cancellationToken);
             }
 
-            if (seen is { Phase: ServicePhase.Canary, IsGrowing: false })
+            if (seen.Phase == ServicePhase.Canary && !seen.IsGrowing)
             {
                 if (seen.PromoteAfter is null)
                 {

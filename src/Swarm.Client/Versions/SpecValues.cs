@@ -198,7 +198,7 @@ internal static class SpecReferences
     private static string Describe(string name, FileTarget? file)
     {
         string target = file is null || file.Name == GetFirstName(name) ? "" : ":" + file.Name;
-        bool isDefault = file is null or { Uid: "0", Gid: "0", Mode: SwarmDefaults.SecretFileMode };
+        bool isDefault = file is null || (file.Uid == "0" && file.Gid == "0" && file.Mode == SwarmDefaults.SecretFileMode);
         return isDefault ? target : $"{target} (uid {file!.Uid}, gid {file.Gid}, mode 0{Convert.ToString(file.Mode & 0x1FF, 8)})";
     }
 

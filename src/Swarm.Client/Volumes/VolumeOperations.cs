@@ -61,7 +61,7 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
                     [.. used[key].Where(static l => !DataLocationRecords.IsStandalone(l)).Select(static l => $"{l.Service}.{l.Slot}")]
                 )
                 {
-                    IsNodeLost = node is null or { Status.State: NodeStatus.Types.State.Down },
+                    IsNodeLost = IsLost(node),
                     IsNodeRemoved = node is null,
                     FormerSlots =
                     [
@@ -93,14 +93,18 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         return response.Existed;
     }
 
-    private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes) =>
-        nodes.GetValueOrDefault(location.NodeId) is null or { Status.State: NodeStatus.Types.State.Down }
-        && nodes
-            .Values.Where(n => n.Status?.State != NodeStatus.Types.State.Down && DataLocationRecords.HasRejoinedAs(location, n))
-            .ToList()
-            is [var later]
-            ? later.Id
-            : location.NodeId;
+    private static string FindNodeId(DataLocation location, Dictionary<string, Node> nodes)
+    {
+        if (!IsLost(nodes.GetValueOrDefault(location.NodeId)))
+        {
+            return location.NodeId;
+        }
+
+        List<Node> rejoined = [.. nodes.Values.Where(n => !IsLost(n) && DataLocationRecords.HasRejoinedAs(location, n))];
+        return rejoined.Count == 1 ? rejoined[0].Id : location.NodeId;
+    }
+
+    private static bool IsLost(Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down;
 
     // Any slot can come back in a service scaled to zero. After a scale-down, a service that is not pinned to its data can keep slot
     // numbers above its replica count.
@@ -108,8 +112,8 @@ public class VolumeOperations : ObjectOperations<Volume, Filters>
         service.Annotations.Name == location.Service
         && LocalVolumes.GetSources(service.Task).Contains(location.Source)
         && !(
-            service.Replicated is { Replicas: > 0 and var replicas }
-            && location.Slot > replicas
+            service.Replicated?.Replicas > 0
+            && location.Slot > service.Replicated.Replicas
             && LocalVolumes.IsPinned(service, location.Source)
         );
 

@@ -171,7 +171,9 @@ internal sealed class WaitCache(
 
     // One replica that exits can fail the wait, no matter how many others are pending. A batch job waits for all its tasks.
     private static bool HasExited(IStoreObject o) =>
-        o is ClusterTask { JobIteration: null, Status.State: TaskState.Complete or TaskState.Failed or TaskState.Rejected };
+        o is ClusterTask task
+        && task.JobIteration is null
+        && task.Status?.State is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
 
     private static ulong VersionOf(IStoreObject o) => o.Meta?.Version?.Index ?? 0;
 

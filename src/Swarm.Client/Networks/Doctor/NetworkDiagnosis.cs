@@ -65,9 +65,10 @@ internal static class NetworkDiagnosis
     private static NetworkProblem Describe(SkippedNetwork skipped)
     {
         string[] sentences = skipped.Reason.Split(". ", 2);
-        string advice = sentences is [_, { Length: > 0 } second]
-            ? char.ToLowerInvariant(second[0]) + second[1..]
-            : "fix this, then check the network again";
+        string advice =
+            sentences.Length == 2 && sentences[1].Length > 0
+                ? char.ToLowerInvariant(sentences[1][0]) + sentences[1][1..]
+                : "fix this, then check the network again";
         return new NetworkProblem($"{sentences[0]}, so it was not checked", Operator, advice);
     }
 

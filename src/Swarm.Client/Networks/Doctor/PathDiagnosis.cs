@@ -135,7 +135,7 @@ internal static class PathDiagnosis
     {
         string description = $"the {task} on {node} has lost network connectivity";
         if (
-            receiver is { ServiceId: "" } or { JobIteration: not null }
+            (receiver.ServiceId.Length == 0 || receiver.JobIteration is not null)
             && receiver.Spec?.Restart?.Condition == Swarm.Api.RestartPolicy.Types.RestartCondition.None
         )
         {

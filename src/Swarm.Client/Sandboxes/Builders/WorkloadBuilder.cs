@@ -115,7 +115,7 @@ public abstract class WorkloadBuilder
             }
         }
 
-        if (task.Resources is { Limits.MemoryBytes: > 0, Reservations: null or { MemoryBytes: 0 } } resources)
+        if (task.Resources is { } resources && resources.Limits?.MemoryBytes > 0 && (resources.Reservations?.MemoryBytes ?? 0) == 0)
         {
             (resources.Reservations ??= new()).MemoryBytes = resources.Limits.MemoryBytes;
         }

@@ -99,13 +99,13 @@ public static partial class WorkloadBuilderExtensions
     {
         ArgumentOutOfRangeException.ThrowIfZero(cpus ?? 1, nameof(cpus));
         T next = builder.Configure(task => task.Limit(cpus, memory));
-        return memory is not null && next.Template.Task is { Container: not null, Resources.Limits.MemoryBytes: 0 }
-            ? throw new ArgumentOutOfRangeException(
-                nameof(memory),
-                memory,
-                "Containers always have a memory limit. Pass a size such as 2g."
-            )
-            : next;
+        TaskSpec spec = next.Template.Task;
+        if (memory is not null && spec.Container is not null && spec.Resources?.Limits?.MemoryBytes == 0)
+        {
+            throw new ArgumentOutOfRangeException(nameof(memory), memory, "Containers always have a memory limit. Pass a size such as 2g.");
+        }
+
+        return next;
     }
 
     /// <summary>Sets what the scheduler sets aside. Reserve less than the limit to overcommit a node.</summary>
