@@ -36,7 +36,7 @@ internal static class DependencyConverter
                 }
 
                 // A service without tasks would never be ready.
-                if (other.Replicated is { Replicas: 0 } && ScaledReplicas.FindRange(other) is null)
+                if (other.Replicated?.Replicas == 0 && ScaledReplicas.FindRange(other) is null)
                 {
                     continue;
                 }

@@ -54,7 +54,7 @@ internal static class DeployConverter
         config.Delay = GoDuration.ToMessage(section.Time("delay") ?? TimeSpan.Zero);
 
         // As in Docker, 0 selects the default monitor period.
-        config.Monitor = section.Time("monitor") is { Ticks: not 0 } monitor ? GoDuration.ToMessage(monitor) : null;
+        config.Monitor = section.Time("monitor") is { } monitor && monitor != TimeSpan.Zero ? GoDuration.ToMessage(monitor) : null;
         config.MaxFailureRatio = section.Parse("max_failure_ratio", SpecParser.ParseRatio, config.MaxFailureRatio);
         config.FailureAction = section.Word("failure_action", config.FailureAction);
         config.Order = section.Word("order", config.Order);

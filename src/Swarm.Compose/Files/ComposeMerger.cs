@@ -121,6 +121,15 @@ internal static class ComposeMerger
 
     private static string GetProtocol(ComposeMap port) => port.Text("protocol") is { Length: > 0 } protocol ? protocol : "tcp";
 
-    private static bool HasOtherDriver(ComposeMap first, ComposeMap second) =>
-        second.Text("driver") is { Length: > 0 } driver && first.Text("driver") is { Length: > 0 } other && driver != other;
+    private static bool HasOtherDriver(ComposeMap first, ComposeMap second)
+    {
+        string? driver = second.Text("driver");
+        if (string.IsNullOrEmpty(driver))
+        {
+            return false;
+        }
+
+        string? other = first.Text("driver");
+        return !string.IsNullOrEmpty(other) && driver != other;
+    }
 }

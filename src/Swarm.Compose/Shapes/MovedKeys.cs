@@ -36,7 +36,7 @@ internal static class MovedKeys
             }
         }
 
-        if (service.Find(VariableFiles) is ComposeList { Merge: not MergeMode.Remove } files)
+        if (service.Find(VariableFiles) is ComposeList files && files.Merge != MergeMode.Remove)
         {
             // Keep the env_file list until all Compose files are merged, because any of them may add a path with an unexpanded variable.
             ComposeMap variables = EnvironmentFileShape.Read(files, scope);
@@ -45,7 +45,7 @@ internal static class MovedKeys
         }
 
         // Entries with unexpanded variables cannot be moved.
-        if (service.Find(Tmpfs) is ComposeList { Merge: not MergeMode.Remove } memory && !scope.KeepsAny(memory))
+        if (service.Find(Tmpfs) is ComposeList memory && memory.Merge != MergeMode.Remove && !scope.KeepsAny(memory))
         {
             service = Add(service, Tmpfs, memory, Mounts, own => new ComposeList(own.At, [.. ((ComposeList)own).Items, .. memory.Items]));
         }
@@ -100,9 +100,9 @@ internal static class MovedKeys
 
     // A mount converted from the tmpfs key shares one source location with its type. Under volumes, the type key has a separate location.
     private static bool IsMoved(ComposeNode node) =>
-        node is ComposeMap mount && mount.Find("type") is ComposeScalar { Text: Tmpfs } type && type.At == mount.At;
+        node is ComposeMap mount && mount.Find("type") is ComposeScalar type && type.Text == Tmpfs && type.At == mount.At;
 
-    private static bool HasTag(ComposeMap service, string key) => service.FindAny(key) is { Merge: not MergeMode.Combine };
+    private static bool HasTag(ComposeMap service, string key) => service.FindAny(key) is { } node && node.Merge != MergeMode.Combine;
 
     // Merges a value into another key, preserving both keys' tags because they still have to apply to earlier files.
     private static ComposeMap Add(
@@ -118,7 +118,7 @@ internal static class MovedKeys
                 ? service.Without(key)
                 : service.With(key, new ComposeScalar(value.At, "", isQuoted: false, MergeMode.Remove));
         ComposeNode? own = service.FindAny(successor);
-        ComposeNode all = own is null or { Merge: MergeMode.Remove } ? value : combine(own.With(MergeMode.Combine));
-        return service.With(successor, all.With(own is null or { Merge: MergeMode.Combine } ? MergeMode.Combine : MergeMode.Replace));
+        ComposeNode all = own is null || own.Merge == MergeMode.Remove ? value : combine(own.With(MergeMode.Combine));
+        return service.With(successor, all.With(own is null || own.Merge == MergeMode.Combine ? MergeMode.Combine : MergeMode.Replace));
     }
 }

@@ -164,7 +164,7 @@ internal static class ServiceShape
 
         ComposeEntry Complete(ComposeEntry variable)
         {
-            if (variable.Value is { IsNull: true, Merge: not MergeMode.Remove } && scope.FindVariable(variable.Key) is { } value)
+            if (variable.Value.IsNull && variable.Value.Merge != MergeMode.Remove && scope.FindVariable(variable.Key) is { } value)
             {
                 return variable with { Value = new ComposeScalar(variable.At, scope.Escape(value)) };
             }
@@ -242,7 +242,7 @@ internal static class ServiceShape
         bool isValid =
             scope.Keeps(text)
             || text is "no" or "always" or "unless-stopped" or "on-failure"
-            || (parts is ["on-failure", { Length: > 0 } number] && number.All(char.IsAsciiDigit));
+            || (parts is ["on-failure", var number] && number.Length > 0 && number.All(char.IsAsciiDigit));
         return isValid ? node : throw node.Reject($"\"{text}\" is not valid: use no, always, unless-stopped, on-failure or on-failure:3");
     }
 }

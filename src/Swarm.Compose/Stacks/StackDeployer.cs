@@ -90,7 +90,7 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
 
     private async Task PrepareAsync(StackChange change, DeployedStack deployed, CancellationToken cancellationToken)
     {
-        if (change is { Action: StackAction.Update })
+        if (change.Action == StackAction.Update)
         {
             // Report after applying, because only the managers can tell whether a secret's data changed.
             bool hasChanged = await ApplyAsync(change, deployed, cancellationToken);

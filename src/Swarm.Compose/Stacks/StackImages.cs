@@ -27,7 +27,8 @@ internal sealed class StackImages(StackDeployOptions options)
     public static bool IsDeployed(string image, ServiceSpec? stored)
     {
         bool isSameFile = stored?.Annotations?.Labels.TryGetValue(StackLabels.Image, out string? deployed) == true && deployed == image;
-        if (!isSameFile || stored?.Task?.Container is not { Image: { Length: > 0 } current })
+        string? current = stored?.Task?.Container?.Image;
+        if (!isSameFile || stored is null || string.IsNullOrEmpty(current))
         {
             return false;
         }
@@ -46,7 +47,8 @@ internal sealed class StackImages(StackDeployOptions options)
     /// <exception cref="SwarmException">The image reference or the stored credentials are invalid.</exception>
     public async Task<ServiceSpec> PrepareAsync(ServiceSpec desired, ServiceSpec? stored, CancellationToken cancellationToken)
     {
-        if (desired.Task.Container is not { Image: { Length: > 0 } image })
+        string? image = desired.Task.Container?.Image;
+        if (string.IsNullOrEmpty(image))
         {
             return desired;
         }

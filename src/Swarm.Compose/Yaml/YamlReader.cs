@@ -137,7 +137,7 @@ internal sealed class YamlReader
             Scalar key = _parser.Consume<Scalar>();
             ComposePosition place = at.At(key.Value, (int)key.Start.Line);
             ComposeNode value = ReadNode(place, depth + 1);
-            if (key is { Value: MergeKey, Style: ScalarStyle.Plain })
+            if (key.Value == MergeKey && key.Style == ScalarStyle.Plain)
             {
                 merged.AddRange(GetMerged(value));
                 continue;
