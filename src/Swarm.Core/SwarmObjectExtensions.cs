@@ -33,13 +33,17 @@ public static partial class SwarmObjectExtensions
 
     /// <summary>Converts a timestamp without throwing. Returns null if it is missing or out of range.</summary>
     public static DateTimeOffset? ToTime(this Timestamp? timestamp) =>
-        timestamp is { Seconds: >= -62_135_596_800 and <= 253_402_300_799, Nanos: >= 0 and <= 999_999_999 }
+        timestamp is not null
+        && timestamp.Seconds is >= -62_135_596_800 and <= 253_402_300_799
+        && timestamp.Nanos is >= 0 and <= 999_999_999
             ? timestamp.ToDateTimeOffset()
             : null;
 
     /// <summary>Converts a duration without throwing. Returns <paramref name="otherwise"/> if it is missing or invalid.</summary>
     public static TimeSpan OrDefault(this Duration? duration, TimeSpan otherwise) =>
-        duration is { Seconds: >= -315_576_000_000 and <= 315_576_000_000, Nanos: > -1_000_000_000 and < 1_000_000_000 }
+        duration is not null
+        && duration.Seconds is >= -315_576_000_000 and <= 315_576_000_000
+        && duration.Nanos is > -1_000_000_000 and < 1_000_000_000
         && (duration.Seconds == 0 || duration.Nanos == 0 || duration.Seconds < 0 == duration.Nanos < 0)
             ? duration.ToTimeSpan()
             : otherwise;

@@ -117,5 +117,5 @@ public static class ClusterNetworkRules
     /// <summary>Gets the UDP port for tunnels between nodes.</summary>
     /// <param name="cluster">The cluster, or null if it does not exist yet.</param>
     /// <returns>The configured port, or <see cref="DefaultTunnelPort"/>.</returns>
-    public static uint GetTunnelPort(Cluster? cluster) => cluster is { VXLANUDPPort: > 0 } ? cluster.VXLANUDPPort : DefaultTunnelPort;
+    public static uint GetTunnelPort(Cluster? cluster) => cluster?.VXLANUDPPort > 0 ? cluster.VXLANUDPPort : DefaultTunnelPort;
 }

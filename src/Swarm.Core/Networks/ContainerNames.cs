@@ -38,7 +38,7 @@ public static class ContainerNames
 
     /// <summary>Gets a container's short ID, which is also its default host name, or an empty string for any other kind of ID.</summary>
     public static string GetShortId(string? containerId) =>
-        containerId is { Length: IdLength } && containerId.All(char.IsAsciiHexDigitLower) ? containerId[..ShortIdLength] : "";
+        containerId?.Length == IdLength && containerId.All(char.IsAsciiHexDigitLower) ? containerId[..ShortIdLength] : "";
 
     private static bool IsValid(string name) =>
         name.Length <= MaxNameLength

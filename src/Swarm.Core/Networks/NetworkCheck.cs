@@ -18,8 +18,16 @@ public sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
     /// <summary>Parses a check from its string form.</summary>
     /// <param name="text">The result of <see cref="ToString"/>, for example <c>name web.front</c>.</param>
     /// <returns>The check, or null if the string is malformed.</returns>
-    public static NetworkCheck? TryParse(string text) =>
-        text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known ? new NetworkCheck(known, target) : null;
+    public static NetworkCheck? TryParse(string text)
+    {
+        string[] parts = text.Split(' ');
+        if (parts.Length != 2 || parts[1].Length == 0)
+        {
+            return null;
+        }
+
+        return ParseKind(parts[0]) is { } kind ? new NetworkCheck(kind, parts[1]) : null;
+    }
 
     /// <summary>Formats the check as a string.</summary>
     /// <returns>The kind and the target, for example <c>name web.front</c>.</returns>

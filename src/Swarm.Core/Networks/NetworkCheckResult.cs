@@ -19,10 +19,18 @@ public sealed record NetworkCheckResult(NetworkCheck Check, string Value, string
 
     /// <summary>Parses a line of output.</summary>
     /// <returns>The result, or null if the line is malformed.</returns>
-    public static NetworkCheckResult? TryParse(string line) =>
-        line.Split(' ', 4) is [var kind, var target, var value, .. var error] && NetworkCheck.TryParse($"{kind} {target}") is { } check
-            ? new NetworkCheckResult(check, value == NoValue ? "" : value, string.Concat(error))
-            : null;
+    public static NetworkCheckResult? TryParse(string line)
+    {
+        string[] parts = line.Split(' ', 4);
+        if (parts.Length < 3 || NetworkCheck.TryParse($"{parts[0]} {parts[1]}") is not { } check)
+        {
+            return null;
+        }
+
+        string value = parts[2] == NoValue ? "" : parts[2];
+        string error = parts.Length == 4 ? parts[3] : "";
+        return new NetworkCheckResult(check, value, error);
+    }
 
     /// <summary>Formats the result as a line of output.</summary>
     /// <returns>A line such as <c>name web.front 10.0.1.2</c> or <c>address 10.0.1.5 - no response</c>.</returns>

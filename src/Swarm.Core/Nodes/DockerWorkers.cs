@@ -56,7 +56,8 @@ public static class DockerWorkers
     {
         if (
             (IsDockerEngine(node) || HasGossip(node))
-            && node.Status is { State: not NodeStatus.Types.State.Down }
+            && node.Status is not null
+            && node.Status.State != NodeStatus.Types.State.Down
             && IPAddress.TryParse(ReportedAddress.GetDataPath(node), out IPAddress? address)
         )
         {

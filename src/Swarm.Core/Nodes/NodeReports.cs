@@ -31,9 +31,9 @@ public static class NodeReports
     /// False if there is no description, or if a missing engine version shows that the container engine has not responded yet.
     /// </returns>
     public static bool IsComplete(this NodeDescription? description) =>
-        description is { Engine: { } engine }
+        description?.Engine is { } engine
             ? engine.EngineVersion.Length > 0
-                || !engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.Docker })
+                || !engine.Plugins.Any(static p => p.Type == RuntimeNames.PluginType && p.Name == RuntimeNames.Docker)
             : description?.Resources is not null;
 
     /// <summary>Fills in missing values from the node's previous description.</summary>

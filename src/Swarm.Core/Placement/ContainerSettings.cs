@@ -41,7 +41,9 @@ public static class ContainerSettings
 
     /// <summary>Checks a runtime name, or one segment of a device path.</summary>
     public static bool IsName(string? name) =>
-        name is { Length: > 0 and <= 255 } and not ("." or "..")
+        !string.IsNullOrEmpty(name)
+        && name.Length <= 255
+        && name is not ("." or "..")
         && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.');
 
     /// <summary>Checks that a disk limit is from 1 MiB to 1 PiB. Engines round a tiny limit down to 0, which means unlimited.</summary>

@@ -60,7 +60,12 @@ public sealed class EgressPolicy
     /// <summary>Converts the network <c>none</c>, which is not a cluster object, to the label. Leaves conflicts for validation.</summary>
     public static void ConvertNoneNetwork(TaskSpec? task)
     {
-        if (task is { Container: { } container, Networks: [{ Target: NoneText }] } && GetText(container) is null or NoneText)
+        if (
+            task?.Container is { } container
+            && task.Networks.Count == 1
+            && task.Networks[0].Target == NoneText
+            && GetText(container) is null or NoneText
+        )
         {
             container.Labels[Label] = NoneText;
             task.Networks.Clear();

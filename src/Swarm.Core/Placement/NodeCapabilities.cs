@@ -134,12 +134,12 @@ public static class NodeCapabilities
     /// <summary>Gets the capabilities that a standalone container's limits need. A service's limits are best effort.</summary>
     public static IEnumerable<string> ForLimits(TaskSpec task)
     {
-        if (task is { Container: not null, Resources.Limits.MemoryBytes: > 0 })
+        if (task.Container is not null && task.Resources?.Limits?.MemoryBytes > 0)
         {
             yield return MemoryLimit;
         }
 
-        if (task is { Container: not null, Resources.Limits.NanoCpus: > 0 })
+        if (task.Container is not null && task.Resources?.Limits?.NanoCpus > 0)
         {
             yield return CpuLimit;
         }

@@ -67,7 +67,9 @@ public static class ReservedNodes
 
     /// <summary>Checks that a name has 1 to 63 letters, digits, hyphens or underscores.</summary>
     public static bool IsName(string? name) =>
-        name is { Length: > 0 and <= MaxNameLength } && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+        !string.IsNullOrEmpty(name)
+        && name.Length <= MaxNameLength
+        && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
 
     private static bool IsManager(Node node) => node.Role == NodeRole.Manager || node.Spec?.DesiredRole == NodeRole.Manager;
 }

@@ -25,7 +25,7 @@ public sealed record SharedDevice(string Source, string Target, string Permissio
             _ => null,
         };
         SwarmException.Require(
-            device is { Permissions.Length: >= 1 and <= 3 }
+            device?.Permissions.Length is >= 1 and <= 3
                 && IsSource(device.Source)
                 && IsPath(device.Target)
                 && device.Permissions.All(static c => c is 'r' or 'w' or 'm'),

@@ -40,12 +40,18 @@ public static class ScaledReplicas
     private const string SettingPrefix = "swarm.scale.";
 
     /// <summary>Parses a range, returning null if it is malformed. Does not check that the bounds are in order.</summary>
-    internal static (int Min, int Max)? ParseRange(string? text) =>
-        text?.Split("..") is [var first, var second]
-        && TypedLabel.ParseNumber(first, 0, MaxReplicas) is { } min
-        && TypedLabel.ParseNumber(second, 0, MaxReplicas) is { } max
-            ? (min, max)
-            : null;
+    internal static (int Min, int Max)? ParseRange(string? text)
+    {
+        string[]? parts = text?.Split("..");
+        if (parts?.Length != 2)
+        {
+            return null;
+        }
+
+        int? min = TypedLabel.ParseNumber(parts[0], 0, MaxReplicas);
+        int? max = TypedLabel.ParseNumber(parts[1], 0, MaxReplicas);
+        return min is null || max is null ? null : (min.Value, max.Value);
+    }
 
     /// <summary>Gets a service's replica range, or null if it is not autoscaled.</summary>
     public static (int Min, int Max)? FindRange(ServiceSpec? spec) =>
@@ -158,7 +164,8 @@ public static class ScaledReplicas
     private static string Format(ulong replicas) => replicas.ToString(CultureInfo.InvariantCulture);
 
     private static bool NeedsDeployedLabel(ServiceSpec spec) =>
-        spec is { Replicated: not null, Annotations.Labels: var labels }
+        spec.Replicated is not null
+        && spec.Annotations?.Labels is { } labels
         && !labels.ContainsKey(DeployedLabel)
         && (labels.ContainsKey(ObjectNaming.StackLabel) || labels.ContainsKey(DeclarationLabel));
 

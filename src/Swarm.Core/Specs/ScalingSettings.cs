@@ -94,9 +94,11 @@ public sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarg
             $"invalid metrics endpoint \"{page}\": use :PORT/PATH for per-task metrics, or a URL without credentials for service-wide "
                 + "totals"
         );
+        ResourceRequirements? resources = spec.Task?.Resources;
         SwarmException.Require(
-            spec.Task?.Resources is { Reservations.MemoryBytes: > 0 } or { Limits.MemoryBytes: > 0 }
-                || !settings.Targets.Any(static t => t is { Source: ScalingTarget.Memory, IsPercent: true }),
+            resources?.Reservations?.MemoryBytes > 0
+                || resources?.Limits?.MemoryBytes > 0
+                || !settings.Targets.Any(static t => t.Source == ScalingTarget.Memory && t.IsPercent),
             "a memory percentage requires a memory reservation or limit: add one, or use a size such as memory=512m"
         );
 

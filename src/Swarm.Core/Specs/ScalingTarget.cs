@@ -53,12 +53,21 @@ public sealed record ScalingTarget(string Source, double Value, bool IsPercent)
     }
 
     // A name, or a name with labels: jobs{queue="mail",host="a"}
-    private static bool IsMetric(string text) =>
-        text.Split('{') is [var name, [.. var labels, '}']]
-            ? IsName(name)
-                && labels.Length <= 500
-                && labels.Split(',').All(static l => l.Split('"') is [[.. var key, '='], [_, ..], ""] && IsName(key))
-            : IsName(text);
+    private static bool IsMetric(string text)
+    {
+        string[] parts = text.Split('{');
+        if (parts.Length != 2 || !parts[1].EndsWith('}'))
+        {
+            return IsName(text);
+        }
+
+        string labels = parts[1][..^1];
+        return IsName(parts[0]) && labels.Length <= 500 && labels.Split(',').All(IsMetricLabel);
+    }
+
+    // Matches key="value".
+    private static bool IsMetricLabel(string text) =>
+        text.Split('"') is [var key, var value, ""] && key.EndsWith('=') && IsName(key[..^1]) && value.Length > 0;
 
     private static bool IsName(string name) =>
         name.Length is > 0 and <= 200 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or ':' or '.' or '-');

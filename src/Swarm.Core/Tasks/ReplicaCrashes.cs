@@ -58,7 +58,7 @@ public sealed record ReplicaCrashes(SuspectPhase Phase, uint Count, uint Doublin
 
     /// <summary>Gets the host that a task should avoid, if any, so that one faulty machine cannot get it quarantined.</summary>
     public static string? FindHostToAvoid(ClusterTask task) =>
-        Of(task) is { NeedsIsolation: true, LastHost: { Length: > 0 } host } ? host : null;
+        Of(task) is { } crashes && crashes.NeedsIsolation && !string.IsNullOrEmpty(crashes.LastHost) ? crashes.LastHost : null;
 
     /// <summary>Names a held task and explains the hold, or returns null if it is not held.</summary>
     public static string? Describe(ClusterTask task) =>

@@ -34,7 +34,7 @@ internal static class RestartBackoff
     /// <inheritdoc cref="SwarmObjectExtensions.IsCrashLoop"/>
     internal static bool IsCrashLoop(ClusterTask task, DateTimeOffset now)
     {
-        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined })
+        if (task.DesiredState == TaskState.Ready && ReplicaCrashes.Of(task)?.Phase == SuspectPhase.Quarantined)
         {
             return true;
         }

@@ -93,7 +93,7 @@ public static partial class SwarmObjectExtensions
         };
 
     /// <summary>Gets whether a task runs as an operating system process.</summary>
-    public static bool IsProcess(this TaskSpec? spec) => spec?.Generic is { Kind: RuntimeNames.Process };
+    public static bool IsProcess(this TaskSpec? spec) => spec?.Generic?.Kind == RuntimeNames.Process;
 
     /// <summary>Gets a copy of a task's process settings, or null if it is not a process or its payload is unreadable.</summary>
     public static ProcessSpec? GetProcess(this TaskSpec? spec) => Unpack<ProcessSpec>(spec?.Generic?.Payload);

@@ -137,7 +137,7 @@ public sealed class CronSchedule
             return false;
         }
 
-        if (dialect == CronDialect.Unix && SplitFields(expression) is [_, _, _, "?", _, [>= '0' and <= '9', ..]])
+        if (dialect == CronDialect.Unix && SplitFields(expression) is [_, _, _, "?", _, var weekday] && char.IsAsciiDigit(weekday[0]))
         {
             error =
                 $"\"{expression}\" has a number for the weekday, but Quartz and cron number weekdays differently: use a name, such as MON";
@@ -302,7 +302,9 @@ public sealed class CronSchedule
             string[] fields = SplitFields(expression);
             string[] parts =
                 dialect == CronDialect.Unix
-                && fields is [.. var time, [not ('*' or '?'), ..] day, var month, [not ('*' or '?'), ..] weekday]
+                && fields is [.. var time, var day, var month, var weekday]
+                && day[0] is not ('*' or '?')
+                && weekday[0] is not ('*' or '?')
                     ? [$"{string.Join(' ', time)} {day} {month} *", $"{string.Join(' ', time)} * {month} {weekday}"]
                     : [expression];
             CronFormat format = fields.Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard;

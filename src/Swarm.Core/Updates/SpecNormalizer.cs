@@ -162,9 +162,9 @@ public static class SpecNormalizer
 
     private static Duration? Choose(Duration? desired, Duration? stored) => IsEmpty(desired) && IsEmpty(stored) ? stored?.Clone() : desired;
 
-    private static bool IsEmpty(Duration? time) => time is null or { Seconds: 0, Nanos: 0 };
+    private static bool IsEmpty(Duration? time) => time is null || (time.Seconds == 0 && time.Nanos == 0);
 
-    private static bool IsEmpty(Driver? driver) => driver is null or { Name: "", Options.Count: 0 };
+    private static bool IsEmpty(Driver? driver) => driver is null || (driver.Name.Length == 0 && driver.Options.Count == 0);
 
     private static bool IsEmpty(HealthConfig? check) =>
         check is null

@@ -41,12 +41,9 @@ internal static class NetworkSpecValidator
 
     private static void Driver(NetworkSpec spec)
     {
-        SpecRules.NetworkIngressDriver.Require(!spec.Ingress || spec.DriverConfig is null or { Name: NetworkObjects.Overlay });
+        SpecRules.NetworkIngressDriver.Require(!spec.Ingress || IsOverlay(spec));
         CommonValidator.Driver(spec.DriverConfig);
-        SpecRules.NetworkSettingsSource.Require(
-            spec.Network.Length == 0 || spec.DriverConfig is not (null or { Name: NetworkObjects.Overlay }),
-            spec.Network
-        );
+        SpecRules.NetworkSettingsSource.Require(spec.Network.Length == 0 || !IsOverlay(spec), spec.Network);
         if (spec.DriverConfig is not { } driver)
         {
             return;
@@ -60,9 +57,11 @@ internal static class NetworkSpecValidator
         }
     }
 
+    private static bool IsOverlay(NetworkSpec spec) => spec.DriverConfig is null || spec.DriverConfig.Name == NetworkObjects.Overlay;
+
     private static void Subnets(NetworkSpec spec)
     {
-        bool isOverlay = spec.DriverConfig is null or { Name: NetworkObjects.Overlay };
+        bool isOverlay = IsOverlay(spec);
         var subnets = new List<IPNetwork>();
         var kinds = new Dictionary<AddressFamily, string>();
         foreach (IPAMConfig config in spec.Ipam?.Configs ?? [])

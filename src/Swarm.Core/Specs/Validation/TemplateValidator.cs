@@ -123,8 +123,8 @@ internal static class TemplateValidator
     }
 
     private static ProcessSpec? Process(TaskSpec task) =>
-        task.Generic is { Payload: { } payload } generic
-        && string.Equals(generic.Kind, RuntimeNames.Process, StringComparison.OrdinalIgnoreCase)
+        task.Generic?.Payload is { } payload
+        && string.Equals(task.Generic.Kind, RuntimeNames.Process, StringComparison.OrdinalIgnoreCase)
         && payload.TryRead(out ProcessSpec? process)
             ? process
             : null;
