@@ -229,7 +229,8 @@ internal sealed class DashboardServer
 
     // Wildcards such as "*" and "*:8080" match any host name, so they don't count.
     private static bool HasRequiredHost(HttpContext http) =>
-        http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>() is { Hosts: { Count: > 0 } hosts }
+        http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>()?.Hosts is { } hosts
+        && hosts.Count > 0
         && hosts.All(static host => new HostString(host).Host != "*");
 
     private static string GetId(HttpContext http) => (string)http.Request.RouteValues["id"]!;

@@ -219,13 +219,21 @@ internal sealed class ClusterReader(SwarmClient client)
             )
             : null;
 
-    private static bool IsUpdate(ChangeRecord change) => change is { Action: ChangeRecord.Types.Action.Changed, SpecVersion: > 0 };
+    private static bool IsUpdate(ChangeRecord change) => change.Action == ChangeRecord.Types.Action.Changed && change.SpecVersion > 0;
 
-    private static IReadOnlyList<SettingChange> Compare(IEnumerable<ServiceRevision?> revisions, ulong specVersion) =>
-        revisions.FirstOrDefault(r => r?.SpecVersion == specVersion) is { Spec: { } after } revision
-        && revisions.FirstOrDefault(r => r?.Number == (revision.BasedOn > 0 ? revision.BasedOn : revision.Number - 1))?.Spec is { } before
-            ? SettingChanges.Between(before, after)
-            : [];
+    private static IReadOnlyList<SettingChange> Compare(IEnumerable<ServiceRevision?> revisions, ulong specVersion)
+    {
+        ServiceRevision? revision = revisions.FirstOrDefault(r => r?.SpecVersion == specVersion);
+        if (revision?.Spec is null)
+        {
+            return [];
+        }
+
+        ServiceRevision? previous = revisions.FirstOrDefault(r =>
+            r?.Number == (revision.BasedOn > 0 ? revision.BasedOn : revision.Number - 1)
+        );
+        return previous?.Spec is null ? [] : SettingChanges.Between(previous.Spec, revision.Spec);
+    }
 
     private static DateTimeOffset? GetExpiry(ByteString? pem)
     {

@@ -103,8 +103,8 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<
                     VolumeSpec.Types.VolumeAvailability.Drain => "drained",
                     _ => null,
                 },
-                volume.VolumeInfo is { CapacityBytes: > 0 and var bytes }
-                    ? string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 30):0.###} GiB")
+                volume.VolumeInfo?.CapacityBytes > 0
+                    ? string.Create(CultureInfo.InvariantCulture, $"{volume.VolumeInfo.CapacityBytes / (double)(1 << 30):0.###} GiB")
                     : null
             ),
         };

@@ -229,7 +229,7 @@ internal sealed class LiveViewer : IDisposable
     public bool TryTake(string? problem, out IReadOnlyCollection<string>? changed)
     {
         changed = _changed;
-        if (_changed is { Count: 0 } && problem == _problem)
+        if (_changed?.Count == 0 && problem == _problem)
         {
             return false;
         }

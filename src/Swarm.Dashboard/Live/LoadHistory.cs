@@ -52,7 +52,9 @@ internal sealed class LoadHistory
         HashSet<string> missing = [.. report.MissingNodeIds];
         Dictionary<string, Resources> measured = nodes
             .Where(n =>
-                n is { Status.State: NodeStatus.Types.State.Ready, Description.Resources: { NanoCpus: > 0, MemoryBytes: > 0 } }
+                n.Status?.State == NodeStatus.Types.State.Ready
+                && n.Description?.Resources?.NanoCpus > 0
+                && n.Description.Resources.MemoryBytes > 0
                 && !missing.Contains(n.Id)
             )
             .ToDictionary(static n => n.Id, static n => n.Description.Resources, StringComparer.Ordinal);

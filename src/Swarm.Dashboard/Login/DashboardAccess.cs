@@ -48,7 +48,7 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
 
         if (
             endpoint.Metadata.Any(static m =>
-                m is AuthorizationPolicy or IAuthorizeData { Policy.Length: > 0 } or IAuthorizeData { Roles.Length: > 0 }
+                m is AuthorizationPolicy || (m is IAuthorizeData data && (data.Policy?.Length > 0 || data.Roles?.Length > 0))
             )
         )
         {

@@ -33,13 +33,13 @@ internal static class ClaimRows
             Node = RowText.OrNull(node),
             NotBefore = claim.State == State.Waiting ? ToTime(notBefore) : null,
             WaitsFor = RowText.OrNull(WaitReasons.Describe(claim.Explanation.WaitReason)),
-            IsStopping = claim is { State: State.Running, Stop: not Claim.Types.Stop.None },
+            IsStopping = claim.State == State.Running && claim.Stop != Claim.Types.Stop.None,
             Failures = claim.Failures,
             Error = privacy.Error(claim.Error),
             AddedMs = claim.Job?.AddedMs ?? claim.SinceMs,
             Partition = RowText.OrNull(claim.Job?.Partition),
             Run = claim.Job?.LastRun is { } run ? Create(run, privacy) : null,
-            Progress = claim.Explanation.Progress is { Fraction: var fraction } && double.IsFinite(fraction) ? fraction : null,
+            Progress = claim.Explanation.Progress?.Fraction is { } fraction && double.IsFinite(fraction) ? fraction : null,
             ProgressText = privacy.CanRead ? RowText.OrNull(claim.Explanation.Progress?.Text) : null,
         };
     }

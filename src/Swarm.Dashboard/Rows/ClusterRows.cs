@@ -99,10 +99,16 @@ internal sealed class ClusterRows : IClusterCopy
         SetNodeRows(before.Keys.Union(_managers.Keys, StringComparer.Ordinal));
     }
 
-    private bool IsCutOff() =>
-        _managers is { Count: > 2 }
-        && _managers.Values.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable).ToArray()
-            is [{ Leader: false }];
+    private bool IsCutOff()
+    {
+        if (_managers is null || _managers.Count <= 2)
+        {
+            return false;
+        }
+
+        var reachable = _managers.Values.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable).ToArray();
+        return reachable.Length == 1 && !reachable[0].Leader;
+    }
 
     /// <summary>Computes the rows of changed objects.</summary>
     /// <returns>The IDs of the rows added, changed or removed since the last call.</returns>

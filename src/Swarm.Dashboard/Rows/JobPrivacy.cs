@@ -33,10 +33,13 @@ internal sealed record JobPrivacy(bool CanRead, IEnumerable<string> HiddenMember
     /// </summary>
     public string? Error(string error)
     {
-        if (CanRead || error.Split(' ', 2) is not [[.. var outer, ':'], ..])
+        string firstWord = error.Split(' ', 2)[0];
+        if (CanRead || !firstWord.EndsWith(':'))
         {
             return RowText.OrNull(error);
         }
+
+        string outer = firstWord[..^1];
 
         IEnumerable<string> inner = error.Split(Arrow).Skip(1).Select(static part => part.Split(' ', 2)[0]);
         inner = inner.Where(static word => word.EndsWith("Exception:", StringComparison.Ordinal)).Select(static word => word[..^1]);

@@ -19,12 +19,11 @@ internal static class NodeRows
     /// </param>
     public static NodeRow Create(Node node, ManagerStatus? manager, bool isCutOff = false)
     {
-        bool isUnreachable = manager is { Reachability: RaftMemberStatus.Types.Reachability.Unreachable };
+        bool isUnreachable = manager?.Reachability == RaftMemberStatus.Types.Reachability.Unreachable;
 
         // A node gets the manager role before it joins Raft. Show it as a manager only once it can vote.
-        NodeRole role = manager is null or { Leader: false, Reachability: RaftMemberStatus.Types.Reachability.Unknown }
-            ? NodeRole.Worker
-            : node.Role;
+        bool isMember = manager is not null && (manager.Leader || manager.Reachability != RaftMemberStatus.Types.Reachability.Unknown);
+        NodeRole role = isMember ? node.Role : NodeRole.Worker;
         NodeStatus status = node.Status ?? new NodeStatus();
         NodeSpec spec = node.Spec ?? new NodeSpec();
         NodeDescription description = node.Description ?? new NodeDescription();

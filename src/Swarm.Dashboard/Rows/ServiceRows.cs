@@ -46,7 +46,7 @@ internal static class ServiceRows
             WaitsForData = tasks.Any(static t =>
                 t.ObservedState() == TaskState.Pending && PendingReason.Has(t, PlacementReason.DataNotAvailable)
             ),
-            IsSleeping = progress.Desired == 0 && ScaledReplicas.FindRange(service.Spec) is { Min: 0 },
+            IsSleeping = progress.Desired == 0 && ScaledReplicas.FindRange(service.Spec)?.Min == 0,
         };
     }
 
