@@ -70,7 +70,7 @@ internal static class ClusterMapping
             target.Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = limit };
         }
 
-        if (spec.Dispatcher is { HeartbeatPeriod: not 0 and var period })
+        if (spec.Dispatcher?.HeartbeatPeriod is { } period && period != 0)
         {
             target.Dispatcher = new DispatcherConfig { HeartbeatPeriod = GoTime.FromNanoseconds(period) };
         }

@@ -272,7 +272,8 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     private async Task ForceNewClusterAsync(Action<ClusterEntryOptions> configure)
     {
-        if (_node.Status is { State: not SwarmNodeState.Manager } status)
+        SwarmNodeStatus status = _node.Status;
+        if (status.State != SwarmNodeState.Manager)
         {
             throw EngineApiException.Unavailable(NodeStates.FindProblem(status) ?? NodeStates.Worker);
         }

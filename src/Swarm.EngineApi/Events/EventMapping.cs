@@ -31,11 +31,11 @@ internal static class EventMapping
         // Unlike in Docker's listings, a node's spec name takes precedence over its hostname.
         string name = o.Name.Length > 0 ? o.Name : ObjectNaming.GetName(o);
         var attributes = new Dictionary<string, string>(StringComparer.Ordinal) { ["name"] = name };
-        if (change is { Old: Node oldNode, New: Node node })
+        if (change.Old is Node oldNode && change.New is Node node)
         {
             AddDifferences(attributes, oldNode, node);
         }
-        else if (change is { Old: Service oldService, New: Service service })
+        else if (change.Old is Service oldService && change.New is Service service)
         {
             AddDifferences(attributes, oldService, service);
         }

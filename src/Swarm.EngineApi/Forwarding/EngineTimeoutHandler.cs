@@ -16,7 +16,7 @@ internal sealed class EngineTimeoutHandler(HttpMessageHandler inner, TimeProvide
         var timeouts = EngineTimeouts.For(request.Method, request.RequestUri!, time.GetUtcNow());
         using var limit = new CancellationTokenSource(timeouts.Response, time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
-        if (request.Content is { Headers.ContentLength: not 0 } upload)
+        if (request.Content is { } upload && upload.Headers.ContentLength != 0)
         {
             request.Content = new TimedContent(upload, limit, timeouts.Response, time);
         }

@@ -27,7 +27,7 @@ internal readonly record struct EngineTimeouts(TimeSpan Response, TimeSpan Read)
         Dictionary<string, StringValues> query = QueryHelpers.ParseQuery(uri.Query);
         string[] path = uri.AbsolutePath.Split('/', StringSplitOptions.RemoveEmptyEntries);
         Version? version = null;
-        if (path is [['v', .. string number], ..] && Version.TryParse(number, out version))
+        if (path.Length > 0 && path[0].StartsWith('v') && Version.TryParse(path[0][1..], out version))
         {
             path = path[1..];
         }

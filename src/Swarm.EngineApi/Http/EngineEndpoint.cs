@@ -84,7 +84,8 @@ internal static class EngineEndpoint
 
     // Any client can run code as root, and an application in a container listens on all interfaces by default.
     private static bool IsOpenByAccident(HttpContext http) =>
-        http.Connection is { RemoteIpAddress: { } client, ClientCertificate: null }
+        http.Connection.RemoteIpAddress is { } client
+        && http.Connection.ClientCertificate is null
         && !IPAddress.IsLoopback(client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client)
         && http.User.Identity?.IsAuthenticated != true
         && http.GetEndpoint()?.Metadata.Any(static m => m is IAuthorizeData or IAllowAnonymous) != true;

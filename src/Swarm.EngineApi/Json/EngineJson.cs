@@ -91,7 +91,7 @@ internal static class EngineJson
     // Clients may send null list elements. Drop them so that handlers never see one.
     private static void RemoveNullItems(JsonTypeInfo type)
     {
-        if (type is { Kind: JsonTypeInfoKind.Enumerable, ElementType: { IsClass: true, IsGenericType: false } })
+        if (type.Kind == JsonTypeInfoKind.Enumerable && type.ElementType is { } element && element.IsClass && !element.IsGenericType)
         {
             type.OnDeserialized = static list =>
             {

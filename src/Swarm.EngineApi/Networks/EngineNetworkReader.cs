@@ -58,7 +58,7 @@ internal static class EngineNetworkReader
             }
         }
 
-        if (node?.Attachments.FirstOrDefault(a => a.Network?.Id == network.Id) is { Addresses: [var address, ..] })
+        if (node?.Attachments.FirstOrDefault(a => a.Network?.Id == network.Id)?.Addresses.FirstOrDefault() is { } address)
         {
             string name = ObjectNaming.GetName(network);
             all[network.IsIngress() ? "ingress-sbox" : $"lb-{name}"] = new JsonObject

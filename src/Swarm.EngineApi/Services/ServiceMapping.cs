@@ -57,8 +57,8 @@ internal static class ServiceMapping
                 Status.RollbackCompleted => "rollback_completed",
                 _ => "",
             },
-            StartedAt = status.StartedAt is { Seconds: not 0 } started ? GoTime.Format(started) : "",
-            CompletedAt = status.CompletedAt is { Seconds: not 0 } completed ? GoTime.Format(completed) : "",
+            StartedAt = status.StartedAt is { } started && started.Seconds != 0 ? GoTime.Format(started) : "",
+            CompletedAt = status.CompletedAt is { } completed && completed.Seconds != 0 ? GoTime.Format(completed) : "",
 
             Message = status.State == Status.RollbackCompleted ? "rollback completed" : StatusText.WithoutTags(status.Message),
         };

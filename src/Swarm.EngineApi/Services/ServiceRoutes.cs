@@ -84,7 +84,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
             };
             shown = ToResponse(state, service.WithUpdateStatus(paused), insertDefaults);
         }
-        else if (shown.UpdateStatus is { State: not "completed" } update)
+        else if (shown.UpdateStatus is { } update && update.State != "completed")
         {
             update.Message += FindReason(service, [.. state.TasksByService(service.Id)]) is { Length: > 0 } reason ? $": {reason}" : "";
         }
@@ -141,7 +141,8 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
         DockerServiceSpec sent = await request.ReadAsync<DockerServiceSpec>();
         await ResolveNetworksAsync(request, await cluster.ReadAsync(request), sent);
         ServiceSpec spec = ServiceSpecMapping.ToSpec(sent, request.Version);
-        if (RegistryHeader.Read(request) is { Length: > 0 } credentials && spec.Task.Container is { } container)
+        string? credentials = RegistryHeader.Read(request);
+        if (!string.IsNullOrEmpty(credentials) && spec.Task.Container is { } container)
         {
             container.PullOptions = new PullOptions { RegistryAuth = credentials };
         }

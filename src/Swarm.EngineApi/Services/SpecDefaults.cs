@@ -16,7 +16,7 @@ internal static class SpecDefaults
     public static void Insert(DockerServiceSpec spec, ServiceSpec stored)
     {
         DockerTaskSpec task = spec.TaskTemplate;
-        if (task is { Runtime: "container", ContainerSpec: { } container })
+        if (task.Runtime == "container" && task.ContainerSpec is { } container)
         {
             container.StopGracePeriod ??= ToNanoseconds(SwarmDefaults.StopGracePeriod);
             container.DnsConfig ??= new DockerDnsConfig();

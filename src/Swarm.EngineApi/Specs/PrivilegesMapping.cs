@@ -29,7 +29,7 @@ internal static partial class PrivilegesMapping
     private static AppArmorMode ToAppArmorMode(string sent) => EnumText.Read<AppArmorMode>(sent, "AppArmorMode");
 
     private static DockerCredentialSpec? ToDocker(CredentialSpec? stored) =>
-        stored is { SourceCase: not CredentialSpec.SourceOneofCase.None }
+        stored is not null && stored.SourceCase != CredentialSpec.SourceOneofCase.None
             ? new()
             {
                 Config = stored.Config,

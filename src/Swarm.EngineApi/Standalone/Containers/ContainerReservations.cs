@@ -58,7 +58,7 @@ internal static class ContainerReservations
         string text = labels.TryGetValue(Label, out string? stored) ? stored : "";
         foreach (JsonNode? item in JsonFields.Parse(Encoding.UTF8.GetBytes(text)).AsItems())
         {
-            if (item is not JsonArray { Count: 2 } reservation || reservation[0].AsText() is not { Length: > 0 } kind)
+            if (item is not JsonArray reservation || reservation.Count != 2 || reservation[0].AsText() is not { Length: > 0 } kind)
             {
                 continue;
             }
