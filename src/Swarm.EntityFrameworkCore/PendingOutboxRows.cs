@@ -101,7 +101,7 @@ internal sealed class PendingOutboxRows(DbContext context, ILogger logger)
 
     private bool IsAbandoned(RowGroup group) =>
         group.Local is null
-            ? group.Ambient is { Status: not TransactionStatus.Active }
+            ? group.Ambient is not null && group.Ambient.Status != TransactionStatus.Active
             : group.Local != context.Database.CurrentTransaction?.TransactionId;
 
     private void RememberChanges(RowGroup group)
@@ -115,7 +115,7 @@ internal sealed class PendingOutboxRows(DbContext context, ILogger logger)
     private IEnumerable<object> GetChangedEntities() =>
         context
             .ChangeTracker.Entries()
-            .Where(static entry => entry is { State: not EntityState.Unchanged, Entity: not JobOutboxRow })
+            .Where(static entry => entry.State != EntityState.Unchanged && entry.Entity is not JobOutboxRow)
             .Select(static entry => entry.Entity);
 
     private sealed record RowGroup(Guid? Local, TransactionInformation? Ambient)
