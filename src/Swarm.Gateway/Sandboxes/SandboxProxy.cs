@@ -248,7 +248,7 @@ internal sealed class SandboxProxy : IDisposable
 
             // An established connection throws IOException, so this shape means that connecting failed and the body is still unread.
             Exception? failure = context.Features.Get<IForwarderErrorFeature>()?.Exception;
-            if (failure is not HttpRequestException { InnerException: SwarmException cause })
+            if (failure is not HttpRequestException || failure.InnerException is not SwarmException cause)
             {
                 if (context.Response.StatusCode is StatusCodes.Status502BadGateway or < StatusCodes.Status400BadRequest)
                 {

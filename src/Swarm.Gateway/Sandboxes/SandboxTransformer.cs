@@ -142,9 +142,9 @@ internal sealed class SandboxTransformer(string id, string prefix, PathString pa
         {
             string encoded = string.Concat(value.Select(static c => char.IsAscii(c) ? char.ToString(c) : Uri.HexEscape(c)));
             headers.TryAddWithoutValidation(HeaderNames.ContentDisposition, encoded);
-            if (encoded != value && headers.ContentDisposition is { FileName: { } name } disposition)
+            if (encoded != value && headers.ContentDisposition?.FileName is { } name)
             {
-                disposition.FileNameStar ??= Uri.UnescapeDataString(name.Trim('"'));
+                headers.ContentDisposition.FileNameStar ??= Uri.UnescapeDataString(name.Trim('"'));
             }
         }
     }

@@ -75,7 +75,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         if (hosts.TryGetValue(host, out ServedHost? found))
         {
             // A certificate wildcard matches exactly one DNS label.
-            if (found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0)
+            if (found is not null && found.Certificate is null && found.Source != HostStatus.Types.Source.None && dot >= 0)
             {
                 return found with { Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate };
             }

@@ -36,7 +36,7 @@ internal sealed partial class GatewayServer
         }
         else if (
             context.Features.Get<ITlsConnectionFeature>() is null
-            && host is null or { Source: HostStatus.Types.Source.Automatic }
+            && (host is null || host.Source == HostStatus.Types.Source.Automatic)
             && FindChallengeResponse(request.Path.Value ?? "") is { } response
         )
         {
@@ -74,11 +74,16 @@ internal sealed partial class GatewayServer
     }
 
     // It is safe to answer any token, because the response is valid only for the cluster's ACME account (RFC 8555, section 8.3).
-    private string? FindChallengeResponse(string path) =>
-        path.StartsWith(ChallengePath, StringComparison.Ordinal)
-        && _certificates.Thumbprint is { Length: > 0 } thumbprint
-        && path[ChallengePath.Length..] is { Length: > 0 } token
-        && token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
-            ? $"{token}.{thumbprint}"
-            : null;
+    private string? FindChallengeResponse(string path)
+    {
+        string? thumbprint = _certificates.Thumbprint;
+        if (!path.StartsWith(ChallengePath, StringComparison.Ordinal) || string.IsNullOrEmpty(thumbprint))
+        {
+            return null;
+        }
+
+        string token = path[ChallengePath.Length..];
+        bool isValid = token.Length > 0 && token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');
+        return isValid ? $"{token}.{thumbprint}" : null;
+    }
 }
