@@ -44,7 +44,7 @@ internal sealed class Workload(bool isInit)
     {
         _programs.ForEach(static program => program.Step());
         _programs.RemoveAll(static program => program.IsGone);
-        _isStopping |= _main is { Request.IsEssential: true, HasExited: true } or { Request.IsEssential: true, HasTimedOut: true };
+        _isStopping |= _main is not null && _main.Request.IsEssential && (_main.HasExited || _main.HasTimedOut);
         if (_isStopping && !_isStopped)
         {
             StepStop();

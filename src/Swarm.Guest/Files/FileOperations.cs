@@ -216,7 +216,7 @@ internal sealed class FileOperations
 
     private static unsafe void SetTime(Descriptor? file, FileEntry? entry)
     {
-        if (file is not null && entry is { ModifiedMs: > 0 })
+        if (file is not null && entry?.ModifiedMs > 0)
         {
             (long seconds, long milliseconds) = Math.DivRem(entry.ModifiedMs, 1000);
             long* times = stackalloc long[] { seconds, milliseconds * 1_000_000, seconds, milliseconds * 1_000_000 };
@@ -276,7 +276,7 @@ internal sealed class FileOperations
         }
 
         FileStatus? existing = FileStatus.Of(parent.Fd, name);
-        if (existing is { Kind: not EntryKind.File })
+        if (existing is not null && existing.Value.Kind != EntryKind.File)
         {
             bool isFolder = existing.Value.Kind == EntryKind.Directory;
             throw Invalid(
