@@ -77,7 +77,7 @@ public sealed class JobsFeature : ManagerFeature
     private static async Task CheckJoinAsync(CallInvoker cluster, CallOptions options, long? memoryLimit)
     {
         var budget = new MemoryBudget(memoryLimit);
-        if (budget is not { IsLimitedByMemory: true, Memory: { } memory })
+        if (!budget.IsLimitedByMemory || budget.Memory is not { } memory)
         {
             return;
         }
@@ -114,7 +114,7 @@ public sealed class JobsFeature : ManagerFeature
         }
 
         // Keep a canceled job if other jobs depend on its completion.
-        bool mustEnd = claim.Job is { Batch.Length: > 0 } or { HasContinuations: true } or { Next: not null };
+        bool mustEnd = claim.Job is not null && (claim.Job.Batch.Length > 0 || claim.Job.HasContinuations || claim.Job.Next is not null);
         if (!ClaimRules.Of(claim.Work).IsInBackups || (claim.Stop == Stop.Cancel && !mustEnd))
         {
             return null;
@@ -133,7 +133,7 @@ public sealed class JobsFeature : ManagerFeature
         if (claim.Job is { } job)
         {
             job.Permit = null;
-            job.LastRun = job.LastRun is { Outcome: JobRun.Types.Outcome.Running } ? null : job.LastRun;
+            job.LastRun = job.LastRun?.Outcome == JobRun.Types.Outcome.Running ? null : job.LastRun;
         }
 
         return resource.WithPayload(ClaimRecords.Pack(claim));

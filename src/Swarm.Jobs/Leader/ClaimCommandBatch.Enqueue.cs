@@ -86,7 +86,7 @@ internal sealed partial class ClaimCommandBatch
             State state = GetEffectiveState(stored);
 
             // A deleted job lingers until its continuations have been processed.
-            bool isDeleted = stored is { Job.KeepMs: 0, State: State.Succeeded or State.Canceled };
+            bool isDeleted = stored.Job.KeepMs == 0 && stored.State is State.Succeeded or State.Canceled;
             if (!isDeleted && ShouldKeepExisting(sent, state))
             {
                 if (
@@ -124,7 +124,7 @@ internal sealed partial class ClaimCommandBatch
         {
             Claim added = JobClaims.Create(command.Work, command.Key, job);
             AddNewJob(work, command, added, stored);
-            if (sent is { IsRelayed: true, After.Length: > 0 } && claims.Find(sent.After) is { State: State.Canceled })
+            if (sent is { IsRelayed: true, After.Length: > 0 } && claims.Find(sent.After)?.State == State.Canceled)
             {
                 // Storing it as canceled lets its own continuations in the outbox be canceled too.
                 claims.Cancel(added);
@@ -246,7 +246,7 @@ internal sealed partial class ClaimCommandBatch
         if (batch is not null)
         {
             claim.Job.Batch = batch.Job;
-            if (ended is { State: State.Failed or State.Canceled } && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
+            if (ended?.State is State.Failed or State.Canceled && ended.Job.Batch == batch.Job && batch.Position < ended.Position)
             {
                 // Take the replaced job's place in the batch counts.
                 claims.ReturnToBatch(ended);
@@ -378,9 +378,9 @@ internal sealed partial class ClaimCommandBatch
         }
 
         ClaimErrors.Require(sent.Batch != ClaimIds.Of(command), "a job cannot be part of the batch that it waits for");
-        if (claims.FindBatch(sent.Batch) is { IsClosed: false } or { Open: > 0, IsCanceled: false })
+        if (claims.FindBatch(sent.Batch) is { } stored && (!stored.IsClosed || (stored.Open > 0 && !stored.IsCanceled)))
         {
-            return claims.FindBatch(sent.Batch);
+            return stored;
         }
 
         string id = ToJobId(sent.Batch);
@@ -409,8 +409,10 @@ internal sealed partial class ClaimCommandBatch
 
         // An unrelated job may have reused the key.
         if (
-            final is
-            { State: State.Waiting or State.Running, Stop: not Stop.Cancel, Job: { WaitsForBatch: true } or { BatchCounts: not null } }
+            final?.Job is not null
+            && final.State is State.Waiting or State.Running
+            && final.Stop != Stop.Cancel
+            && (final.Job.WaitsForBatch || final.Job.BatchCounts is not null)
         )
         {
             claims.CancelWithBatch(final);

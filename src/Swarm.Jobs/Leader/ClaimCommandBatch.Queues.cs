@@ -25,7 +25,7 @@ internal sealed partial class ClaimCommandBatch
     private ClaimResult SetQueuePaused(ClaimCommand command)
     {
         ClaimErrors.Require(
-            command is { ActionCase: Action.Pause or Action.Resume, Work: "" },
+            command.ActionCase is Action.Pause or Action.Resume && command.Work.Length == 0,
             "a queue command must be a pause or resume, and cannot also specify a job kind"
         );
         ClaimErrors.Require(ClaimIds.IsValidName(WorkKind.Job, command.Queue), "the queue name is not valid");
@@ -83,7 +83,8 @@ internal sealed partial class ClaimCommandBatch
             return AddJob(command, stored);
         }
 
-        if (existing is { State: State.Waiting or State.Running } or { Job: { HasContinuations: true } or { WaitsForBatch: true } })
+        bool hasDependencies = existing.Job is { } job && (job.HasContinuations || job.WaitsForBatch);
+        if (existing.State is State.Waiting or State.Running || hasDependencies)
         {
             return AddJob(command.WithWork(existing.Work), existing).WithWork(existing.Work);
         }

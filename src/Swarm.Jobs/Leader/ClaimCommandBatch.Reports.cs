@@ -26,13 +26,11 @@ internal sealed partial class ClaimCommandBatch
         ClaimErrors.Require(data is not { Length: > ClaimLimits.MaxResultBytes }, "the data is too large");
         ClaimErrors.Require(report.Progress is not { Text.Length: > ClaimLimits.MaxKeyLength }, "the progress text is too long");
         ClaimErrors.Require(failure is not { ErrorType.Length: > ClaimLimits.MaxKeyLength }, "the error type name is too long");
-        ClaimErrors.Require(
-            run is not { Error.Length: > ClaimLimits.MaxMessagesLength }
-                && failure
-                    is null
-                        or { Error.Length: <= ClaimLimits.MaxErrorLength, StackTrace.Length: <= ClaimLimits.MaxStackTraceLength },
-            "the exception is too large"
-        );
+        bool isTooLarge =
+            run?.Error.Length > ClaimLimits.MaxMessagesLength
+            || failure?.Error.Length > ClaimLimits.MaxErrorLength
+            || failure?.StackTrace.Length > ClaimLimits.MaxStackTraceLength;
+        ClaimErrors.Require(!isTooLarge, "the exception is too large");
     }
 
     private void ApplyReport(ClaimCommand report, Claim? stored)
@@ -253,7 +251,7 @@ internal sealed partial class ClaimCommandBatch
         }
 
         JobRun? details = null;
-        if (stored is { Job: not null, State: State.Running } && release.Run is not null)
+        if (stored.Job is not null && stored.State == State.Running && release.Run is not null)
         {
             details = RecordUnfinishedAttempt(stored, release.Run, stackTrace: "");
         }

@@ -203,7 +203,10 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
         {
             Action.Cancel => job.State == State.Waiting || GetEffectiveState(job) is State.Waiting or State.Running,
             Action.DeleteIfFailed => job.State == State.Failed,
-            Action.Retry when job.State == State.Waiting => job is not { DelayMs: 0, Job: { RunAtMs: 0, UnreadableBy.Count: 0 } }
+            Action.Retry when job.State == State.Waiting => job.DelayMs != 0
+                || job.Job is null
+                || job.Job.RunAtMs != 0
+                || job.Job.UnreadableBy.Count > 0
                 || job.CountLostHosts() >= CrashPolicy.MaxCrashes,
             _ => job.State != State.Running,
         };
@@ -212,16 +215,16 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
     private static void RequireEnqueueOrRead(ClaimCommand command)
     {
-        if (
-            command.ActionCase is not (Action.Enqueue or Action.Get)
-            || command.Enqueue
-                is { UniqueUntil: >= ClaimCommand.Types.Uniqueness.Started }
-                    or { ReplacesWaiting: true }
-                    or { IsAwaited: true }
-                    or { WaitsForBatch: true }
-                    or { Batch.Length: > 0 }
-            || ClaimIds.GetKind(command.Work) != WorkKind.Job
-        )
+        bool affectsOtherJobs =
+            command.Enqueue is { } enqueue
+            && (
+                enqueue.UniqueUntil >= ClaimCommand.Types.Uniqueness.Started
+                || enqueue.ReplacesWaiting
+                || enqueue.IsAwaited
+                || enqueue.WaitsForBatch
+                || enqueue.Batch.Length > 0
+            );
+        if (command.ActionCase is not (Action.Enqueue or Action.Get) || affectsOtherJobs || ClaimIds.GetKind(command.Work) != WorkKind.Job)
         {
             throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
@@ -276,7 +279,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
     {
         ClaimErrors.Require(command.Key.Length > 0, "the key is empty");
         WorkStatus work = GetWorkWithDynamicKeys(command.Work, rules);
-        if (stored is { Stop: Stop.Cancel } && rules.IsKeySet)
+        if (stored?.Stop == Stop.Cancel && rules.IsKeySet)
         {
             // The removed key's owner is still stopping. The re-added key starts afterward, without the old checkpoint.
             stored.Stop = Stop.Move;
@@ -409,7 +412,7 @@ internal sealed partial class ClaimCommandBatch(ClaimTransaction claims, Feature
 
     private void Delete(Claim? stored)
     {
-        if (stored is { State: State.Running })
+        if (stored?.State == State.Running)
         {
             throw WrongState(
                 stored,

@@ -20,7 +20,7 @@ internal static class ClaimExplanation
             claim.Explanation.WaitReason = FindWaitReason(claim, work, now);
         }
 
-        if (claim is { Failures: > 0, Error: "", State: State.Waiting or State.Failed })
+        if (claim.Failures > 0 && claim.Error.Length == 0 && claim.State is State.Waiting or State.Failed)
         {
             claim.Error = "the queue was full, so the error was recorded only in the host's log";
         }
@@ -81,7 +81,7 @@ internal static class ClaimExplanation
             return WaitReason.LostHosts;
         }
 
-        if (claim.Job is { After.Length: > 0 } or { WaitsForBatch: true })
+        if (claim.Job is not null && (claim.Job.After.Length > 0 || claim.Job.WaitsForBatch))
         {
             return claim.Job.WaitsForBatch ? WaitReason.Batch : WaitReason.Predecessor;
         }

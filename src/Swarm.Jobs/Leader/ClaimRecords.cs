@@ -184,7 +184,7 @@ internal static class ClaimRecords
     {
         try
         {
-            return resource is { Payload: { } payload } && resource.Kind == kind ? parser.ParseFrom(payload.Value.Span) : null;
+            return resource?.Payload is { } payload && resource.Kind == kind ? parser.ParseFrom(payload.Value.Span) : null;
         }
         catch (InvalidProtocolBufferException)
         {

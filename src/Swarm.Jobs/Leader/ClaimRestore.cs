@@ -21,7 +21,7 @@ internal static class ClaimRestore
     {
         if (ClaimRecords.ReadClaim(resource) is { } claim)
         {
-            return claim.Job is { After.Length: > 0 } or { WaitsForBatch: true } ? 1 : claim.Position;
+            return claim.Job is { } job && (job.After.Length > 0 || job.WaitsForBatch) ? 1 : claim.Position;
         }
 
         return resource.Kind switch
@@ -115,7 +115,7 @@ internal static class ClaimRestore
         }
 
         Claim merged = stored.WithKeyed(key.WithCheckpoint(restoredKey.Checkpoint));
-        if (merged is { State: Claim.Types.State.Running, Stop: Claim.Types.Stop.None })
+        if (merged.State == Claim.Types.State.Running && merged.Stop == Claim.Types.Stop.None)
         {
             merged.Stop = Claim.Types.Stop.Move;
         }

@@ -117,9 +117,10 @@ internal sealed partial class ClaimService : Api.Ext.Claims.ClaimsBase, IAsyncDi
             ClaimResults? receipt = _feature.WriteOnce<ClaimResults>(claims.Store, context, () =>
             {
                 isRetry = false;
-                results = request.Sequence is { SessionId: not 0 }
-                    ? HostSessions.Execute(claims, batch, request, caller.NodeId)
-                    : batch.ExecuteAll(request.Commands);
+                results =
+                    request.Sequence is not null && request.Sequence.SessionId != 0
+                        ? HostSessions.Execute(claims, batch, request, caller.NodeId)
+                        : batch.ExecuteAll(request.Commands);
                 hasWrites = claims.HasWrites;
                 return hasWrites && request.Sequence is null
                     ? new ClaimResults { Results = { results.Results.Select(HostSessions.Summarize) } }

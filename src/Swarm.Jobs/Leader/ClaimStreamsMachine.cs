@@ -206,7 +206,12 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
             {
                 OnLease(lease, change.Action);
             }
-            else if (_byLease.Count > 0 && change is { Old: Node before, New: Node after } && !Describe(before).Equals(Describe(after)))
+            else if (
+                _byLease.Count > 0
+                && change.Old is Node before
+                && change.New is Node after
+                && !Describe(before).Equals(Describe(after))
+            )
             {
                 OnAddressChanged(after.Id);
             }
@@ -250,7 +255,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
         }
     }
 
-    private static bool IsOpen(Claim? claim) => claim is { State: State.Waiting or State.Running };
+    private static bool IsOpen(Claim? claim) => claim?.State is State.Waiting or State.Running;
 
     private bool IsPlainSuccess(ClaimCommand command) =>
         command.Succeeded is not null && _held.GetValueOrDefault(ClaimIds.Of(command)) is { } held && held.IsIndependent();
@@ -333,7 +338,7 @@ internal sealed class ClaimStreamsMachine : ILeaderMachine
     private void OnClaim(string id, Claim? claim)
     {
         _held.Remove(id, out Claim? before);
-        Claim? after = claim is { LeaseId.Length: > 0, State: not State.Waiting } ? claim : null;
+        Claim? after = claim?.LeaseId.Length > 0 && claim.State != State.Waiting ? claim : null;
         if (after is not null)
         {
             _held.Add(id, after);

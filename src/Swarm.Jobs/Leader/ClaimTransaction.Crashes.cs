@@ -34,7 +34,7 @@ internal sealed partial class ClaimTransaction
     public void ReleaseFromLostHost(Claim claim, HostLoss loss)
     {
         ClaimRules rules = ClaimRules.Of(claim.Work);
-        bool mayHaveRun = claim is not ({ Crashes.MustConfirmStart: true } or { Keyed.HasReturned: true });
+        bool mayHaveRun = claim.Crashes?.MustConfirmStart != true && claim.Keyed?.HasReturned != true;
         if (mayHaveRun && rules.IsJob)
         {
             SuspectJob(claim, loss);
@@ -141,12 +141,12 @@ internal sealed partial class ClaimTransaction
         CrashRecord crashes = job.Crashes ??= new();
 
         // Ordinary jobs do not report their start, so one that crashed immediately looks like one that never arrived.
-        if (job.CountLostHosts() == 0 && job is { IsLong: false, CheckpointNumber: 0 })
+        if (job.CountLostHosts() == 0 && !job.IsLong && job.CheckpointNumber == 0)
         {
             crashes.UnconfirmedLeaseId = job.LeaseId;
         }
 
-        if (loss is { HadSeveralSuspectJobs: true, HadTrial: false } && job.CountLostHosts() >= CrashPolicy.IsolateAfter)
+        if (loss.HadSeveralSuspectJobs && !loss.HadTrial && job.CountLostHosts() >= CrashPolicy.IsolateAfter)
         {
             // The job that started last is the likeliest culprit, so it is the first that must run alone.
             crashes.SharedCrashes += crashes.IsOnProbation ? ClaimEntry.MaxSharedCrashes : 1;

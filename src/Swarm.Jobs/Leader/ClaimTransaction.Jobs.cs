@@ -133,7 +133,7 @@ internal sealed partial class ClaimTransaction
     /// </summary>
     public void UsePermit(Claim claim)
     {
-        if (claim.Job is { Permit: { } permit })
+        if (claim.Job?.Permit is { } permit)
         {
             claim.Job.Permit = null;
             AddRateUse(claim.Work, partition: null, permit.PeriodMs);

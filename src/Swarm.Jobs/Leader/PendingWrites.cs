@@ -55,8 +55,8 @@ internal sealed class PendingWrites(TimeProvider time)
 
     // One misbehaving caller must not excuse every stalled host.
     private static bool IsCallerFault(Exception error) =>
-        error
-            is OperationCanceledException
-                or SwarmException { Code: SwarmErrorCode.InvalidArgument or SwarmErrorCode.Aborted }
-                or SwarmException { Reason: FeatureContext.SessionExpiredReason };
+        error is SwarmException failure
+            ? failure.Code is SwarmErrorCode.InvalidArgument or SwarmErrorCode.Aborted
+                || failure.Reason == FeatureContext.SessionExpiredReason
+            : error is OperationCanceledException;
 }

@@ -21,7 +21,7 @@ internal sealed class JobCatalog
         Root = root;
         _byId = ClaimRegistration.GetAllWork(root).OfType<JobWork>().ToDictionary(static queue => queue.Offer.Work);
         _byType = _byId
-            .Values.Where(static queue => queue is { Type: not null, Offer.RenamedTo: "" })
+            .Values.Where(static queue => queue.Type is not null && queue.Offer.RenamedTo.Length == 0)
             .ToDictionary(static queue => queue.Type!);
         string id = root.GetRequiredService<IIdGenerator>().NewId();
         _idPrefix = id[..14];

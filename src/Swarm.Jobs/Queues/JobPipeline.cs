@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -134,7 +133,7 @@ public sealed class JobPipeline
             }
 
             command.Enqueue.Job.KeepMs = Math.Max(command.Enqueue.Job.KeepMs, MinKeepMs);
-            command.Enqueue.Job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
+            command.Enqueue.Job.TraceParent = JobTelemetry.CurrentTraceParent ?? "";
             await store(OutboxFormat.Write(command), cancellationToken);
             return new ClaimResult();
         }

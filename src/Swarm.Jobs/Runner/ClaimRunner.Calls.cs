@@ -109,7 +109,7 @@ internal sealed partial class ClaimRunner
                     },
                     cancellationToken
                 );
-                if (claim is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running } || isEnough(claim))
+                if (claim?.State is not (Claim.Types.State.Waiting or Claim.Types.State.Running) || isEnough(claim))
                 {
                     return claim;
                 }
@@ -167,7 +167,7 @@ internal sealed partial class ClaimRunner
                 return await call;
             }
             catch (Exception e)
-                when (ManagerCalls.AsCallError(e) is { Reason: ClaimReasons.ClaimNotFound or ClaimReasons.WorkNotFound } error)
+                when (ManagerCalls.AsCallError(e) is { } error && error.Reason is ClaimReasons.ClaimNotFound or ClaimReasons.WorkNotFound)
             {
                 // This answer is final, but RetryAsync would treat it as an outage.
                 notFound = error;

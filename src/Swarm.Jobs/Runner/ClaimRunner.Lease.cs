@@ -147,7 +147,8 @@ internal sealed partial class ClaimRunner
         }
 
         if (
-            Host?.RefreshLoad() is { LastPauseTimestamp: { } resumed } sample
+            Host?.RefreshLoad() is { } sample
+            && sample.LastPauseTimestamp is { } resumed
             && resumed != _blamedPause
             && Mailbox.Time.GetElapsedTime(resumed) < PauseBlameWindow
         )
@@ -162,7 +163,7 @@ internal sealed partial class ClaimRunner
         }
 
         // The other causes do not delay renewals.
-        return Host?.Load is { Cause: Overload.Cpu or Overload.Memory } load ? $"{_problem}. Also, {load.Problem}" : _problem;
+        return Host?.Load is { } load && load.Cause is Overload.Cpu or Overload.Memory ? $"{_problem}. Also, {load.Problem}" : _problem;
     }
 
     private void OnLeaseLost()
@@ -373,7 +374,11 @@ internal sealed partial class ClaimRunner
         if (_runs.Overdue.ToList() is { Count: > 0 } overdue)
         {
             return $"{Describe(overdue)} "
-                + (Host is { Load.Cause: not Overload.None } ? "is still running after being canceled" : "is ignoring cancellation");
+                + (
+                    Host?.Load is { } load && load.Cause != Overload.None
+                        ? "is still running after being canceled"
+                        : "is ignoring cancellation"
+                );
         }
 
         if (_runs.SlowStarts.Count > 0)

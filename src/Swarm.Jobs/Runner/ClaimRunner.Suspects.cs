@@ -15,7 +15,9 @@ internal sealed partial class ClaimRunner
     private static bool IsQuarantine(WorkProblem problem) => problem.Kind == WorkProblem.Types.Kind.Quarantined;
 
     private Task<ClaimCommand> RunWorkAsync(ClaimRun run) =>
-        run.Claim.Crashes is { IsOnProbation: true } or { MustConfirmStart: true } ? RunSuspectAsync(run) : run.Work.RunAsync(run, this);
+        run.Claim.Crashes is { } crashes && (crashes.IsOnProbation || crashes.MustConfirmStart)
+            ? RunSuspectAsync(run)
+            : run.Work.RunAsync(run, this);
 
     private async Task<ClaimCommand> RunSuspectAsync(ClaimRun run)
     {

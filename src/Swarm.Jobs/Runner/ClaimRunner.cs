@@ -497,7 +497,7 @@ internal sealed partial class ClaimRunner
         }
 
         // Work that is waiting for a thread can't finish even if it honors its token.
-        return Host?.Load is { Cause: not (Overload.None or Overload.Disk) } load
+        return Host?.Load is { } load && load.Cause is not (Overload.None or Overload.Disk)
             ? $"The host is overloaded: {load.Problem}"
             : "It is ignoring cancellation. Pass the cancellation token to all calls, and dispose every lock";
     }

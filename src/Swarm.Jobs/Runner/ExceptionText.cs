@@ -52,10 +52,11 @@ internal class ExceptionText
     }
 
     // AggregateException.Message repeats the inner exceptions' messages.
-    private static string GetMessage(Exception error) =>
-        error is AggregateException { InnerExceptions.Count: > 0 and var count }
-            ? $"{count} inner {(count == 1 ? "exception" : "exceptions")}"
-            : error.Message;
+    private static string GetMessage(Exception error)
+    {
+        int count = error is AggregateException aggregate ? aggregate.InnerExceptions.Count : 0;
+        return count > 0 ? $"{count} inner {(count == 1 ? "exception" : "exceptions")}" : error.Message;
+    }
 
     // Depth-first. A chain that is too long is cut down to its first exceptions and the innermost one.
     private static List<Exception> Flatten(Exception error)

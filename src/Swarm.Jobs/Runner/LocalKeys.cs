@@ -15,7 +15,7 @@ internal sealed class LocalKeys
     {
         lock (_running)
         {
-            return _running.GetValueOrDefault(claimId) is { Run: { Cancellation.IsCancellationRequested: false, IsHeld: true } } key
+            return _running.TryGetValue(claimId, out var key) && !key.Run.Cancellation.IsCancellationRequested && key.Run.IsHeld
                 ? key.Service
                 : null;
         }

@@ -49,7 +49,7 @@ internal sealed class LongWaits
 
         List<(ClaimRun Caller, Claim Wanted)> waits =
         [
-            .. all.Where(static w => w.Caller is { Stage: not RunStage.Ended })
+            .. all.Where(static w => w.Caller is not null && w.Caller.Stage != RunStage.Ended)
                 .Select(static w => (w.Caller!, w.Wanted))
                 .OrderBy(static w => w.Item1.Id, StringComparer.Ordinal),
         ];

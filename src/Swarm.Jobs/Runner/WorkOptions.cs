@@ -21,7 +21,7 @@ internal static class WorkOptions
         var options = new T();
         IConfigureOptions<T>[] all = [.. services.GetServices<IConfigureOptions<T>>()];
         IEnumerable<IConfigureOptions<T>> defaults = all.Where(static s =>
-            s is ConfigureNamedOptions<T> { Name: "" } or not IConfigureNamedOptions<T>
+            s is not IConfigureNamedOptions<T> || (s is ConfigureNamedOptions<T> named && named.Name == Options.DefaultName)
         );
         foreach (IConfigureOptions<T> setup in defaults)
         {

@@ -151,7 +151,8 @@ internal sealed partial class ClaimController : ISuspectSource
         HostLease? next = _index
             .Hosts.Values.Select(static other => other.Lease)
             .Where(lease =>
-                lease is { IsExpired: false, IsStarting: false }
+                !lease.IsExpired
+                && !lease.IsStarting
                 && lease.NodeId == lost.NodeId
                 && lease.ProcessId == lost.ProcessId
                 && lease.Number > lost.Number

@@ -299,7 +299,7 @@ internal sealed partial class ClaimController : IController
 
     private bool TryCheck(IControllerContext context, string id)
     {
-        if (_index.Work.GetValueOrDefault(id) is not { Status: not null } work)
+        if (_index.Work.GetValueOrDefault(id) is not { } work || work.Status is null)
         {
             return true;
         }
@@ -501,7 +501,9 @@ internal sealed partial class ClaimController : IController
     }
 
     private bool CanStart(IControllerContext context, WorkIndex work) =>
-        work is { HasReadyClaims: true, Status: { IsRemoved: false } status }
+        work.HasReadyClaims
+        && work.Status is { } status
+        && !status.IsRemoved
         && !status.IsKindOrQueuePaused()
         && !LacksSpace(context, work)
         && ClaimPlacement.HasRoom(work, _index.Hosts.Values);

@@ -66,7 +66,8 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     /// <summary>Gets whether the job is kept out of its queue and group because it is waiting for other jobs.</summary>
     public bool IsHeldBack { get; } =
-        claim is { State: State.Waiting, Job: { After.Length: > 0 } or { WaitsForBatch: true } } || IsCanceledButWaiting(claim);
+        (claim.State == State.Waiting && claim.Job is { } job && (job.After.Length > 0 || job.WaitsForBatch))
+        || IsCanceledButWaiting(claim);
 
     /// <summary>
     /// Gets whether the job was backed up while being canceled. It has no host, so the controller must complete the cancellation.
@@ -129,9 +130,9 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
 
     // Keys are cleared only by passing an isolation trial. Otherwise a second faulty key could be cleared, and crash healthy work's trial.
     private static bool CanClearCrashes(Claim claim) =>
-        claim is { Job: not null, Crashes: { CrashedLeaseIds.Count: > 0, WereCrashesCleared: false } };
+        claim.Job is not null && claim.Crashes?.CrashedLeaseIds.Count > 0 && !claim.Crashes.WereCrashesCleared;
 
-    private static bool IsCanceledButWaiting(Claim claim) => claim is { State: State.Waiting, Stop: Claim.Types.Stop.Cancel };
+    private static bool IsCanceledButWaiting(Claim claim) => claim.State == State.Waiting && claim.Stop == Claim.Types.Stop.Cancel;
 
     private static DateTimeOffset? GetDue(Claim claim, DateTimeOffset since) =>
         claim.State switch
@@ -168,7 +169,7 @@ internal sealed class ClaimEntry(string id, Claim claim, WorkIndex work, int byt
             CrashRecord? crashes = claim.Crashes;
             var facts = new RareFields(
                 job is not null && claim.State == State.Waiting ? job.After : "",
-                job is not null && claim is { State: State.Waiting or State.Running, Stop: not Claim.Types.Stop.Cancel } ? job.Batch : "",
+                job is not null && claim.State is State.Waiting or State.Running && claim.Stop != Claim.Types.Stop.Cancel ? job.Batch : "",
                 job?.Occurrence?.ScheduleId,
                 JobCauses.Of(claim),
                 job?.FailingSinceMs ?? 0,

@@ -241,14 +241,14 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
     private RecordEntry? ReadRecord(Resource resource, ControllerTime time)
     {
         int bytes = ClaimRecords.GetSize(resource);
-        if (ClaimRecords.ReadSchedule(resource) is { Rule: not null, Status: not null } schedule)
+        if (ClaimRecords.ReadSchedule(resource) is { } schedule && schedule.Rule is not null && schedule.Status is not null)
         {
             WorkIndex work = GetChangedWork(schedule.Work);
             work.Schedules.Add(schedule);
             return new RecordEntry.Schedule(resource.Id, work, bytes, schedule.Id);
         }
 
-        if (ClaimRecords.ReadBatch(resource) is { Ended: not null } batch)
+        if (ClaimRecords.ReadBatch(resource) is { } batch && batch.Ended is not null)
         {
             if (batch is { IsCanceled: true, Open: > 0 })
             {
@@ -321,7 +321,7 @@ internal sealed partial class ClaimIndex(KeyRebalancer spreading)
 
     private void CheckPredecessor(ClaimEntry? job)
     {
-        if (job is { State: State.Succeeded or State.Canceled } && _continuations.ContainsKey(job.Id))
+        if (job?.State is State.Succeeded or State.Canceled && _continuations.ContainsKey(job.Id))
         {
             FinishedPredecessors.Add(job.Id);
         }

@@ -113,7 +113,7 @@ internal sealed class HostIndex(HostLease lease)
         JobsRunningAlone += entry.MustRunAlone ? sign : 0;
         JobsOnProbation += entry is { IsOnProbation: true, Work.Rules.IsJob: true } ? sign : 0;
         OnProbation += entry.IsOnProbation ? sign : 0;
-        if (entry is { NeedsIsolation: true, IsOnProbation: true })
+        if (entry.NeedsIsolation && entry.IsOnProbation)
         {
             _ = sign > 0 ? OnTrial.Add(entry) : OnTrial.Remove(entry);
         }

@@ -273,7 +273,7 @@ internal sealed class WorkIndex(string id)
         {
             _behindAlias.Add(entry);
         }
-        else if (entry is { State: State.Waiting, Due: null })
+        else if (entry.State == State.Waiting && entry.Due is null)
         {
             AddToQueue(entry);
         }
@@ -290,7 +290,7 @@ internal sealed class WorkIndex(string id)
             return;
         }
 
-        if (entry is { State: State.Waiting } && !(entry.Suspicions == 0 ? Queue.Remove(entry) : GetSuspects(entry).Remove(entry)))
+        if (entry?.State == State.Waiting && !(entry.Suspicions == 0 ? Queue.Remove(entry) : GetSuspects(entry).Remove(entry)))
         {
             _delayed.Remove(entry);
         }
@@ -298,12 +298,12 @@ internal sealed class WorkIndex(string id)
 
     private void TrackFailingHead(SortedSet<ClaimEntry> group, ClaimEntry? formerHead)
     {
-        if (formerHead is { FailingSinceMs: > 0 })
+        if (formerHead?.FailingSinceMs > 0)
         {
             _failingHeads.Remove(formerHead);
         }
 
-        if (group is { Count: > 1, Min: { FailingSinceMs: > 0 } head })
+        if (group?.Count > 1 && group.Min is { } head && head.FailingSinceMs > 0)
         {
             _failingHeads.Add(head);
         }

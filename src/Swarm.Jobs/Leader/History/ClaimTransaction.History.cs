@@ -57,7 +57,7 @@ internal sealed partial class ClaimTransaction
 
         return search.Keys.Contains(key);
 
-        static bool IsProof(JobRun run) => run is { Outcome: Outcome.Succeeded, IsKeyGenerated: true };
+        static bool IsProof(JobRun run) => run.Outcome == Outcome.Succeeded && run.IsKeyGenerated;
     }
 
     /// <summary>Stores a stack trace unless it is already in the queue's history.</summary>
@@ -130,9 +130,8 @@ internal sealed partial class ClaimTransaction
     private void StartRun(Claim claim, HostLease lease)
     {
         long due = Math.Max(claim.SinceMs + claim.DelayMs, claim.Job.RunAtMs);
-        string host = Store.Get<Node>(lease.NodeId)?.Description?.Hostname is { Length: > 0 and <= ClaimLimits.MaxKeyLength } name
-            ? name
-            : lease.NodeId;
+        string name = Store.Get<Node>(lease.NodeId)?.Description?.Hostname ?? "";
+        string host = name.Length is > 0 and <= ClaimLimits.MaxKeyLength ? name : lease.NodeId;
         claim.Job.Attempts++;
         claim.Job.LastRun = new JobRun
         {

@@ -20,8 +20,11 @@ internal static class JobCauses
     private const string QuoteEnds = "'\")“”»";
 
     /// <summary>Gets the cause hash for a failed or retrying job, or 0 for any other claim.</summary>
-    public static ulong Of(Claim job) =>
-        job is { State: State.Failed } or { State: State.Waiting, Failures: > 0 } && ClaimRules.Of(job.Work).IsJob ? Of(job.Error) : 0;
+    public static ulong Of(Claim job)
+    {
+        bool hasFailed = job.State == State.Failed || (job.State == State.Waiting && job.Failures > 0);
+        return hasFailed && ClaimRules.Of(job.Work).IsJob ? Of(job.Error) : 0;
+    }
 
     /// <summary>Hashes an error message, ignoring quoted or parenthesized text and words that contain a digit, at sign or slash.</summary>
     public static ulong Of(string error)

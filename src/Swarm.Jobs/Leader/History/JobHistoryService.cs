@@ -169,7 +169,7 @@ internal sealed class JobHistoryService(
 
     // Include a kind's former name if it has job history.
     private static bool IsReported(WorkStatus work) =>
-        ClaimRules.Of(work.Work).IsJob && (KindDeclarations.IsListed(work) || work is { IsRemoved: false, Minute: not null });
+        ClaimRules.Of(work.Work).IsJob && (KindDeclarations.IsListed(work) || (!work.IsRemoved && work.Minute is not null));
 
     private static JobReport ReadIndex(
         ClaimIndex index,
@@ -270,7 +270,7 @@ internal sealed class JobHistoryService(
         {
             Job = claim,
             IsStored = stored is not null,
-            HasData = stored is { State: not State.Succeeded },
+            HasData = stored is not null && stored.State != State.Succeeded,
         };
         if (claim.State == State.Succeeded)
         {

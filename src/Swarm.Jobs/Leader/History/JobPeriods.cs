@@ -46,7 +46,7 @@ internal static class JobPeriods
         period.Failed += run.Outcome == Outcome.Failed ? 1 : 0;
         period.Canceled += run.Outcome == Outcome.Canceled ? 1 : 0;
         period.Retried += run.Outcome == Outcome.Retried ? 1 : 0;
-        if (run is { StartedMs: > 0, Outcome: not (Outcome.Lost or Outcome.Released) })
+        if (run.StartedMs > 0 && run.Outcome is not (Outcome.Lost or Outcome.Released))
         {
             period.Attempts++;
             period.WaitedMs += run.WaitedMs;

@@ -187,7 +187,8 @@ internal sealed partial class LeaseRenewals : IAsyncDisposable
         }
         catch (Exception e)
         {
-            if (e is not (OperationCanceledException or SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown }))
+            bool hasLostLeadership = e is SwarmException error && error.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown;
+            if (e is not OperationCanceledException && !hasLostLeadership)
             {
                 LeaseWriteFailed(_logger, e);
             }

@@ -22,7 +22,7 @@ internal static class LeaseWrites
         );
         bool isValidId = request.LeaseId.Length <= MaxIdLength && request.LeaseId.All(char.IsAsciiLetterOrDigit);
         ClaimErrors.Require(isValidId, "a lease ID must consist of 1 to 64 letters and digits");
-        ClaimErrors.Require(request.Web is null or { Port: > 0 and <= ushort.MaxValue }, "the web server port is not valid");
+        ClaimErrors.Require(request.Web is null || request.Web.Port is > 0 and <= ushort.MaxValue, "the web server port is not valid");
         ClaimErrors.Require(request.Padding.Length <= ClaimLimits.RenewalPaddingBytes, "the padding is too large");
         if (request.Create is not { } lease)
         {

@@ -55,7 +55,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         List<JobRun> runs = [.. HistoryRecords.FindRuns(state, copy)];
         JobRun? started = runs.Where(static run => run.StartedMs > 0).MaxBy(static run => run.StartedMs);
         Claim? job = ClaimRecords.FindClaim(state, ClaimIds.Of(copy.Work, copy.LastJobKey));
-        if (job is not null && (started is null || job.Job.LastRun is { StartedMs: > 0 }))
+        if (job is not null && (started is null || job.Job.LastRun?.StartedMs > 0))
         {
             copy.LastJobState = job.State;
             copy.LastJob = new JobRun
@@ -86,7 +86,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public static void TrackEnqueued(ClaimTransaction claims, JobSchedule changed, string key)
     {
         Claim? last = ClaimRecords.FindClaim(claims.Store, ClaimIds.Of(changed.Work, changed.LastJobKey));
-        if (last is not { State: State.Waiting or State.Running, Job.LastRun: not null })
+        if (last?.Job?.LastRun is null || last.State is not (State.Waiting or State.Running))
         {
             changed.LastJobKey = key;
         }
@@ -109,7 +109,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
     public static ScheduleRule Validate(ScheduleRule? rule)
     {
         ClaimErrors.Require(
-            rule is { MaxMisfires: <= ClaimLimits.MaxMisfires }
+            rule?.MaxMisfires <= ClaimLimits.MaxMisfires
                 && ClaimIds.IsValidKey(rule.Expression)
                 && ClaimIds.IsValidKey(rule.TimeZone)
                 && Enum.IsDefined(rule.Dialect)
@@ -202,7 +202,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
             State.Failed => schedule.IsDeclared ? job.Error : job.Error[..Math.Min(job.Error.Length, MaxShortReason)],
             _ => null,
         };
-        return job is not { State: State.Waiting or State.Running };
+        return job?.State is not (State.Waiting or State.Running);
     }
 
     /// <summary>Decides the next step.</summary>
@@ -214,7 +214,7 @@ internal sealed class ScheduledJobs(JobSchedule schedule, WorkIndex work, IStore
         // Clear the alert for a failed run that an operator has successfully retried.
         foreach (ScheduleOccurrence run in schedule.Status.History)
         {
-            if (run.Outcome == Outcome.Failed && FindJob(run) is { State: State.Succeeded })
+            if (run.Outcome == Outcome.Failed && FindJob(run)?.State == State.Succeeded)
             {
                 run.Outcome = Outcome.Ran;
                 run.Reason = "";

@@ -9,7 +9,7 @@ internal sealed class JobBatches(JobClient client) : IJobBatches
         CancellationToken cancellationToken = default
     )
     {
-        if (options is { After: not null } or { UniqueUntil: UniqueUntil.Started } or { OnConflict: OnConflict.Replace })
+        if (options?.After is not null || options?.UniqueUntil == UniqueUntil.Started || options?.OnConflict == OnConflict.Replace)
         {
             throw new ArgumentException(
                 "A batch's final job cannot use After, UniqueUntil.Started or OnConflict.Replace.",

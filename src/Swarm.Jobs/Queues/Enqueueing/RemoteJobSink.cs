@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
@@ -16,7 +15,7 @@ internal sealed class RemoteJobSink(SwarmClient client) : JobSink, IAsyncDisposa
 
     public override async Task<ClaimResult> SendAsync(ClaimCommand command, CancellationToken cancellationToken)
     {
-        command.Enqueue?.Job?.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : "";
+        command.Enqueue?.Job?.TraceParent = JobTelemetry.CurrentTraceParent ?? "";
         try
         {
             return await Connection.SendAsync(command, cancellationToken);

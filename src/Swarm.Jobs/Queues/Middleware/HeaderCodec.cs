@@ -11,7 +11,7 @@ internal static class HeaderCodec
     /// <exception cref="ArgumentException">A value is null, or the headers are too large.</exception>
     public static ByteString Write(IReadOnlyDictionary<string, string>? headers)
     {
-        if (headers is null or { Count: 0 })
+        if (headers is null || headers.Count == 0)
         {
             return ByteString.Empty;
         }

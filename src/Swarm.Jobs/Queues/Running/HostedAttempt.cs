@@ -60,7 +60,7 @@ internal sealed class HostedAttempt : JobAttempt
             FencingToken = claim.FencingToken,
             Holder = holder,
             ScheduleId = claim.Job.Occurrence?.ScheduleId,
-            ScheduledAt = claim.Job.Occurrence is { TimeMs: > 0 and var time } ? DateTimeOffset.FromUnixTimeMilliseconds(time) : null,
+            ScheduledAt = claim.Job.Occurrence?.TimeMs > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(claim.Job.Occurrence.TimeMs) : null,
             Partition = claim.Job.Partition.Length == 0 ? null : claim.Job.Partition,
             Headers = HeaderCodec.Read(claim.Job.Headers),
             Batch = claim.Job.Batch.Length == 0 ? null : ReadBatch(claim.Job.Batch, kind.Services),

@@ -104,7 +104,9 @@ internal static class JobJson
 
         // Dictionary keys are always written by name.
         List<Type?> parts = [Nullable.GetUnderlyingType(json.Type), json.ElementType];
-        parts.AddRange(json.Properties.Where(static p => p is { CustomConverter: null, Get: not null }).Select(static p => p.PropertyType));
+        parts.AddRange(
+            json.Properties.Where(static p => p.CustomConverter is null && p.Get is not null).Select(static p => p.PropertyType)
+        );
         if (json.PolymorphismOptions is { } polymorphism)
         {
             parts.AddRange(polymorphism.DerivedTypes.Select(static derived => derived.DerivedType));

@@ -86,6 +86,9 @@ internal sealed class JobTelemetry : IDisposable
         _activity?.SetTag("messaging.operation.type", operation).SetTag("messaging.message.id", $"{_kind}:{key}");
     }
 
+    /// <summary>Gets the W3C trace context of the current activity, or null if it has none.</summary>
+    public static string? CurrentTraceParent => Activity.Current?.IdFormat == ActivityIdFormat.W3C ? Activity.Current.Id : null;
+
     /// <summary>Gets the trace ID, or null if there is no listener.</summary>
     public string? TraceId => _activity?.TraceId.ToHexString();
 
@@ -96,7 +99,7 @@ internal sealed class JobTelemetry : IDisposable
         var send = new JobTelemetry(Send, command.Work, command.Key, queue: null, job.TraceParent, runner);
 
         // A job relayed from an outbox already carries the original caller's context.
-        job.TraceParent = Activity.Current is { IdFormat: ActivityIdFormat.W3C, Id: { } id } ? id : job.TraceParent;
+        job.TraceParent = CurrentTraceParent ?? job.TraceParent;
         return send;
     }
 

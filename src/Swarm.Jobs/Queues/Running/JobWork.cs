@@ -150,7 +150,8 @@ internal abstract class JobWork(WorkOffer offer, JobOptions options, IServicePro
     protected abstract Task CallHandlerAsync(IServiceProvider scope, object job, JobAttempt attempt, CancellationToken stop);
 
     // Handlers that block with Wait or Result throw their exceptions wrapped in an AggregateException.
-    private static Exception Unwrap(Exception error) => error is AggregateException { InnerExceptions: [var only] } ? Unwrap(only) : error;
+    private static Exception Unwrap(Exception error) =>
+        error is AggregateException aggregate && aggregate.InnerExceptions.Count == 1 ? Unwrap(aggregate.InnerExceptions[0]) : error;
 
     // The leader can't see when a handler starts, so the attempt holds its rate limit permit until this report arrives or it finishes.
     private static ITimer? ReportStartLater(ClaimRun run, ClaimRunner runner)

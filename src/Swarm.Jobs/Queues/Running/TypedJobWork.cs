@@ -53,7 +53,7 @@ internal sealed class TypedJobWork<TJob>(
         }
 
         // Conversely, a job type whose members all have defaults would accept a schedule's empty job.
-        if (typeof(TJob) != typeof(EmptyJob) && job is { Occurrence: not null, Arguments.IsEmpty: true })
+        if (typeof(TJob) != typeof(EmptyJob) && job.Occurrence is not null && job.Arguments.IsEmpty)
         {
             const string Message =
                 "This job was enqueued by a schedule, but this host has a job kind with the same name. Rename the schedule.";
