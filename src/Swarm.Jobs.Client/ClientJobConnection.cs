@@ -81,7 +81,7 @@ internal sealed class ClientJobConnection(SwarmClient client) : JobConnection
         for (int delayMs = FirstPollMs; ; delayMs = Math.Min(2 * delayMs, MaxPollMs))
         {
             Claim? job = (await SendAsync(command, cancellationToken)).Claim;
-            if (job is not { State: Claim.Types.State.Waiting or Claim.Types.State.Running } || isEnough(job))
+            if (job?.State is not (Claim.Types.State.Waiting or Claim.Types.State.Running) || isEnough(job))
             {
                 return job;
             }

@@ -41,7 +41,7 @@ internal sealed partial class JobManager
         try
         {
             // Once a job succeeds, only the history has its arguments.
-            return stored is { State: not State.Succeeded } ? ToInfo(stored) : await FindInHistoryAsync();
+            return stored is not null && stored.State != State.Succeeded ? ToInfo(stored) : await FindInHistoryAsync();
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.PermissionDenied)
         {
