@@ -21,7 +21,7 @@ internal sealed class FeatureRoles
             foreach ((string method, MethodPolicy policy) in feature.Declared.Methods)
             {
                 AllowedCallers callers = policy.Callers;
-                if (method.Split('/') is not ["", { Length: > 0 } service, { Length: > 0 }])
+                if (method.Split('/') is not ["", var service, var name] || service.Length == 0 || name.Length == 0)
                 {
                     throw new ArgumentException($"Feature '{feature.Name}' declares roles for '{method}'. Use /package.Service/Method.");
                 }

@@ -42,7 +42,7 @@ public sealed class SuspectNodes
     public static bool IsOnProbation(ClusterTask replica)
     {
         ArgumentNullException.ThrowIfNull(replica);
-        return SuspectReplicas.FindOpenRecord(replica) is { Phase: SuspectPhase.Probation };
+        return SuspectReplicas.FindOpenRecord(replica)?.Phase == SuspectPhase.Probation;
     }
 
     /// <summary>Gets whether a replica is on probation in isolation. If its node crashes, the replica is quarantined.</summary>
@@ -52,7 +52,7 @@ public sealed class SuspectNodes
     public static bool HasLeftTrialSafely(ClusterTask replica)
     {
         ArgumentNullException.ThrowIfNull(replica);
-        return ReplicaCrashes.Of(replica) is { Phase: SuspectPhase.Cleared }
+        return ReplicaCrashes.Of(replica)?.Phase == SuspectPhase.Cleared
             || (
                 replica.ObservedState().IsTerminal()
                     ? !replica.Status.HasExitedWithHost()
@@ -63,7 +63,8 @@ public sealed class SuspectNodes
     /// <summary>Gets whether a change quarantines a replica, which explains the recent crashes of other suspects.</summary>
     /// <remarks>False for a replacement task that merely inherits a quarantine.</remarks>
     public static bool StartsQuarantine(in StoreChange change) =>
-        change is { Action: ChangeAction.Create, New: ClusterTask task }
+        change.Action == ChangeAction.Create
+        && change.New is ClusterTask task
         && ReplicaCrashes.Of(task) is { Phase: SuspectPhase.Quarantined } crashes
         && crashes.LastCrashMs == task.Meta.CreatedAt.ToDateTimeOffset().ToUnixTimeMilliseconds();
 
@@ -137,7 +138,8 @@ public sealed class SuspectNodes
         && (node.Spec?.DesiredRole == NodeRole.Manager || ManagerCandidates.IsCandidate(node));
 
     private bool IsPresent(ManagerMember member) =>
-        member is { Reachability: RaftMemberStatus.Types.Reachability.Reachable, IsLearner: false }
+        member.Reachability == RaftMemberStatus.Types.Reachability.Reachable
+        && !member.IsLearner
         && _state.Get<Node>(member.NodeId) is { } node
         && !node.AppearsLost()
         && !node.HasAnnouncedStop();

@@ -16,7 +16,7 @@ internal static class ServiceReferences
     public static SpecRequest ResolveNetworks(IStoreReader state, SpecRequest change)
     {
         ServiceSpec spec = change.Spec;
-        if (spec.Task.Networks is [{ Target: EgressPolicy.NoneText }])
+        if (spec.Task.Networks.Count == 1 && spec.Task.Networks[0].Target == EgressPolicy.NoneText)
         {
             spec = spec.Clone();
             EgressPolicy.ConvertNoneNetwork(spec.Task);

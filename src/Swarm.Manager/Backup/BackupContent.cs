@@ -141,7 +141,7 @@ internal static class BackupContent
     private static Cluster GetClusterSettings(Cluster cluster)
     {
         ClusterSpec? spec = cluster.Spec?.WithCaConfig(
-            cluster.Spec.CaConfig is { NodeCertExpiry: { } expiry } ? new CAConfig { NodeCertExpiry = expiry } : null
+            cluster.Spec.CaConfig?.NodeCertExpiry is { } expiry ? new CAConfig { NodeCertExpiry = expiry } : null
         );
         return new Cluster
         {

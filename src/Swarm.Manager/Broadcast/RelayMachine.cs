@@ -118,7 +118,7 @@ internal sealed class RelayMachine
     {
         _callers.Remove(caller);
         _detours.OnCallerClosed();
-        if (caller.Status is { Epoch: not BroadcastLimits.LastEpoch } status)
+        if (caller.Status is { } status && status.Epoch != BroadcastLimits.LastEpoch)
         {
             _log.Add(status.WithKind(Kind.Lost), now);
         }

@@ -74,7 +74,7 @@ internal sealed class CaMachine(CaOptions options) : ILeaderMachine
             {
                 UpdateNode(node);
             }
-            else if (change is { New: null, Old: Node gone })
+            else if (change.New is null && change.Old is Node gone)
             {
                 RespondToAll(gone.Id, null, NotFound(gone.Id));
             }

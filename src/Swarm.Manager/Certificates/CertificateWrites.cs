@@ -15,12 +15,8 @@ internal sealed record CertificateWrite(string NodeId, ByteString Request, NodeR
 {
     public void Apply(IStoreTransaction transaction)
     {
-        if (
-            transaction.Get<Node>(NodeId) is { Certificate: { } before } node
-            && CertificateWrites.NeedsSignature(node)
-            && before.Csr.Equals(Request)
-            && before.Role == Role
-        )
+        Node? node = transaction.Get<Node>(NodeId);
+        if (node?.Certificate is { } before && CertificateWrites.NeedsSignature(node) && before.Csr.Equals(Request) && before.Role == Role)
         {
             Certificate after = before.ShallowCopy();
             after.Certificate_ = Certificate;
@@ -35,7 +31,7 @@ internal static class CertificateWrites
 {
     /// <summary>Checks whether a node's certificate request is waiting to be signed.</summary>
     public static bool NeedsSignature(Node node) =>
-        node.Certificate is { Csr.IsEmpty: false, Status.State: Issuance.Pending or Issuance.Renew };
+        node.Certificate is { } certificate && !certificate.Csr.IsEmpty && certificate.Status?.State is Issuance.Pending or Issuance.Renew;
 
     /// <summary>Checks whether a node's certificate request has reached a final state.</summary>
     public static bool IsFinal(Node node) => node.Certificate?.Status?.State is Issuance.Issued or Issuance.Failed or Issuance.Rotate;

@@ -50,7 +50,7 @@ internal sealed partial class AdmittedTransaction
             Task = task.Spec?.Clone() ?? new TaskSpec(),
             ReplicatedJob = new ReplicatedJob { MaxConcurrent = 1, TotalCompletions = 1 },
         };
-        if (spec.Task.Restart is { Condition: not RestartPolicy.Types.RestartCondition.None })
+        if (spec.Task.Restart is { } restart && restart.Condition != RestartPolicy.Types.RestartCondition.None)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "a standalone task never restarts. Create a service instead");
         }

@@ -11,12 +11,18 @@ internal static class ClusterCommands
 {
     // The signing key is redacted from responses, so restore it when a client sends the spec back. A different certificate with no key
     // indicates an external CA.
-    public static ClusterSpec KeepSigningKey(Cluster stored, ClusterSpec desired) =>
-        desired.CaConfig is { SigningCaKey.IsEmpty: true } caConfig
-        && stored.Spec?.CaConfig is { SigningCaKey.IsEmpty: false } kept
-        && PemCertificates.Normalize(kept.SigningCaCert).Equals(PemCertificates.Normalize(caConfig.SigningCaCert))
-            ? desired.WithCaConfig(caConfig.WithSigningCaKey(kept.SigningCaKey))
-            : desired;
+    public static ClusterSpec KeepSigningKey(Cluster stored, ClusterSpec desired)
+    {
+        CAConfig? caConfig = desired.CaConfig;
+        CAConfig? kept = stored.Spec?.CaConfig;
+        if (caConfig is null || !caConfig.SigningCaKey.IsEmpty || kept is null || kept.SigningCaKey.IsEmpty)
+        {
+            return desired;
+        }
+
+        bool isSameCertificate = PemCertificates.Normalize(kept.SigningCaCert).Equals(PemCertificates.Normalize(caConfig.SigningCaCert));
+        return isSameCertificate ? desired.WithCaConfig(caConfig.WithSigningCaKey(kept.SigningCaKey)) : desired;
+    }
 
     /// <summary>Applies a validated spec and any root CA change, and generates a new join token for each non-null secret.</summary>
     public static Cluster Change(

@@ -532,11 +532,18 @@ internal sealed class ControlService : Control.ControlBase
     }
 
     // Clients update a copy of the stored spec, so unchanged credentials would otherwise be sent to the new image's registry.
-    private static ServiceSpec WithoutForeignCredentials(ServiceSpec spec, Service stored) =>
-        spec.Task?.Container is { PullOptions: { } credentials } container
-        && stored.Spec.Task?.Container is { } current
-        && credentials.Equals(current.PullOptions)
-        && !ImageReference.HaveSameRegistry(container.Image, current.Image)
-            ? spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(null)))
-            : spec;
+    private static ServiceSpec WithoutForeignCredentials(ServiceSpec spec, Service stored)
+    {
+        if (spec.Task?.Container is not { } container || container.PullOptions is null)
+        {
+            return spec;
+        }
+
+        ContainerSpec? current = stored.Spec.Task?.Container;
+        bool areForeign =
+            current is not null
+            && container.PullOptions.Equals(current.PullOptions)
+            && !ImageReference.HaveSameRegistry(container.Image, current.Image);
+        return areForeign ? spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(null))) : spec;
+    }
 }

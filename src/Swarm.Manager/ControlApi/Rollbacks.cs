@@ -38,13 +38,14 @@ internal static class Rollbacks
         }
 
         // The history contains no credentials for registries. The current credentials are also the newest.
+        ContainerSpec? current = stored.Spec?.Task?.Container;
         if (
             spec.Task?.Container is { } container
-            && stored.Spec?.Task?.Container is { PullOptions: { } credentials } current
+            && current?.PullOptions is not null
             && ImageReference.HaveSameRegistry(container.Image, current.Image)
         )
         {
-            spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
+            spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(current.PullOptions)));
         }
 
         ObjectVersion? version = revision.SpecVersion > 0 ? new ObjectVersion { Index = revision.SpecVersion } : null;

@@ -77,7 +77,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
         // Features store resources too, so this is the common case in a busy cluster.
-        if (changes.All(static change => change.Subject is Resource { Kind: not CustomResourceData.StoredKind }))
+        if (changes.All(static change => change.Subject is Resource resource && resource.Kind != CustomResourceData.StoredKind))
         {
             return Task.CompletedTask;
         }
@@ -192,7 +192,7 @@ internal sealed class ReconcilerReactor<TSpec, TStatus>(
             }
         }
         catch (Exception e)
-            when (_stop.IsCancellationRequested || e is SwarmException { Code: SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown })
+            when (_stop.IsCancellationRequested || (e as SwarmException)?.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown)
         {
             _queue.OnInterrupted(name, _clock.Now);
         }

@@ -83,8 +83,12 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         // A temporarily empty host name does not count as a rename.
-        private static bool IsRenamed(Node before, Node after) =>
-            before.Description?.Hostname is { Length: > 0 } name && after.Description?.Hostname is { Length: > 0 } next && name != next;
+        private static bool IsRenamed(Node before, Node after)
+        {
+            string? oldName = before.Description?.Hostname;
+            string? newName = after.Description?.Hostname;
+            return !string.IsNullOrEmpty(oldName) && !string.IsNullOrEmpty(newName) && oldName != newName;
+        }
 
         private static Node? Changed(IStoreReader state, Node node, NodeWrite write)
         {

@@ -304,7 +304,7 @@ internal sealed partial class DispatcherMachine : ILeaderMachine
     {
         // A restarting node may send one last heartbeat, which must not shorten its restart timeout.
         NodeSession session = CheckSession(nodeId, sessionId);
-        TimeSpan period = _heartbeats.OnHeartbeat(nodeId, session is { IsConnected: true, IsRestarting: false }, now);
+        TimeSpan period = _heartbeats.OnHeartbeat(nodeId, session.IsConnected && !session.IsRestarting, now);
         session.ExpectHeartbeat(period, now);
         if (session.MustAnnounceUntil <= now && session.IsConnected)
         {

@@ -297,8 +297,8 @@ internal sealed class DataLocationController : IController
         // gone, the service waits and reports why.
         bool isDeleted = DataLocationRecords.IsDeleted(stored, node);
         Service? service = head.Get<Service>(stored.ServiceId);
-        bool isScaledDown =
-            service?.Spec.Replicated is { Replicas: > 0 and var replicas } && stored.Slot > replicas && !HasTask(stored, head);
+        ulong replicas = service?.Spec.Replicated?.Replicas ?? 0;
+        bool isScaledDown = replicas > 0 && stored.Slot > replicas && !HasTask(stored, head);
         bool isGivenUp = isDeleted && stored.EngineId == EngineVolumes.GetEngineId(node) && (!IsUsed(stored, service) || isScaledDown);
         if (isGivenUp || EngineVolumes.IsRemote(node, stored.Volume))
         {

@@ -17,7 +17,8 @@ internal static class SharedVolumes
     public static bool TryInherit(IControllerContext context, string serviceId)
     {
         IStoreReader head = context.Head;
-        if (head.Get<Service>(serviceId) is not { Spec: { Global: null, GlobalJob: null } spec } service)
+        Service? service = head.Get<Service>(serviceId);
+        if (service?.Spec is not { } spec || spec.Global is not null || spec.GlobalJob is not null)
         {
             return true;
         }
@@ -52,12 +53,15 @@ internal static class SharedVolumes
     public static bool TryFollow(IControllerContext context, string taskId)
     {
         IStoreReader head = context.Head;
-        if (
-            head.Get<ClusterTask>(taskId) is not { DesiredState: <= TaskState.Running } task
-            || task.ObservedState() is < TaskState.Assigned or > TaskState.Running
-            || head.Get<Service>(task.ServiceId)?.Spec is not { } service
-            || head.Get<Node>(task.NodeId) is not { } node
-        )
+        ClusterTask? task = head.Get<ClusterTask>(taskId);
+        if (task is null || task.DesiredState > TaskState.Running || task.ObservedState() is < TaskState.Assigned or > TaskState.Running)
+        {
+            return true;
+        }
+
+        ServiceSpec? service = head.Get<Service>(task.ServiceId)?.Spec;
+        Node? node = head.Get<Node>(task.NodeId);
+        if (service is null || node is null)
         {
             return true;
         }

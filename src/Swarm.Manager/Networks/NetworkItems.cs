@@ -64,7 +64,7 @@ internal static class NetworkItems
             return null;
         }
 
-        item.ScalesToZero = ScalingSettings.Find(spec) is { Min: 0 };
+        item.ScalesToZero = ScalingSettings.Find(spec)?.Min == 0;
         item.Ports.AddRange(
             (service.Endpoint?.Ports ?? [])
                 .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress && p.PublishedPort != 0)
@@ -131,7 +131,8 @@ internal static class NetworkItems
     public static bool HasAddresses(NetworkAttachment attachment) => attachment.Network is not null && attachment.Addresses.Count > 0;
 
     /// <summary>Checks whether a network is attachable, in which case every node needs its definition.</summary>
-    public static bool IsOffered(Network network) => network is { Spec.Attachable: true, DriverState: not null, PendingDelete: false };
+    public static bool IsOffered(Network network) =>
+        network.Spec?.Attachable == true && network.DriverState is not null && !network.PendingDelete;
 
     private static State GetState(ClusterTask task, Node node, bool isStopping)
     {

@@ -34,7 +34,7 @@ internal sealed class ConstraintEnforcer : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change is { New: Node node, Old: Node old } && NodeAvailabilityRules.CanAffectTasks(old, node))
+        if (change.New is Node node && change.Old is Node old && NodeAvailabilityRules.CanAffectTasks(old, node))
         {
             _nodes.Add(node.Id);
         }

@@ -66,7 +66,7 @@ internal static class StartOrderGate
         }
 
         // A service that has scaled to zero counts as ready, since it starts on demand.
-        if (!mustComplete && service.Spec?.Replicated is { Replicas: 0 } && service.Spec.HasAutoscaledReplicas())
+        if (!mustComplete && service.Spec?.Replicated?.Replicas == 0 && service.Spec.HasAutoscaledReplicas())
         {
             return true;
         }

@@ -32,7 +32,8 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
     /// <summary>Gets a task's crash record, or null unless the task is live and still a suspect.</summary>
     public static ReplicaCrashes? FindOpenRecord(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete
-        && ReplicaCrashes.Of(task) is { Phase: not SuspectPhase.Cleared } crashes
+        && ReplicaCrashes.Of(task) is { } crashes
+        && crashes.Phase != SuspectPhase.Cleared
         && !task.ObservedState().IsTerminal()
             ? crashes
             : null;

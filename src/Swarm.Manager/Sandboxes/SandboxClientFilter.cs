@@ -36,7 +36,7 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
     /// <summary>Gets the record of a sandbox-only client.</summary>
     /// <exception cref="SwarmException">The client was revoked.</exception>
     public static ClientInfo GetClient(IStoreReader state, string id) =>
-        ClientRecords.Get(state, id) is { Sandboxes: not null } client
+        ClientRecords.Get(state, id) is { } client && client.Sandboxes is not null
             ? client
             : throw new SwarmException(SwarmErrorCode.PermissionDenied, "Permission denied: this client was revoked");
 

@@ -191,7 +191,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     public static void Save(IStoreTransaction tx, string key, SandboxRecord record)
     {
         SandboxRecords.Save(tx, key, record);
-        if (record.Info is { State: State.Lost } or { State: State.Stopped, NodeId.Length: 0 })
+        if (record.Info.State == State.Lost || (record.Info.State == State.Stopped && record.Info.NodeId.Length == 0))
         {
             SandboxRecords.StopTask(tx, record, TaskState.Remove);
         }
@@ -275,7 +275,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         Timestamp now = context.Now.ToTimestamp();
         SandboxLifecycle.Observe(record, context.Head, now);
         bool hasTimedOut = GetTimeout() <= context.Now;
-        bool isUnused = record.Info is { State: State.Running, CanSuspend: false } or { State: State.Suspended };
+        bool isUnused = record.Info.State == State.Suspended || (record.Info.State == State.Running && !record.Info.CanSuspend);
         if (GetExpiry() <= context.Now || (hasTimedOut && isUnused))
         {
             return context.TryUpdate(tx => Expire(tx, key, record)) && TryAdvance(context, key);

@@ -156,7 +156,8 @@ internal static partial class SandboxLifecycle
     {
         bool hasChanged = false;
         if (
-            record.Info is { State: State.Running, IdleTimeout: not null }
+            record.Info.State == State.Running
+            && record.Info.IdleTimeout is not null
             && (now - record.StateSince).ToTimeSpan().Duration() >= GetRenewalPeriod(record)
         )
         {

@@ -163,7 +163,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
 
         void CancelIfRunning(IStoreTransaction tx)
         {
-            if (Find(tx, request.Id) is not { Info: { IsRun: true, Exit: null } } record || !Matches(record, request))
+            if (Find(tx, request.Id) is not { } record || !record.Info.IsRun || record.Info.Exit is not null || !Matches(record, request))
             {
                 return;
             }

@@ -131,7 +131,7 @@ internal static class SandboxSpecs
 
     private static void Validate(SandboxSpec? spec)
     {
-        Require(spec is { Task: not null }, "the request needs a spec with a task");
+        Require(spec?.Task is not null, "the request needs a spec with a task");
         int bytes = spec.CalculateSize();
         Require(bytes <= MaxSpecBytes, $"the spec is {bytes} bytes, which exceeds the limit of {MaxSpecBytes}. Pass large values as files");
         var labels = new Annotations { Labels = { spec.Labels } };

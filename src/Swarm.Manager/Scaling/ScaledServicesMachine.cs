@@ -120,7 +120,7 @@ internal sealed class ScaledServicesMachine : ILeaderMachine
 
     private string? FindNodeWithOtherScaledServices(StoreChange change)
     {
-        if (change is { Old: Node before, New: Node after })
+        if (change.Old is Node before && change.New is Node after)
         {
             return before.Role != after.Role || before.IsReservedWorker() != after.IsReservedWorker() ? after.Id : null;
         }

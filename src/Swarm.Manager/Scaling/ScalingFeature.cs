@@ -84,7 +84,7 @@ internal sealed class ScalingFeature : BuiltInFeature
     // Start one replica to test the new spec. Otherwise, the next client would be the first to find out that it's broken.
     private static SpecRequest WakeForTest(SpecRequest change)
     {
-        bool isAtZero = ScaledReplicas.FindRange(change.Spec) is { Max: > 0 } && change.Spec.Replicated.Replicas == 0;
+        bool isAtZero = ScaledReplicas.FindRange(change.Spec)?.Max > 0 && change.Spec.Replicated.Replicas == 0;
         return isAtZero && !change.Spec.HasSameTasks(change.Service.Spec)
             ? change with
             {

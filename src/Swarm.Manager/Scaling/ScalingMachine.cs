@@ -125,7 +125,7 @@ internal sealed class ScalingMachine(Func<IStoreReader> read) : ILeaderMachine
             if (_services.TryGetValue(load.ServiceId, out Entry? entry))
             {
                 ServiceTraffic? traffic = entry.Loads.Add(nodeId, load, entry.Service.Spec, entry.Settings, state, now);
-                entry.WasUsed |= traffic is { WasUsed: true } or { OpenConnections: > 0 } or { IsClientWaiting: true };
+                entry.WasUsed |= traffic is not null && (traffic.WasUsed || traffic.OpenConnections > 0 || traffic.IsClientWaiting);
                 entry.IsClientWaiting |= traffic?.IsClientWaiting == true;
                 hasChanged |= StopOrWake(entry, now);
             }

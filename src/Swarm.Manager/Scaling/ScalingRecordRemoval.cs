@@ -16,11 +16,11 @@ internal sealed class ScalingRecordRemoval : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change is { Action: ChangeAction.Create, New: Resource created })
+        if (change.Action == ChangeAction.Create && change.New is Resource created)
         {
             Enqueue(created);
         }
-        else if (change is { Action: ChangeAction.Remove, Old: Service removed })
+        else if (change.Action == ChangeAction.Remove && change.Old is Service removed)
         {
             _services.Add(removed.Id);
         }

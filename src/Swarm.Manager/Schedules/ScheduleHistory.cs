@@ -109,12 +109,10 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
             return skipped;
         }
 
-        if (
-            status.History.LastOrDefault(static e => e.Outcome is Outcome.Ran or Outcome.Failed or Outcome.Missed) is
-            { Outcome: not Outcome.Ran } bad
-        )
+        var latest = status.History.LastOrDefault(static e => e.Outcome is Outcome.Ran or Outcome.Failed or Outcome.Missed);
+        if (latest is not null && latest.Outcome != Outcome.Ran)
         {
-            return bad;
+            return latest;
         }
 
         return null;
@@ -123,7 +121,7 @@ internal sealed class ScheduleHistory(ScheduleStatus status, CronSchedule schedu
     private static bool HasFinished(ScheduleOccurrence entry) => entry.Outcome != Outcome.Running;
 
     private bool FollowsHandled(DateTimeOffset time) =>
-        status.Handled is [.., var range] && range.Last.ToTime() is { } last && schedule.GetNext(last) == time;
+        status.Handled.Count > 0 && status.Handled[^1].Last.ToTime() is { } last && schedule.GetNext(last) == time;
 
     private void MarkHandled(DateTimeOffset time)
     {

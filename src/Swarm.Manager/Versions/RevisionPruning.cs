@@ -17,11 +17,11 @@ internal sealed class RevisionPruning(OrchestrationOptions options) : IControlle
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change is { Action: ChangeAction.Create, New: Resource created })
+        if (change.Action == ChangeAction.Create && change.New is Resource created)
         {
             Enqueue(created);
         }
-        else if (change is { Action: ChangeAction.Remove, Old: Service removed })
+        else if (change.Action == ChangeAction.Remove && change.Old is Service removed)
         {
             _services.Add(removed.Id);
         }

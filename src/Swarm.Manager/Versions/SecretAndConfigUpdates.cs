@@ -29,8 +29,9 @@ internal sealed class SecretAndConfigUpdates(ServiceAdmission admission) : ICont
             ServiceChanged(change.Old as Service, change.New as Service);
         }
         else if (
-            change is { Action: ChangeAction.Create, New: (Secret or Config) and { } data }
-            && _followers.TryGetValue(DataVersions.GetKey(data), out SortedSet<string>? followers)
+            change.Action == ChangeAction.Create
+            && change.New is Secret or Config
+            && _followers.TryGetValue(DataVersions.GetKey(change.New), out SortedSet<string>? followers)
         )
         {
             foreach (string id in followers)

@@ -197,7 +197,7 @@ internal sealed class ClusterVolumesMachine : ILeaderMachine
         var secrets = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (VolumeSecret secret in volume.Spec?.Secrets ?? [])
         {
-            if (_view!.Get<Secret>(secret.Secret) is { Spec: { } spec })
+            if (_view!.Get<Secret>(secret.Secret)?.Spec is { } spec)
             {
                 secrets[secret.Key] = spec.Data.ToStringUtf8();
             }

@@ -106,18 +106,16 @@ internal sealed partial class VolumeManager : IStartable
 
     // After any other error, the plugin may still be creating the volume (CSI specification, "Error Scheme").
     private static bool IsFinal(Exception error) =>
-        error
-            is RpcException
-            {
-                StatusCode: StatusCode.InvalidArgument
-                    or StatusCode.NotFound
-                    or StatusCode.OutOfRange
-                    or StatusCode.AlreadyExists
-                    or StatusCode.FailedPrecondition
-                    or StatusCode.PermissionDenied
-                    or StatusCode.Unauthenticated
-                    or StatusCode.Unimplemented,
-            };
+        error is RpcException rpc
+        && rpc.StatusCode
+            is StatusCode.InvalidArgument
+                or StatusCode.NotFound
+                or StatusCode.OutOfRange
+                or StatusCode.AlreadyExists
+                or StatusCode.FailedPrecondition
+                or StatusCode.PermissionDenied
+                or StatusCode.Unauthenticated
+                or StatusCode.Unimplemented;
 
     private static string NameOf(VolumeActionKind kind) => kind.ToString().ToLowerInvariant();
 

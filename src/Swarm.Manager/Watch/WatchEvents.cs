@@ -32,9 +32,9 @@ internal static class WatchEvents
             }
 
             var watchEvent = new WatchMessage.Types.Event { Action = action, Object = Wrap(change.Subject) };
-            if (withOld && change is { Action: ChangeAction.Update, Old: { } old })
+            if (withOld && change.Action == ChangeAction.Update && change.Old is not null)
             {
-                watchEvent.OldObject = Wrap(old);
+                watchEvent.OldObject = Wrap(change.Old);
             }
 
             int size = watchEvent.CalculateSize();

@@ -24,7 +24,7 @@ internal static class ClientRecords
     private const string NamePrefix = Kind + ".";
 
     /// <summary>Checks whether a client exists and has not been revoked.</summary>
-    public static bool Exists(IStoreReader state, string id) => state.Get<Resource>(id) is { Kind: Kind };
+    public static bool Exists(IStoreReader state, string id) => state.Get<Resource>(id)?.Kind == Kind;
 
     /// <summary>Gets a client, or null if it does not exist or has been revoked.</summary>
     public static ClientInfo? Get(IStoreReader state, string id) => state.Get<Resource>(id) is { Kind: Kind } stored ? Read(stored) : null;
@@ -33,11 +33,18 @@ internal static class ClientRecords
     /// Checks whether the cluster issued this exact certificate to a client. If so, it is valid until it expires, even after a root
     /// rotation. A signature from a previous root is not enough.
     /// </summary>
-    public static bool IsIssued(IStoreReader state, string id, ByteString certificatePem, DateTimeOffset now) =>
-        state.Get<Resource>(id) is { Kind: Kind } stored
-        && Read(stored) is { CertificateDigest.Length: > 0 } client
-        && now < client.ExpiresAt.ToTime()
-        && client.CertificateDigest == PemCertificates.GetDigest(certificatePem);
+    public static bool IsIssued(IStoreReader state, string id, ByteString certificatePem, DateTimeOffset now)
+    {
+        Resource? stored = state.Get<Resource>(id);
+        if (stored?.Kind != Kind || Read(stored) is not { } client)
+        {
+            return false;
+        }
+
+        return client.CertificateDigest.Length > 0
+            && now < client.ExpiresAt.ToTime()
+            && client.CertificateDigest == PemCertificates.GetDigest(certificatePem);
+    }
 
     /// <summary>Checks whether all clients trust a root certificate. Expired clients are ignored.</summary>
     public static bool TrustRoot(IStoreReader state, string rootDigest, DateTimeOffset now) =>

@@ -101,8 +101,8 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         {
             Id = id,
             Name = request.Name,
-            ReadOnly = request is { ReadOnly: true, Restricted: false, Sandboxes: null },
-            Restricted = request is { Restricted: true, Sandboxes: null },
+            ReadOnly = request.ReadOnly && !request.Restricted && request.Sandboxes is null,
+            Restricted = request.Restricted && request.Sandboxes is null,
             Sandboxes = request.Sandboxes,
             CreatedAt = Timestamp.FromDateTimeOffset(now),
             ExpiresAt = Timestamp.FromDateTimeOffset(_issuer.ReadSubject(certificate).NotAfter),

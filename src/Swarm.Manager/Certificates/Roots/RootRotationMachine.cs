@@ -98,7 +98,7 @@ internal sealed class RootRotationMachine(CaOptions options, CertificateIssuer i
             {
                 ReadNode(node);
             }
-            else if (change is { New: null, Old: Node gone })
+            else if (change.New is null && change.Old is Node gone)
             {
                 Remove(gone.Id);
             }

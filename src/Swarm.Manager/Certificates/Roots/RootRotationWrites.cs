@@ -16,8 +16,9 @@ internal static class RootRotationWrites
     {
         foreach (string id in nodeIds)
         {
+            Node? node = tx.Get<Node>(id);
             if (
-                tx.Get<Node>(id) is { Certificate: { } certificate } node
+                node?.Certificate is { } certificate
                 && certificate.Status?.State is not (Issuance.Renew or Issuance.Pending or Issuance.Rotate)
             )
             {
@@ -32,10 +33,8 @@ internal static class RootRotationWrites
     /// <param name="managerSecret">The secret for the new manager join token.</param>
     public static void Finish(IStoreTransaction tx, RootRotationOutput.Finish finish, byte[] workerSecret, byte[] managerSecret)
     {
-        if (
-            tx.All<Cluster>().FirstOrDefault() is not { RootCa.RootRotation: { } rotation } cluster
-            || !rotation.CaCert.Equals(finish.NewRoot)
-        )
+        Cluster? cluster = tx.All<Cluster>().FirstOrDefault();
+        if (cluster?.RootCa?.RootRotation is not { } rotation || !rotation.CaCert.Equals(finish.NewRoot))
         {
             return;
         }

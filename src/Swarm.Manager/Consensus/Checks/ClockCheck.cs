@@ -114,7 +114,7 @@ internal sealed class ClockCheck(ManagerConsensus consensus, TimeProvider own, M
 
     private async Task ReadAsync(RaftMember member)
     {
-        if (_isDisposed || consensus.Members.Find(member.RaftId) is not { Kind: not RaftPeerKind.SwarmKit } peer)
+        if (_isDisposed || consensus.Members.Find(member.RaftId) is not { } peer || peer.Kind == RaftPeerKind.SwarmKit)
         {
             return;
         }

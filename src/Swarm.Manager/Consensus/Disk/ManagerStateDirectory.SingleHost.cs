@@ -43,7 +43,8 @@ public sealed partial class ManagerStateDirectory
 
     // Files from a newer version or another member are intact, and must not be replaced.
     private static bool IsUnreadable(Exception error) =>
-        error is LogKeyException or LogCorruptedException { Problem: LogProblem.Corrupt or LogProblem.NoLog };
+        error is LogKeyException
+        || (error is LogCorruptedException corrupted && corrupted.Problem is LogProblem.Corrupt or LogProblem.NoLog);
 
     private static RecoveryPoint? ReadIfIntact(Func<RecoveryPoint> read)
     {

@@ -51,7 +51,7 @@ internal sealed class EntryReader
         }
 
         StoreAction parsed = StoreAction.Parser.ParseFrom(action);
-        if (parsed.Resource is { Payload: not null, Annotations: not null } resource)
+        if (parsed.Resource is { } resource && resource.Payload is not null && resource.Annotations is not null)
         {
             InternStrings(resource);
         }

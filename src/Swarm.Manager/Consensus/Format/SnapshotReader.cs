@@ -27,7 +27,7 @@ public sealed class SnapshotReader(Stream content)
     {
         while (_fields.TryNext(long.MaxValue, out ProtobufField field))
         {
-            if (field is not { Number: Snapshot.StoreFieldNumber, IsMessage: true })
+            if (field.Number != Snapshot.StoreFieldNumber || !field.IsMessage)
             {
                 ReadOther(field);
                 continue;
@@ -72,7 +72,7 @@ public sealed class SnapshotReader(Stream content)
 
     private void ReadOther(ProtobufField field)
     {
-        if (field is { Number: Snapshot.MembershipFieldNumber, IsMessage: true })
+        if (field.Number == Snapshot.MembershipFieldNumber && field.IsMessage)
         {
             Membership.MergeFrom((ClusterSnapshot)_fields.Read(field, ClusterSnapshot.Parser));
         }

@@ -72,7 +72,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     public LeaderRoute? Current => GetRoute(out _, null);
 
     /// <summary>Gets whether this manager is the leader or knows which manager is.</summary>
-    internal bool HasLeader => _resolver.Current is { IsLeading: true } or { Leader: not null };
+    internal bool HasLeader => _resolver.Current is { } current && (current.IsLeading || current.Leader is not null);
 
     /// <summary>
     /// Gets the time when the leader was lost, or null if there is a leader. If no leader has been seen yet, this is the startup time.
@@ -299,7 +299,7 @@ internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
     // leader.
     private LeaderRoute? UpdateRoute(LeaderState state)
     {
-        bool hasLeader = state is { IsLeading: true } or { Leader: not null };
+        bool hasLeader = state.IsLeading || state.Leader is not null;
         _leaderLost = hasLeader ? null : _leaderLost ?? Time.GetTimestamp();
         if (_disposed || (_route is not null && hasLeader && _route.State == state))
         {

@@ -60,6 +60,6 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
     }
 
     private static bool IsLeaderLoss(Exception error) =>
-        error is SwarmException { Code: SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader }
+        (error is SwarmException failure && failure.Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader)
         || (error is RpcException rpc && RpcErrors.ToSwarmException(rpc).Code is SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader);
 }

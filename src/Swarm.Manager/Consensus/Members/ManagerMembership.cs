@@ -364,7 +364,7 @@ internal sealed class ManagerMembership
         if (
             former.RaftId == _node.Id
             || MembershipRules.IsActive(status, former.RaftId)
-            || _writer.Committed.Get<Node>(former.NodeId) is { Status.State: not NodeStatus.Types.State.Down }
+            || _writer.Committed.Get<Node>(former.NodeId)?.Status?.State is not (null or NodeStatus.Types.State.Down)
         )
         {
             if (!isNative)

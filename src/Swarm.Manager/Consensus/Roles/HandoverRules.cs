@@ -97,7 +97,7 @@ public static class HandoverRules
             return node.Role == NodeRole.Manager ? "is still being demoted to a worker" : null;
         }
 
-        if (node.ManagerStatus is null or { Reachability: Reachability.Unknown })
+        if (node.ManagerStatus is null || node.ManagerStatus.Reachability == Reachability.Unknown)
         {
             return "is being promoted to a manager and cannot vote yet";
         }

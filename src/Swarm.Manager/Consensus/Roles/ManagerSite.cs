@@ -42,12 +42,17 @@ public sealed class ManagerSite(Node node, string address)
     /// Gets a machine key (address and host name) that a node shares with its successor, or an empty string if the machine cannot be
     /// identified.
     /// </summary>
-    internal static string GetMachine(Node? node) =>
-        node?.Description?.Hostname is { Length: > 0 } name
-        && GetOfferedAddress(node) is { Length: > 0 } offered
-        && !offered.EndsWith(":0", StringComparison.Ordinal)
-            ? $"{offered} {name.ToUpperInvariant()}"
-            : "";
+    internal static string GetMachine(Node? node)
+    {
+        if (string.IsNullOrEmpty(node?.Description?.Hostname))
+        {
+            return "";
+        }
+
+        string? offered = GetOfferedAddress(node);
+        bool hasPort = !string.IsNullOrEmpty(offered) && !offered.EndsWith(":0", StringComparison.Ordinal);
+        return hasPort ? $"{offered} {node.Description.Hostname.ToUpperInvariant()}" : "";
+    }
 
     /// <summary>
     /// Determines whether a node's machine has rejoined as a different node because its state directory was wiped or rolled back.

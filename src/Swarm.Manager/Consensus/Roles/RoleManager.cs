@@ -104,8 +104,11 @@ internal sealed class RoleManager : IAsyncDisposable
     // worker certificate, so it must be told to renew.
     private static void RenewCertificate(IStoreTransaction tx, string nodeId)
     {
+        Node? node = tx.Get<Node>(nodeId);
         if (
-            tx.Get<Node>(nodeId) is { Role: NodeRole.Worker, Certificate: { Role: NodeRole.Manager } issued } node
+            node?.Role == NodeRole.Worker
+            && node.Certificate is { } issued
+            && issued.Role == NodeRole.Manager
             && issued.Status?.State == IssuanceStatus.Types.State.Issued
         )
         {

@@ -185,7 +185,7 @@ internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transp
             throw new SwarmException(SwarmErrorCode.NotFound, SwarmKitTexts.MemberRemoved);
         }
 
-        if (peers.Find(message.From) is null or { IsOnlyReported: true })
+        if (peers.Find(message.From) is not { } sender || sender.IsOnlyReported)
         {
             RequireManager(context);
         }

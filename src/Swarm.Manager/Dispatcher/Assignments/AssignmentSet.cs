@@ -415,7 +415,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         if (volume?.FindStatus(nodeId) is not { } status)
         {
             // The volume was force-removed.
-            return sent is { Action: AssignmentChange.Types.AssignmentAction.Update }
+            return sent?.Action == AssignmentChange.Types.AssignmentAction.Update
                 ? Change(sent.Assignment, AssignmentChange.Types.AssignmentAction.Remove)
                 : null;
         }

@@ -187,7 +187,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     }
 
     /// <summary>Checks whether a node's tasks are withheld until it has the network keys.</summary>
-    public bool NeedsPortForTasks(string nodeId) => _byNode.GetValueOrDefault(nodeId) is { PortWait: PortWait.KeysAndTasks };
+    public bool NeedsPortForTasks(string nodeId) => _byNode.GetValueOrDefault(nodeId)?.PortWait == PortWait.KeysAndTasks;
 
     /// <summary>Sends a node the network keys that were withheld.</summary>
     public void EndPortWait(string nodeId, IStoreReader view)

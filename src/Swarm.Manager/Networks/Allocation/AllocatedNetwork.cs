@@ -31,7 +31,7 @@ internal sealed class AllocatedNetwork(string id)
     public IReadOnlyList<uint> VxlanIds { get; set; } = [];
 
     /// <summary>Whether allocation for the network is complete.</summary>
-    public bool IsAllocated => Network is { DriverState: not null, Ipam: not null };
+    public bool IsAllocated => Network?.DriverState is not null && Network.Ipam is not null;
 
     /// <summary>Whether the VXLAN ID or addresses collide with another network's. Only preexisting state can cause this.</summary>
     public bool HasConflict { get; private set; }

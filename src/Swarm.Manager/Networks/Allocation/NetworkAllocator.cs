@@ -392,7 +392,7 @@ internal sealed class NetworkAllocator : IController
             _choices.Clear();
         }
 
-        if (step is { Subject: { } changed, Write: { } write } && !context.TryUpdateOrSkip(changed, write))
+        if (step.Subject is not null && step.Write is not null && !context.TryUpdateOrSkip(step.Subject, step.Write))
         {
             return false;
         }

@@ -175,7 +175,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
 
     private void RemoveIfUnused(AllocatedNetwork entry)
     {
-        if (entry is { Network: null, IsUsed: false })
+        if (entry.Network is null && !entry.IsUsed)
         {
             Unload(entry);
             _entries.Remove(entry.Id);

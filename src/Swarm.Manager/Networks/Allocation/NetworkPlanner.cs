@@ -35,7 +35,8 @@ internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choice
         }
 
         IPAMOptions? requested = mustMove ? network.Spec?.Ipam : network.Ipam ?? network.Spec?.Ipam;
-        if (requested?.Driver?.Name is { Length: > 0 } driver and not SwarmDefaults.IpamDriver)
+        string? driver = requested?.Driver?.Name;
+        if (!string.IsNullOrEmpty(driver) && driver != SwarmDefaults.IpamDriver)
         {
             return Wait(network, entry, $"IPAM driver {driver} is not supported. Create the network without an IPAM driver");
         }

@@ -50,7 +50,7 @@ internal sealed class UsedPorts(WaitingList waiting)
     /// <summary>Excludes the VXLAN UDP port from automatic assignment.</summary>
     public void Configure(Cluster? cluster)
     {
-        if (cluster is { VXLANUDPPort: >= FirstAutomatic and <= LastAutomatic })
+        if (cluster?.VXLANUDPPort is >= FirstAutomatic and <= LastAutomatic)
         {
             Get(Protocol.Udp).Block(cluster.VXLANUDPPort);
         }

@@ -72,7 +72,7 @@ internal sealed class NodePipe(IAsyncStreamReader<TaskFrame> fromNode, IAsyncStr
         catch (Exception e)
         {
             // A client normally just disconnects, but one that was revoked should learn why its call failed.
-            rejection = e is RpcException { StatusCode: not StatusCode.Cancelled } ? e : null;
+            rejection = e is RpcException rpc && rpc.StatusCode != StatusCode.Cancelled ? e : null;
         }
 
         _done.TrySetResult(isNode ? new SwarmException(SwarmErrorCode.Unavailable, "the connection to the node was lost") : rejection);

@@ -62,7 +62,7 @@ internal static class TaskRequestRules
             case Kind.Control:
                 Require(request.Control.CommandId.Length <= MaxIdLength, $"a command ID cannot exceed {MaxIdLength} characters");
                 Require(
-                    request.Control.TerminalSize is null or { Rows: <= MaxTerminalSize, Columns: <= MaxTerminalSize },
+                    request.Control.TerminalSize is not { } size || (size.Rows <= MaxTerminalSize && size.Columns <= MaxTerminalSize),
                     "the terminal is too large"
                 );
                 break;
@@ -83,14 +83,17 @@ internal static class TaskRequestRules
     {
         CheckId(command.Id, "command");
         CheckProgram(command.Program ?? new ExecStart());
-        Require(command.Timeout is null or { Seconds: >= 0, Nanos: >= 0 }, "a command's timeout cannot be negative");
+        Require(
+            command.Timeout is null || (command.Timeout.Seconds >= 0 && command.Timeout.Nanos >= 0),
+            "a command's timeout cannot be negative"
+        );
         Require(command.MaxOutputBytes is >= 0 and <= TaskSettings.MaxOutputBytes, "a command's output limit must be between 0 and 1 GiB");
         Require(command.InputHash.Length <= MaxHashBytes, $"a command's input hash cannot exceed {MaxHashBytes} bytes");
     }
 
     private static void CheckProgram(ExecStart start)
     {
-        Require(start.Command is [{ Length: > 0 }, ..], "specify a program to start in the task, for example 'sh'");
+        Require(start.Command.Count > 0 && start.Command[0].Length > 0, "specify a program to start in the task, for example 'sh'");
         string[] texts = [.. start.Command, .. start.Env, start.Dir, start.User];
         Require(
             !texts.Any(static t => t.Contains('\0')),

@@ -17,7 +17,9 @@ internal sealed class BatchJobFeature : BuiltInFeature
     public override void CheckRequest(IStoreReader state, ICallerIdentity? caller, IStoreObject stored, IStoreObject? changed)
     {
         if (
-            stored is ClusterTask { JobIteration: not null, Spec.Restart.Condition: RestartPolicy.Types.RestartCondition.None } task
+            stored is ClusterTask task
+            && task.JobIteration is not null
+            && task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None
             && state.Get<Service>(task.ServiceId) is { } job
             && task.GetRun() == job.GetRun()
         )

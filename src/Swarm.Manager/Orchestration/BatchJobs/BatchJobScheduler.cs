@@ -36,7 +36,7 @@ internal sealed class BatchJobScheduler : IController
         {
             Enqueue(service);
         }
-        else if (change is { Action: ChangeAction.Create, New: Resource resource })
+        else if (change.Action == ChangeAction.Create && change.New is Resource resource)
         {
             Enqueue(resource);
         }

@@ -57,13 +57,13 @@ internal static class BatchJobSlotPlanner
     // A node is DOWN while its application restarts. Giving up right away would fail a job whose task is still running.
     private static SlotDecision? WaitForRestart(SlotTasks slot, IStoreReader head, ControllerTime time)
     {
-        if (
-            slot.Runnable is not [{ } task]
-            || !task.MustRun()
-            || !TaskSettings.OutlivesNode(task)
-            || head.Get<Node>(task.NodeId) is not { Status.State: NodeStatus.Types.State.Down } node
-            || !NodeDrain.SurvivesRestart(task, node)
-        )
+        if (slot.Runnable is not [var task] || !task.MustRun() || !TaskSettings.OutlivesNode(task))
+        {
+            return null;
+        }
+
+        Node? node = head.Get<Node>(task.NodeId);
+        if (node?.Status?.State != NodeStatus.Types.State.Down || !NodeDrain.SurvivesRestart(task, node))
         {
             return null;
         }

@@ -112,8 +112,9 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
 
     // Moving a task that has restarts disabled would lose its work.
     private static bool Spreads(Service? service) =>
-        service?.Spec is { Replicated: not null, Task.Placement: { } rules } spec
-        && spec.Task.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
+        service?.Spec?.Replicated is not null
+        && service.Spec.Task?.Placement is { } rules
+        && service.Spec.Task.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
         && rules.Constraints.Any(static c => c.StartsWith(ApplicationLabels.ConstraintPrefix, StringComparison.Ordinal));
 
     private void Track(string id, Service? service)

@@ -38,7 +38,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
         if (after.ObservedState() == TaskState.Running)
         {
             // The orchestrator will stop the old task in this turn or the next.
-            return new MoveState(before is { DesiredState: <= TaskState.Running } ? MoveResult.InProgress : MoveResult.Moved);
+            return new MoveState(before?.DesiredState <= TaskState.Running ? MoveResult.InProgress : MoveResult.Moved);
         }
 
         if (after.ObservedState() == TaskState.Pending && after.Status.Err.Length > 0)

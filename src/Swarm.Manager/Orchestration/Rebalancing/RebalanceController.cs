@@ -134,7 +134,8 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     // The cluster may have changed since the plan was created.
     private static bool IsPossible(IStoreReader head, TaskMove move)
     {
-        if (head.Get<Service>(move.ServiceId) is not { Spec.Replicated: not null } service)
+        Service? service = head.Get<Service>(move.ServiceId);
+        if (service?.Spec?.Replicated is null)
         {
             return false;
         }

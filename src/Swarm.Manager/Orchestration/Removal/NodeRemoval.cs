@@ -25,7 +25,7 @@ internal sealed class NodeRemoval : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change is { Action: ChangeAction.Remove, Old: Node node })
+        if (change.Action == ChangeAction.Remove && change.Old is Node node)
         {
             foreach (ClusterTask task in head.TasksByNode(node.Id))
             {

@@ -19,11 +19,11 @@ internal sealed class ServiceRemoval : IController
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change is { Action: ChangeAction.Remove, Old: Service service })
+        if (change.Action == ChangeAction.Remove && change.Old is Service service)
         {
             _services.Add(service.Id);
         }
-        else if (change is { Action: ChangeAction.Create, New: ClusterTask task })
+        else if (change.Action == ChangeAction.Create && change.New is ClusterTask task)
         {
             EnqueueOrphan(task, head);
         }

@@ -128,7 +128,8 @@ internal sealed class TaskReaper : IController
         && head.Get<Node>(task.NodeId) is { Status.State: NodeStatus.Types.State.Down };
 
     private static bool HasFailedUpdate(Service service) =>
-        service.UpdateStatus is { State: not (UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Completed) };
+        service.UpdateStatus is not null
+        && service.UpdateStatus.State is not (UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Completed);
 
     private static ulong MaxAttempts(Service service) => service.Spec?.Task?.Restart?.MaxAttempts ?? 0;
 

@@ -41,7 +41,7 @@ internal static class NodeReturn
             if (
                 task.DesiredState == TaskState.Shutdown
                 && task.ObservedState() <= TaskState.Running
-                && GetMark(task) is { Length: 0 }
+                && GetMark(task)?.Length == 0
                 && head.Get<Node>(task.NodeId) is { } node
                 && !node.HasLost(task)
             )

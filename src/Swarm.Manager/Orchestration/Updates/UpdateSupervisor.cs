@@ -459,7 +459,9 @@ internal sealed class UpdateSupervisor(
 
     /// <summary>Determines whether a task completed successfully and its restart policy won't rerun it.</summary>
     public static bool CompletedAsExpected(ClusterTask task) =>
-        task.ObservedState() == TaskState.Complete && task.Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any };
+        task.ObservedState() == TaskState.Complete
+        && task.Spec?.Restart is { } restart
+        && restart.Condition != RestartPolicy.Types.RestartCondition.Any;
 
     private static UpdateFailure? GetFailure(UpdateProgress progress, UpdateRules rules)
     {
