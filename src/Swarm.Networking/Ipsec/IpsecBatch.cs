@@ -36,7 +36,7 @@ internal sealed class IpsecBatch
     /// <exception cref="ArgumentException">The association has no key, or one of its other settings is out of range.</exception>
     public IpsecBatch Add(SecurityAssociation association)
     {
-        if (association is not { Key: not null, ReplayWindow: >= 0 and <= 4096, IcvBytes: 8 or 12 or 16 })
+        if (association?.Key is null || association.ReplayWindow is < 0 or > 4096 || association.IcvBytes is not (8 or 12 or 16))
         {
             throw new ArgumentException(
                 "it needs a key, a replay window of 0 to 4096, and an integrity check value of 8, 12 or 16 bytes",

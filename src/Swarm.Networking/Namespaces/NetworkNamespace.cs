@@ -199,7 +199,7 @@ public sealed class NetworkNamespace : IDisposable
 
     /// <summary>Gets the path of a named namespace.</summary>
     internal static string PathOf(string name) =>
-        name is { Length: > 0 and < 256 } and not ("." or "..") && !name.Contains('/')
+        !string.IsNullOrEmpty(name) && name.Length < 256 && name is not ("." or "..") && !name.Contains('/')
             ? Path.Combine(Folder, name)
             : throw new ArgumentException(
                 $"'{name}' is not a valid network namespace name: use a file name without slashes, up to 255 characters",

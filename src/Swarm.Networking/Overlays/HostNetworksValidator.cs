@@ -159,7 +159,7 @@ internal static class HostNetworksValidator
         }
 
         IEnumerable<OverlayEndpoint> invalidEndpoints = network.Endpoints.Where(static e =>
-            e.Addresses.Count == 0 || e.Interface is "lo" or { Length: 0 or > 15 }
+            e.Addresses.Count == 0 || e.Interface == "lo" || e.Interface?.Length is 0 or > 15
         );
         foreach (OverlayEndpoint endpoint in invalidEndpoints)
         {

@@ -13,7 +13,7 @@ namespace Swarm.Networking.Overlays;
 /// </summary>
 internal static class SpoofingRules
 {
-    public static bool AppliesTo(OverlayEndpoint endpoint) => endpoint is { IsInternal: true, IsDefaultRoute: true };
+    public static bool AppliesTo(OverlayEndpoint endpoint) => endpoint.IsInternal && endpoint.IsDefaultRoute;
 
     /// <summary>Adds the port filters to a network's other frame rules, because a namespace has only one table for them.</summary>
     public static KernelEntry[] AddTo(KernelEntry[] entries, OverlayNetwork network)

@@ -41,11 +41,11 @@ internal sealed class Draining(TimeSpan time)
         var held = new List<KernelChange>(changes.Count);
         foreach (KernelChange change in changes)
         {
-            if (change is { Entry: DestinationEntry entry } && DelayRemovals(change, entry, now) is { } step)
+            if (change.Entry is DestinationEntry entry && DelayRemovals(change, entry, now) is { } step)
             {
                 held.Add(step);
             }
-            else if (change is { Before: ServiceEntry service, After: null })
+            else if (change.Before is ServiceEntry service && change.After is null)
             {
                 // Removing a service also removes its destinations.
                 var keysOfService = _disabled.Where(q => q.Value.Entry.Service == service.Service.Key).Select(static q => q.Key).ToArray();

@@ -92,7 +92,7 @@ internal static class NftRules
         Add(text, rule.Source is not null, $"{family} saddr {rule.Source}");
         Add(text, rule.Destination is not null, $"{family} daddr {rule.Destination}");
         string protocol = rule.Protocol.ToString().ToLowerInvariant();
-        Add(text, rule.Protocol != IpvsProtocol.Any && rule is { Port: 0, SourcePort: 0 }, $"meta l4proto {protocol}");
+        Add(text, rule.Protocol != IpvsProtocol.Any && rule.Port == 0 && rule.SourcePort == 0, $"meta l4proto {protocol}");
         Add(text, rule.Port > 0, $"{protocol} dport {rule.Port}");
         Add(text, rule.SourcePort > 0, $"{protocol} sport {rule.SourcePort}");
         Add(text, rule.IsDestinationLocal, $"fib daddr type local");

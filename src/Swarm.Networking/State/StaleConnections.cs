@@ -49,7 +49,9 @@ internal static class StaleConnections
     private static IEnumerable<(ushort Port, IPNetwork? Destination)> GetRedirects(RulesEntry? entry) =>
         (entry?.Rules ?? [])
             .Where(static r =>
-                r is { Action: PacketAction.Redirect, Hook: PacketHook.TranslateArriving, Protocol: IpvsProtocol.Udp or IpvsProtocol.Any }
+                r.Action is PacketAction.Redirect
+                && r.Hook == PacketHook.TranslateArriving
+                && r.Protocol is IpvsProtocol.Udp or IpvsProtocol.Any
             )
             .Select(static r => (r.Port, r.Destination));
 }

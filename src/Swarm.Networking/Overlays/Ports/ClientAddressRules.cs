@@ -75,7 +75,7 @@ internal static class ClientAddressRules
     /// <summary>Gets the entries that steer client packets through this host's firewall and send replies back into the tunnel.</summary>
     public static IEnumerable<KernelEntry> RedirectFrames(OverlayNetwork network)
     {
-        if (network is not { ClientAddressPreservation: { } kept, HasTunnel: true, IsLinkedToHost: true })
+        if (network.ClientAddressPreservation is not { } kept || !network.HasTunnel || !network.IsLinkedToHost)
         {
             yield break;
         }

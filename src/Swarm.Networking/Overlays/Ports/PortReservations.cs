@@ -130,7 +130,7 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 
                 // The address isn't currently assigned to this host. Retry on the next call.
                 SocketError.AddressNotAvailable when port.HostAddress is not null => new UnpublishedPort(port.Protocol, port.Port, ""),
-                SocketError.AddressAlreadyInUse when port is { Protocol: IpvsProtocol.Tcp, Port: 80 or 443 } => Fail(
+                SocketError.AddressAlreadyInUse when port.Protocol == IpvsProtocol.Tcp && port.Port is 80 or 443 => Fail(
                     port.Protocol,
                     port.Port,
                     "it is in use by another process, such as swarmd --gateway. Stop that process or publish a different port",
