@@ -135,7 +135,7 @@ public static class MessageJson
     [RequiresUnreferencedCode(NeedsReflection)]
     private static void AddSetters(JsonTypeInfo type)
     {
-        foreach (JsonPropertyInfo member in type.Properties.Where(static member => member is { Get: not null, Set: null }))
+        foreach (JsonPropertyInfo member in type.Properties.Where(static member => member.Get is not null && member.Set is null))
         {
             member.Set = member.AttributeProvider switch
             {

@@ -111,7 +111,8 @@ public static class HostedWork
     // ExecuteAsync may still be running if StartAsync or StopAsync threw. Wait for it so that it can't overlap the next instance.
     private static async Task StopRemainingWorkAsync(IHostedService service, CancellationTokenSource end)
     {
-        if (service is not BackgroundService { ExecuteTask: { IsCompleted: false } remaining })
+        Task? remaining = (service as BackgroundService)?.ExecuteTask;
+        if (remaining is null || remaining.IsCompleted)
         {
             return;
         }

@@ -280,7 +280,8 @@ internal sealed class BroadcastRunner : HostFeature
 
     private void SleepIfIdle()
     {
-        bool isIdle = Now >= _awakeUntil && _problem.Length == 0 && _links is [{ IsLocal: true, OpenSince: not null }];
+        bool hasOnlyLocalLink = _links is [var only] && only.IsLocal && only.OpenSince is not null;
+        bool isIdle = Now >= _awakeUntil && _problem.Length == 0 && hasOnlyLocalLink;
         if (isIdle && _node.Context.Quiescence.TrySleep(PostWake))
         {
             _isAsleep = true;
@@ -316,7 +317,7 @@ internal sealed class BroadcastRunner : HostFeature
             return $"broadcasts are not reaching any other host: {reason}";
         }
 
-        List<RelayLink> down = _links.FindAll(static link => link is { OpenSince: null, IsLocal: false, IsUnsupported: false });
+        List<RelayLink> down = _links.FindAll(static link => link.OpenSince is null && !link.IsLocal && !link.IsUnsupported);
         if (Receiver.MissedHosts is { Count: > 0 } missed)
         {
             string reason =
@@ -376,8 +377,8 @@ internal sealed class BroadcastRunner : HostFeature
     private void CompleteShutdownIfDone()
     {
         // Once a remote relay has all our messages, don't delay shutdown for a manager that may be down.
-        bool isHandedOver = _links.Exists(static link => link is { HasEnded: true, IsLocal: false });
-        bool isWaiting = IsConnected || (!isHandedOver && _links.Exists(static link => link is { HasEnded: false, Failures: < 2 }));
+        bool isHandedOver = _links.Exists(static link => link.HasEnded && !link.IsLocal);
+        bool isWaiting = IsConnected || (!isHandedOver && _links.Exists(static link => !link.HasEnded && link.Failures < 2));
         if (_isStopping && (!isWaiting || Now >= _stopBy))
         {
             CompleteShutdown();

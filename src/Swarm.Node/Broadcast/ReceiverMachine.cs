@@ -85,7 +85,7 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
     /// </summary>
     public IEnumerable<BroadcastBatch> DescribeLiveSenders(TimeSpan now) =>
         _senders
-            .Where(pair => pair.Value is { IsLost: false, Epoch: not BroadcastLimits.LastEpoch } && IsHeard(pair.Value))
+            .Where(pair => !pair.Value.IsLost && pair.Value.Epoch != BroadcastLimits.LastEpoch && IsHeard(pair.Value))
             .Select(pair => new BroadcastBatch
             {
                 Sender = pair.Key,
@@ -271,7 +271,9 @@ internal sealed class ReceiverMachine(Action<BroadcastMessage> deliver, Action<s
 
     // True when no connected relay could report the sender's failure. With no relays at all, wait to see which logs can be resumed.
     private bool IsUnobservable(Sender sender) =>
-        sender is { IsWatched: true, LastForwarded: null, Epoch: not BroadcastLimits.LastEpoch }
+        sender.IsWatched
+        && sender.LastForwarded is null
+        && sender.Epoch != BroadcastLimits.LastEpoch
         && _openRelays.Count > 0
         && !IsHeard(sender);
 

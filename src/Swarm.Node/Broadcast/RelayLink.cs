@@ -79,7 +79,7 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     /// <summary>Sends pending data. If a write is already in progress, its loop picks the data up.</summary>
     public void Send()
     {
-        if (_call is { Opened: not null, IsWriting: false } call)
+        if (_call is { } call && call.Opened is not null && !call.IsWriting)
         {
             runner.Mailbox.Observe(WriteAsync(call));
         }

@@ -107,7 +107,7 @@ internal sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             yield return status.HasManager ? status.ManagerProblem : $"the manager component is not running: {status.ManagerProblem}";
         }
 
-        if (status is { HasManager: true, HasLeader: false })
+        if (status.HasManager && !status.HasLeader)
         {
             yield return "this manager cannot reach a leader";
         }

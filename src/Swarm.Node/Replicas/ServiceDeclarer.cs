@@ -196,7 +196,8 @@ internal sealed class ServiceDeclarer(
             foreach (ServiceDeclaration declaration in declarations)
             {
                 if (
-                    manager.Writer is { IsLeading: true, Committed: { } state }
+                    manager.Writer.IsLeading
+                    && manager.Writer.Committed is { } state
                     && state.GetByName<Service>(declaration.Name) is { } stored
                     && declaration.GetStatus(stored.Spec) is DeclarationStatus.Outdated or DeclarationStatus.Newer
                     && !state.All<Node>().Any(other => declaration.MayRunVersionOf(other, stored.Spec))

@@ -78,11 +78,10 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
         }
 
         // A peer cannot change its list once it has agreed, so everyone on that list must adopt it.
-        if (
-            _agreed.Count == 0
-            && replies.FirstOrDefault(r => r.State is { IsAgreed: true } s && s.Peers.Contains(r.Address) && s.Peers.Contains(address))
-                is { State: { } earlier }
-        )
+        var earlier = replies
+            .FirstOrDefault(r => r.State?.IsAgreed == true && r.State.Peers.Contains(r.Address) && r.State.Peers.Contains(address))
+            ?.State;
+        if (_agreed.Count == 0 && earlier is not null)
         {
             _agreed = [.. earlier.Peers];
             return new BootstrapStep.Agree(_agreed);
@@ -101,7 +100,7 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
         if (others.Concat(later).Where(static r => r.State is null).ToArray() is { Length: > 0 } missing)
         {
             // The creator stops responding before it starts its manager.
-            return _creatorId.Length > 0 && missing is [{ IsMisconfigured: false } creator] && creator.Address == _agreed[0]
+            return _creatorId.Length > 0 && missing is [var creator] && !creator.IsMisconfigured && creator.Address == _agreed[0]
                 ? new BootstrapStep.Wait(
                     $"{creator.Address} is creating the cluster and has not responded yet. If this persists, check that it is running"
                 )

@@ -35,7 +35,7 @@ internal sealed class OtherClusterMachine
         PeerReply[] others =
         [
             .. replies
-                .Where(r => r.State is { Rank: not null } state && state.ClusterId != cluster.Id && ObjectNaming.IsId(state.ClusterId))
+                .Where(r => r.State?.Rank is not null && r.State.ClusterId != cluster.Id && ObjectNaming.IsId(r.State.ClusterId))
                 .OrderByDescending(static r => r.State!.Rank.Version)
                 .DistinctBy(static r => r.State!.ClusterId),
         ];

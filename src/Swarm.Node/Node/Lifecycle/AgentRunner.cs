@@ -283,7 +283,7 @@ internal sealed class AgentRunner(
         }
 
         options.EngineLabels.Remove(ManagerSite.Label);
-        if (context.Options is { DesiredManagers: not null, Cluster.CanVote: true })
+        if (context.Options.DesiredManagers is not null && context.Options.Cluster.CanVote)
         {
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(
                 context.Addresses.Advertise,
@@ -350,7 +350,8 @@ internal sealed class AgentRunner(
             options.EngineLabels[ReportedAddress.DataPathLabel] = NodeAddresses.FindDataPathAddress(context.Addresses.DataPath);
         }
 
-        if (MemoryBudget.Of(context.Dependencies.Mailboxes) is { IsLimitedByMemory: true, Memory: { } memory })
+        var budget = MemoryBudget.Of(context.Dependencies.Mailboxes);
+        if (budget.IsLimitedByMemory && budget.Memory is { } memory)
         {
             NodeProcesses.MemoryLabel.Set(options.EngineLabels, memory);
         }

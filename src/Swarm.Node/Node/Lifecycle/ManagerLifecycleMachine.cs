@@ -119,10 +119,11 @@ internal sealed class ManagerLifecycleMachine(NodeRole role, bool hasData, bool 
     /// Checks whether the log is permanently unusable because it conflicts with the leader's or is corrupt beyond repair. Lost entries are
     /// repaired on the next start, and other failures, such as a full disk, may be transient.
     /// </summary>
-    public static bool NeedsNewLog(Exception failure) =>
-        (failure is SwarmException ? failure.InnerException : failure)
-            is RaftStateException { HasLostEntries: false }
-                or LogCorruptedException;
+    public static bool NeedsNewLog(Exception failure)
+    {
+        Exception? cause = failure is SwarmException ? failure.InnerException : failure;
+        return cause is LogCorruptedException || (cause is RaftStateException state && !state.HasLostEntries);
+    }
 
     /// <summary>Handles manager, certificate and agent events, and ignores other inputs.</summary>
     public void Process(NodeLifecycleInput input, DateTimeOffset now)

@@ -102,7 +102,7 @@ internal sealed class NodeLifecycleMachine(TimeSpan startTimeout)
     public bool IsStopped => _stage == Stage.Stopped;
 
     /// <summary>Gets whether the node is stopping because it left its cluster or was rejected as a duplicate.</summary>
-    public bool WillNotReturn => _shutdown is { DeletesState: true } or { StopsTasks: true, IsFinal: false };
+    public bool WillNotReturn => _shutdown is { } shutdown && (shutdown.DeletesState || (shutdown.StopsTasks && !shutdown.IsFinal));
 
     /// <summary>Gets the time when the next <see cref="NodeLifecycleInput.Ticked"/> is due, or null if no timer is needed.</summary>
     public DateTimeOffset? NextDue => _shutdown is null ? Earlier(Earlier(_startDeadline, RejoinAt), _manager?.NextDue) : null;

@@ -33,7 +33,7 @@ internal sealed class ManagerLogStore(NodeContext context, NodeKeys keys, Manage
         ManagerKeys opened = keys.Open();
         using (ManagerDisk? left = State.OpenLog(opened))
         {
-            if (left is { Initial: { } log } && (log.Entries.Length > 1 || log.Snapshot.Index > 0))
+            if (left?.Initial is { } log && (log.Entries.Length > 1 || log.Snapshot.Index > 0))
             {
                 throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,

@@ -98,7 +98,10 @@ internal sealed class ManagerRunner(
     /// <summary>Gets whether there are other managers, and this one would create a cluster on an empty state directory. Thread-safe.</summary>
     public bool RisksSecondCluster =>
         Dependencies.Identity is NodeStateDirectory
-        && context.Configured is { Peers.Count: 0, Cluster: { CanCreate: true, IsOptional: false, JoinToken: null or "" } }
+        && context.Configured.Peers.Count == 0
+        && context.Configured.Cluster.CanCreate
+        && !context.Configured.Cluster.IsOptional
+        && string.IsNullOrEmpty(context.Configured.Cluster.JoinToken)
         && _running?.Consensus.Members.All.Count > 1;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
@@ -184,7 +187,12 @@ internal sealed class ManagerRunner(
     /// <summary>Transfers leadership if this manager is the leader, so that nobody has to wait for an election after it stops.</summary>
     public async Task TransferLeadershipAsync()
     {
-        if (_running is not { Stopping.IsCancellationRequested: false, Manager: { Writer.IsLeading: true } leader })
+        if (
+            _running is not { } running
+            || running.Stopping.IsCancellationRequested
+            || running.Manager is not { } leader
+            || !leader.Writer.IsLeading
+        )
         {
             return;
         }

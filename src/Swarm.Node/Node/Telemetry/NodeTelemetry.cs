@@ -107,7 +107,7 @@ internal sealed class NodeTelemetry : IDisposable
             _meter.CreateObservableGauge<double>(
                 name,
                 () =>
-                    Load is { IsRunning: true, Current.Last: { Interval.Ticks: > 0 } last }
+                    Load is { IsRunning: true } load && load.Current.Last is { } last && last.Interval > TimeSpan.Zero
                         ? [new Measurement<double>(read(last), NodeTags())]
                         : [],
                 unit,
@@ -143,8 +143,11 @@ internal sealed class NodeTelemetry : IDisposable
             .. Count(_node.Context.State.FailedRenewals, KeyValuePair.Create<string, object?>("outcome", "failed")),
         ];
 
-    private IEnumerable<Measurement<long>> Ready() =>
-        _node.Status is { Phase: not SwarmNodePhase.Stopped } status ? [new Measurement<long>(status.IsReady ? 1 : 0, NodeTags())] : [];
+    private IEnumerable<Measurement<long>> Ready()
+    {
+        SwarmNodeStatus status = _node.Status;
+        return status.Phase != SwarmNodePhase.Stopped ? [new Measurement<long>(status.IsReady ? 1 : 0, NodeTags())] : [];
+    }
 
     private IEnumerable<Measurement<long>> Tasks() =>
         _node.Lifecycle.Agent is not { } agent

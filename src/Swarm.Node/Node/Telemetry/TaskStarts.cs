@@ -56,7 +56,7 @@ internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<s
     {
         foreach (StoreChange change in changes)
         {
-            if (change.New is not ClusterTask { Meta.CreatedAt: { } created } task)
+            if (change.New is not ClusterTask task || task.Meta?.CreatedAt is not { } created)
             {
                 continue;
             }

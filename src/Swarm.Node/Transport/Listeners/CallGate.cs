@@ -126,7 +126,8 @@ internal sealed class CallGate(
     public static TimeSpan? ReadTimeout(string? value)
     {
         if (
-            value is not { Length: >= 2 and <= 9 }
+            value is null
+            || value.Length is < 2 or > 9
             || !uint.TryParse(value.AsSpan(..^1), NumberStyles.None, CultureInfo.InvariantCulture, out uint n)
         )
         {

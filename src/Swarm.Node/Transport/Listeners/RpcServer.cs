@@ -331,8 +331,8 @@ public sealed class RpcServer : IAsyncDisposable
         };
 
     private CallerRole GetAddressRole(EndPoint? peer) =>
-        peer is IPEndPoint { Address: var address }
-            ? _options.GetAddressRole(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address)
+        peer is IPEndPoint ip
+            ? _options.GetAddressRole(ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address)
             : CallerRole.None;
 
     private ConnectionQuota SelectHandshakes(EndPoint? peer) =>
@@ -353,7 +353,8 @@ public sealed class RpcServer : IAsyncDisposable
     private ConnectionDelegate CloseBeforeExpiry(ConnectionDelegate next) =>
         async connection =>
         {
-            if (connection.Features.Get<PeerIdentity>() is not { Subject: not null } peer)
+            PeerIdentity? peer = connection.Features.Get<PeerIdentity>();
+            if (peer?.Subject is null)
             {
                 await next(connection);
                 return;
