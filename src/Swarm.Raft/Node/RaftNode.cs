@@ -322,7 +322,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <exception cref="IOException">The disk failed.</exception>
     public RaftIncomingSnapshot BeginSnapshot(in RaftMessage message)
     {
-        if (message is not { Type: MessageType.MsgSnap, Snapshot: { } snapshot })
+        if (message.Type != MessageType.MsgSnap || message.Snapshot is not { } snapshot)
         {
             throw new ArgumentException("the message contains no snapshot.", nameof(message));
         }

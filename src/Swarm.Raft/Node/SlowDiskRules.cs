@@ -37,7 +37,8 @@ internal sealed class SlowDiskRules(RaftNode node, RawNode core)
 
     /// <summary>Strips the probe from a heartbeat if the local disk is also slow, since a single flush could be fast by chance.</summary>
     public RaftMessage StripProbeIfDiskSlow(in RaftMessage message) =>
-        message is { Type: MessageType.MsgHeartbeat, RejectHint: > 0 }
+        message.Type == MessageType.MsgHeartbeat
+        && message.RejectHint > 0
         && node.OldestWriteAge > node.ElectionTimeout / ProbesPerElectionTimeout
             ? message with
             {

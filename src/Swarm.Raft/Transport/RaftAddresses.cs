@@ -56,9 +56,9 @@ public sealed class RaftAddresses
         string address = Encoding.UTF8.GetString(change.Context.Span);
         ImmutableSortedDictionary<ulong, string> known = _members;
         ConfChangeSingle[] named = [.. change.Changes.Where(static c => c.Type != ConfChangeType.RemoveNode)];
-        if (address.Length > 0 && named is [{ NodeId: var id }] && members.AllIds().Contains(id))
+        if (address.Length > 0 && named is [var only] && members.AllIds().Contains(only.NodeId))
         {
-            known = known.SetItem(id, address);
+            known = known.SetItem(only.NodeId, address);
         }
 
         // In a joint configuration, the outgoing voters are still members, and the leader still needs their addresses.

@@ -29,7 +29,7 @@ public static class RaftMessageCodec
             size += EntryBytes + entry.Data.Length;
         }
 
-        if (message.Snapshot is { Configuration: var members })
+        if (message.Snapshot?.Configuration is { } members)
         {
             int ids = members.Voters.Count + members.Learners.Count + members.VotersOutgoing.Count + members.LearnersNext.Count;
             size += SnapshotBytes + (8L * ids);

@@ -139,9 +139,9 @@ public sealed partial class TcpRaftTransport
             Interlocked.Decrement(ref _connections);
         }
 
-        if (accepted is { Kind: ConnectionKind.Messages, From: var id } && !stop.IsCancellationRequested)
+        if (accepted?.Kind == ConnectionKind.Messages && !stop.IsCancellationRequested)
         {
-            CheckLeader(id, stop);
+            CheckLeader(accepted.Value.From, stop);
         }
     }
 

@@ -78,7 +78,7 @@ public sealed partial class TcpRaftTransport
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(Options.Timeout);
         RaftMessage message = RaftMessageCodec.Decode(await connection.ReadAsync(Options.MaxMessageBytes, limit.Token));
-        if (message is not { Type: MessageType.MsgSnap, Snapshot: not null })
+        if (message.Type != MessageType.MsgSnap || message.Snapshot is null)
         {
             throw new FormatException($"A {message.Type} message was received instead of a snapshot.");
         }

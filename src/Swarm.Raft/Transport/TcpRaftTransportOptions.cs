@@ -81,19 +81,19 @@ public sealed record TcpRaftTransportOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void Validate()
     {
-        Check(Group is { Length: >= 1 and <= 256 }, nameof(Group), "must be 1 to 256 characters long");
+        Check(Group?.Length is >= 1 and <= 256, nameof(Group), "must be 1 to 256 characters long");
         Check(Id != 0, nameof(Id), "must not be 0");
         CheckAddress(Listen, nameof(Listen));
         CheckAddress(Address, nameof(Address));
         Check(
             AdvertisedAddress is null
-                || MemberAddress.Parse(AdvertisedAddress) is not IPEndPoint { Address: var ip }
-                || !(ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any)),
+                || MemberAddress.Parse(AdvertisedAddress) is not IPEndPoint ip
+                || !(ip.Address.Equals(IPAddress.Any) || ip.Address.Equals(IPAddress.IPv6Any)),
             nameof(Address),
             $"must be an address of this machine that other members can reach because {Listen} is a wildcard address"
         );
         Check(Certificate is null == CaCertificate is null, nameof(CaCertificate), "and Certificate must be set together");
-        Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must include a private key");
+        Check(Certificate is null || Certificate.HasPrivateKey, nameof(Certificate), "must include a private key");
         Check(
             Certificate is not null || AllowUnauthenticated || Listen is null || IsLoopback(Listen),
             nameof(Certificate),

@@ -133,7 +133,8 @@ internal sealed class RecordReader : IDisposable
             int count =
                 start.Length == RecordHeader.Size + BatchCodec.CountEnd
                 && RecordHeader.TryRead(start, out RecordHeader header)
-                && header is { Kind: RecordKind.Batch, KeyId: 0 }
+                && header.Kind == RecordKind.Batch
+                && header.KeyId == 0
                     ? BatchCodec.ReadCount(start[RecordHeader.Size..], header.Length)
                     : 0;
             bool isIntact = IsIntact(at, out header);
