@@ -82,7 +82,12 @@ internal static class CommandJson
         // An abstract type is read through the constructors of its subtypes.
         foreach (JsonPropertyInfo property in info.Properties.Where(p => p.Get is not null && !type.IsAbstract))
         {
-            if (property is { Set: null, AssociatedParameter: null, AttributeProvider: PropertyInfo { CanWrite: true } member })
+            if (
+                property.Set is null
+                && property.AssociatedParameter is null
+                && property.AttributeProvider is PropertyInfo member
+                && member.CanWrite
+            )
             {
                 throw new JsonException($"{type}.{member.Name} cannot be restored. Make its setter public, or mark it [JsonInclude].");
             }

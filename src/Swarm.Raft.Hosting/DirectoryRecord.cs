@@ -108,7 +108,7 @@ internal sealed record DirectoryRecord(ulong Directory)
     {
         try
         {
-            return Read(files, directory) is { Id: not 0 };
+            return Read(files, directory) is { } record && record.Id != 0;
         }
         catch (LogCorruptedException)
         {
@@ -121,8 +121,8 @@ internal sealed record DirectoryRecord(ulong Directory)
         DirectoryRecord? record = Read(files, directory);
 
         // The bootstrap log is at term 1, and a member never starts before its record has an id.
-        bool hasStarted = found.State.HardState is { Term: > 1 } or { IsRepairing: true };
-        if (hasOthers && hasStarted && record is null or { Id: 0 })
+        bool hasStarted = found.State.HardState.Term > 1 || found.State.HardState.IsRepairing;
+        if (hasOthers && hasStarted && (record is null || record.Id == 0))
         {
             throw new LogCorruptedException(Path.Combine(directory, FileName), 0, "this file is missing or older than the log");
         }

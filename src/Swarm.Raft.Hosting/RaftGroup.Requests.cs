@@ -272,7 +272,7 @@ public partial class RaftGroup
             }
         }
 
-        RaftException last = error is { Code: RaftErrorCode.NotLeader, Leader: 0 } ? CreateNoLeader() : error;
+        RaftException last = error.Code == RaftErrorCode.NotLeader && error.Leader == 0 ? CreateNoLeader() : error;
         throw call.Unanswered is null ? last : CreateOutcomeUnknown(last.Message, call);
     }
 

@@ -340,7 +340,7 @@ public partial class RaftGroup
         byte[] request = [Replace, .. replacement.Encode()];
         foreach (string address in GetPeers().Peers)
         {
-            if (await RequestReportAsync(address, request, stop) is { Leader: not 0 })
+            if (await RequestReportAsync(address, request, stop) is { } report && report.Leader != 0)
             {
                 return;
             }

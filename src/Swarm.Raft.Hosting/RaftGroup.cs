@@ -103,7 +103,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
         }
 
         _initial = found.State;
-        if (record is { Id: not 0 } && Options.ForceNewGroup == GetHistoryName(record.History))
+        if (record is not null && record.Id != 0 && Options.ForceNewGroup == GetHistoryName(record.History))
         {
             record = ForceNewGroup(directory, record);
         }

@@ -86,8 +86,8 @@ public static class RaftServiceCollectionExtensions
     private static bool IsUnnamed(IConfigureOptions<RaftGroupOptions> setup) =>
         setup switch
         {
-            ConfigureNamedOptions<RaftGroupOptions> direct => direct.Name is { Length: 0 },
-            ConfigureNamedOptions<RaftGroupOptions, IConfiguration> bound => bound.Name is { Length: 0 },
+            ConfigureNamedOptions<RaftGroupOptions> direct => direct.Name?.Length == 0,
+            ConfigureNamedOptions<RaftGroupOptions, IConfiguration> bound => bound.Name?.Length == 0,
             _ => setup is not IConfigureNamedOptions<RaftGroupOptions>,
         };
 
