@@ -139,7 +139,7 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
                     return null;
                 }
 
-                if (_current is null or { Link.IsRetired: true })
+                if (_current is null || _current.Link.IsRetired)
                 {
                     Retire();
                     _current = _dial();
@@ -176,7 +176,7 @@ public sealed class LinkConnector(RpcTrust trust, RpcClientOptions options, IMai
         private void Retire()
         {
             _retired.RemoveAll(static old => old.Link is { IsClosed: true, HasCalls: false });
-            if (_current is { Link: var link })
+            if (_current?.Link is { } link)
             {
                 _retired.Add(_current);
                 _current = null;

@@ -56,7 +56,7 @@ public sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource cr
         {
             // File permissions protect the socket, so any process that can open it acts as this node.
             return new CallerIdentity(
-                own is { Role: NodeRole.Worker } ? CallerRole.Worker : CallerRole.Manager,
+                own?.Role == NodeRole.Worker ? CallerRole.Worker : CallerRole.Manager,
                 own?.NodeId ?? "",
                 own?.Organization ?? "",
                 IsLocal: true

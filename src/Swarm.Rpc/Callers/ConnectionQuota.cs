@@ -41,7 +41,7 @@ public sealed class ConnectionQuota(int max)
     /// </summary>
     internal static ulong SourceOf(EndPoint? endPoint)
     {
-        if (endPoint is not IPEndPoint { Address: { } address })
+        if ((endPoint as IPEndPoint)?.Address is not { } address)
         {
             return 0;
         }

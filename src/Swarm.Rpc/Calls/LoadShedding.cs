@@ -43,7 +43,7 @@ public static class LoadShedding
     public static TimeSpan? GetRetryDelay(SwarmException error)
     {
         ArgumentNullException.ThrowIfNull(error);
-        if (error is not { Code: SwarmErrorCode.Unavailable, Reason: Reason, Arguments: [var argument] })
+        if (error.Code != SwarmErrorCode.Unavailable || error.Reason != Reason || error.Arguments is not [var argument])
         {
             return null;
         }

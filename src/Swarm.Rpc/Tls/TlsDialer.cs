@@ -188,9 +188,9 @@ internal sealed class TlsDialer(EndPoint endPoint, string address, string server
             );
         }
 
-        if (trust.IsVerified && tls.RemoteCertificate is X509Certificate2 { NotAfter: var end })
+        if (trust.IsVerified && tls.RemoteCertificate is X509Certificate2 certificate)
         {
-            Volatile.Write(ref _trustedUntil, Math.Min(TrustedUntil.UtcTicks, end.ToUniversalTime().Ticks));
+            Volatile.Write(ref _trustedUntil, Math.Min(TrustedUntil.UtcTicks, certificate.NotAfter.ToUniversalTime().Ticks));
         }
 
         _lastStream = tls;
