@@ -57,5 +57,5 @@ internal static class InProcessPayload
 
     // Check the raw fields, because converting an out-of-range Duration throws.
     private static bool IsValidGracePeriod(Duration? grace) =>
-        grace is null || (grace is { Seconds: >= 0, Nanos: >= 0 and < 1_000_000_000 } && grace.Seconds <= MaxGrace.TotalSeconds);
+        grace is null || (grace.Seconds >= 0 && grace.Seconds <= MaxGrace.TotalSeconds && grace.Nanos is >= 0 and < 1_000_000_000);
 }
