@@ -234,7 +234,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
 
         // Engines before 20.10 don't report a version, and support only cgroup v1.
-        if (hasGuest && _services.Info is { CgroupVersion: not "2" } && !Interlocked.Exchange(ref _hasWarnedAboutCgroups, true))
+        if (hasGuest && _services.Info is { } info && info.CgroupVersion != "2" && !Interlocked.Exchange(ref _hasWarnedAboutCgroups, true))
         {
             DockerLog.SocketBuffersNotLimited(_logger);
         }

@@ -36,10 +36,11 @@ internal sealed class ArchiveDownload : Stream
     }
 
     /// <summary>Starts a download, or returns null if the path does not exist.</summary>
-    public static async Task<ArchiveDownload?> OpenAsync(EngineAccess access, string containerId, string path, ArchiveTransfer transfer) =>
-        await RequestAsync(access, containerId, path, statOnly: false, transfer) is { Stream: { } response }
-            ? new ArchiveDownload(response, transfer)
-            : null;
+    public static async Task<ArchiveDownload?> OpenAsync(EngineAccess access, string containerId, string path, ArchiveTransfer transfer)
+    {
+        var response = await RequestAsync(access, containerId, path, statOnly: false, transfer);
+        return response?.Stream is null ? null : new ArchiveDownload(response.Stream, transfer);
+    }
 
     /// <summary>Gets the status of a path without following a final symbolic link, or null if it does not exist.</summary>
     public static async Task<ContainerPathStatResponse?> StatAsync(
@@ -54,7 +55,8 @@ internal sealed class ArchiveDownload : Stream
     {
         const int maxBytes = 8 << 20;
         await using ArchiveDownload? archive = await OpenAsync(access, containerId, path, transfer);
-        if (archive is null || await archive.NextAsync() is not { DataStream: { } content, Length: <= maxBytes } entry)
+        TarEntry? entry = archive is null ? null : await archive.NextAsync();
+        if (entry?.DataStream is not { } content || entry.Length > maxBytes)
         {
             return null;
         }

@@ -260,7 +260,7 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
         string[] parts = text.Split(':', 2);
         uint? user = parts[0].Length == 0 ? 0u : ParseId(parts[0]);
         uint? group = null;
-        if (parts is [_, { Length: > 0 } name])
+        if (parts is [_, var name] && name.Length > 0)
         {
             group = ParseId(name) ?? ParseId((await FindAccountAsync("/etc/group", name))?[2]);
         }

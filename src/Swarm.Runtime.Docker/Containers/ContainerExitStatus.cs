@@ -32,7 +32,7 @@ internal static class ContainerExitStatus
         || (DateTimeOffset.TryParse(container.State?.StartedAt, CultureInfo.InvariantCulture, out DateTimeOffset at) && at.Year > 1);
 
     public static bool HasExited(ContainerInspectResponse container) =>
-        WasStarted(container) && container.State is not ({ Running: true } or { Restarting: true });
+        WasStarted(container) && container.State?.Running != true && container.State?.Restarting != true;
 
     /// <summary>Returns whether the exit code is one that an engine shutdown or crash leaves behind.</summary>
     public static bool IsEngineRestartCode(long code) => code is Killed or Terminated or StatusLost;
@@ -76,7 +76,7 @@ internal static class ContainerExitStatus
     /// with a special status.
     /// </summary>
     public static bool IsRemoved(ContainerInspectResponse? container) =>
-        container is null || container.State is { Dead: true } or { Status: "removing" or "dead" };
+        container is null || container.State?.Dead == true || container.State?.Status is "removing" or "dead";
 
     public static void ThrowIfGone(ContainerInspectResponse? container, string name)
     {

@@ -66,7 +66,7 @@ internal static partial class ContainerPlanner
             }
         }
 
-        if (resources.SwapBytes is < -1 or > long.MaxValue / 2 || resources.Limits is { MemoryBytes: > long.MaxValue / 2 })
+        if (resources.SwapBytes is < -1 or > long.MaxValue / 2 || resources.Limits?.MemoryBytes > long.MaxValue / 2)
         {
             throw new TaskControllerException("swap or memory is out of range. Use -1 for unlimited swap.");
         }

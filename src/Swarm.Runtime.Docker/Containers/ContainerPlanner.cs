@@ -74,7 +74,7 @@ internal static partial class ContainerPlanner
             create.Name,
             create,
             image,
-            spec.Healthcheck is { Test: [not "NONE", ..] },
+            spec.Healthcheck?.Test.Count > 0 && spec.Healthcheck.Test[0] != "NONE",
             StopGrace(spec) ?? DefaultStopGrace,
             NullIfEmpty(spec.PullOptions?.RegistryAuth ?? ""),
             files

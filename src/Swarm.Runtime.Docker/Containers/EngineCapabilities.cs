@@ -36,7 +36,10 @@ internal sealed class EngineCapabilities(DockerExecutorOptions options, EngineAc
     public async Task<IReadOnlyList<string>> UpdateAsync(SystemInfoResponse info, CancellationToken stop)
     {
         string storage = $"{info.ID} {info.Driver} {info.DockerRootDir}";
-        bool? hasQuotas = _current is { HasQuotas: { } known } last && last.Storage == storage ? known : await HasQuotasAsync(info, stop);
+        bool? hasQuotas =
+            _current is { } last && last.HasQuotas is not null && last.Storage == storage
+                ? last.HasQuotas
+                : await HasQuotasAsync(info, stop);
         (string Name, bool IsAvailable)[] all =
         [
             (NodeCapabilities.MemoryLimit, info.MemoryLimit && info.SwapLimit),

@@ -25,9 +25,7 @@ internal static class EngineHistory
     {
         State state = container.State ?? new State();
         bool isSuspect =
-            state.ExitCode == ContainerExitStatus.Killed
-            && !ContainerExitStatus.IsRemoved(container)
-            && container.HostConfig is { Memory: > 0 };
+            state.ExitCode == ContainerExitStatus.Killed && !ContainerExitStatus.IsRemoved(container) && container.HostConfig?.Memory > 0;
         return state.OOMKilled || (isSuspect && await OccurredAsync(access, container, "oom", stop));
     }
 
@@ -82,9 +80,9 @@ internal static class EngineHistory
             await using Stream stream = await client.System.MonitorEventsAsync(desired, token);
 #pragma warning restore CS0618
             using var reader = new StreamReader(stream);
-            return await reader.ReadLineAsync(token) is { Length: > 0 } line && EngineEvent.Parse(line) is { ContainerId: not null } found
-                ? found
-                : null;
+            string? line = await reader.ReadLineAsync(token);
+            EngineEvent? found = string.IsNullOrEmpty(line) ? null : EngineEvent.Parse(line);
+            return found?.ContainerId is null ? null : found;
         }
     }
 
@@ -123,7 +121,7 @@ internal static class EngineHistory
             {
                 while (await reader.ReadLineAsync(either.Token) is { Length: > 0 } line)
                 {
-                    if (EngineEvent.Parse(line) is { Action: { } action } found && found.TaskId == taskId)
+                    if (EngineEvent.Parse(line) is { } found && found.Action is { } action && found.TaskId == taskId)
                     {
                         actions.Add(action == "remove" ? "destroy" : action);
                         if (actions[^1] == "destroy" && found.ContainerId == container)

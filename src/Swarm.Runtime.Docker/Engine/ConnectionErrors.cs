@@ -57,10 +57,8 @@ internal static class ConnectionErrors
         {
             innermost = cause;
             if (
-                cause is SocketException
-                {
-                    SocketErrorCode: SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown
-                }
+                cause is SocketException closed
+                && closed.SocketErrorCode is SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown
             )
             {
                 isClosed = true;

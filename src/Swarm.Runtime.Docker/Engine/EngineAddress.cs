@@ -117,9 +117,14 @@ internal sealed record EngineAddress(Uri Http, string? SocketPath, string? Certi
 
     // Docker uses npipe:////./pipe/NAME, while other tools use npipe://./pipe/NAME. Parse the original string, because Uri drops the dot
     // from the first form.
-    private static (string Server, string Name)? ParsePipe(Uri endpoint) =>
-        endpoint.OriginalString.Split(['/', '\\'], StringSplitOptions.RemoveEmptyEntries)
-            is [_, var server, "pipe", .. { Length: > 0 } name]
-            ? (server, string.Join('\\', name))
-            : null;
+    private static (string Server, string Name)? ParsePipe(Uri endpoint)
+    {
+        string[] parts = endpoint.OriginalString.Split(['/', '\\'], StringSplitOptions.RemoveEmptyEntries);
+        if (parts.Length < 4 || parts[2] != "pipe")
+        {
+            return null;
+        }
+
+        return (Server: parts[1], Name: string.Join('\\', parts[3..]));
+    }
 }

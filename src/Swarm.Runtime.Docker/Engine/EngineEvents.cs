@@ -191,10 +191,10 @@ internal sealed class EngineEvents(
             while (await reader.ReadLineAsync(both.Token) is { } line)
             {
                 idle.Change(maxIdle, Timeout.InfiniteTimeSpan);
-                if (line.Length > 0 && EngineEvent.Parse(line) is { ContainerId: { } id } change)
+                if (line.Length > 0 && EngineEvent.Parse(line) is { } change && change.ContainerId is { } id)
                 {
                     Signal(id, change.Action == "kill");
-                    if (change is { Action: "start", TaskId: { } taskId })
+                    if (change.Action == "start" && change.TaskId is { } taskId)
                     {
                         OnContainerStarted(id, taskId);
                     }

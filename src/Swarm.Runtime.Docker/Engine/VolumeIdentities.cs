@@ -13,7 +13,7 @@ internal static class VolumeIdentities
     // Older engines report the volume directory's modification time instead (moby#38274).
     private static readonly Version KeepsCreationTime = new(1, 43);
 
-    public static bool IsAnonymous(string? volume) => volume is { Length: 64 } && volume.All(char.IsAsciiHexDigitLower);
+    public static bool IsAnonymous(string? volume) => volume?.Length == 64 && volume.All(char.IsAsciiHexDigitLower);
 
     /// <summary>Gets the identity of a volume, or null if it does not exist.</summary>
     public static async Task<string?> FindAsync(string volume, EngineAccess access, CancellationToken stop) =>

@@ -104,7 +104,8 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     /// <exception cref="TaskExitException">The engine has forgotten the process, which has therefore been killed.</exception>
     public async Task<int> WaitAsync(CancellationToken stop)
     {
-        if (await PollAsync(static s => s is { Running: false, ExitCode: not null }, stop) is { ExitCode: { } exitCode })
+        var exited = await PollAsync(static s => !s.Running && s.ExitCode is not null, stop);
+        if (exited?.ExitCode is { } exitCode)
         {
             return (int)exitCode;
         }

@@ -109,7 +109,7 @@ internal sealed class CompleteArchive(Stream target, Func<IReadOnlyCollection<st
         while (await reader.GetNextEntryAsync(copyData: false, cancellationToken) is { } entry)
         {
             Stream? data = entry.DataStream;
-            if (data is { Length: <= MaxSettingsBytes })
+            if (data?.Length <= MaxSettingsBytes)
             {
                 byte[] content = new byte[data.Length];
                 await data.ReadExactlyAsync(content, cancellationToken);

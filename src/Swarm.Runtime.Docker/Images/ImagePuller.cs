@@ -241,7 +241,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         {
             Answered?.Invoke();
             Error ??= value.Error?.Message;
-            if (value is { ID: { } layer, Progress: { Current: long current, Total: long total and > 0 } })
+            if (value.ID is { } layer && value.Progress?.Current is long current && value.Progress.Total is long total && total > 0)
             {
                 // The count restarts when the engine extracts a layer.
                 _layers[layer] = (Math.Max(current, _layers.GetValueOrDefault(layer).Current), total);

@@ -165,7 +165,8 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         CancellationToken cancellationToken
     )
     {
-        if (Containers.Find(taskId) is { Names: not null } known && known.Id == listed.Id && known.Name == listed.Name)
+        var known = Containers.Find(taskId);
+        if (known?.Names is not null && known.Id == listed.Id && known.Name == listed.Name)
         {
             return known;
         }

@@ -226,10 +226,10 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     /// <summary>Returns whether a container has a restart policy and failed to start because of the driver.</summary>
     public static bool IsWaitingFor(string driver, ContainerInspectResponse container) =>
         driver.Length > 0
-        && container.State is { Running: false, Error: { } error }
+        && container.State?.Error is { } error
+        && !container.State.Running
         && EngineMessages.MentionsDriver(error, driver)
-        && container.HostConfig?.RestartPolicy?.Name is { } policy
-        && policy is not (RestartPolicyKind.No or RestartPolicyKind.Undefined);
+        && container.HostConfig?.RestartPolicy?.Name is not (null or RestartPolicyKind.No or RestartPolicyKind.Undefined);
 
     private static bool IsUserContainer(ContainerListResponse container) => container.Labels?.ContainsKey(ContainerLabels.Owner) != true;
 

@@ -52,7 +52,9 @@ internal sealed partial class DockerTaskController
             return null;
         }
 
-        if (last.Value is not { CPUStats.CPUUsage: { } processors, MemoryStats: { Usage: { } memory } details })
+        var processors = last.Value?.CPUStats?.CPUUsage;
+        var details = last.Value?.MemoryStats;
+        if (processors is null || details?.Usage is not { } memory)
         {
             // A stopped container has no statistics.
             return null;

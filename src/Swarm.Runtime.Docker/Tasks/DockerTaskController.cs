@@ -113,7 +113,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                     await services.Capabilities.ApplyAsync(_task, plan.Create.HostConfig!, stop);
                 }
 
-                if (plan.Files is [{ HostPath: null }, ..])
+                if (plan.Files.Count > 0 && plan.Files[0].HostPath is null)
                 {
                     plan.Create.Labels![ContainerLabels.CopiedFiles] = "true";
                 }
@@ -370,7 +370,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     // A program that handles SIGTERM may exit with 0, although its work is incomplete. A service's task would then never be restarted on
     // failure. As in Docker, it does count as complete after `docker stop`.
     private async Task<bool> WasInterruptedAsync(ContainerInspectResponse end, CancellationToken stop) =>
-        end.State is { ExitCode: 0 } && !_container.IsStopped && await _container.WasEndedByEngineAsync(end, stop);
+        end.State?.ExitCode == 0 && !_container.IsStopped && await _container.WasEndedByEngineAsync(end, stop);
 
     private void RecordExit(ContainerInspectResponse? end) =>
         _hasExitedEarly = !_container.IsStopped && end is not null && ContainerExitStatus.GetRunTime(end) < EarlyExitThreshold;
@@ -447,7 +447,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 _container.KeepStopped();
                 await ReportRemovedAsync(stop);
             }
-            else if (now.State?.Health is { Status: not "none" and not "" and not null })
+            else if (now.State?.Health?.Status is not (null or "" or "none"))
             {
                 _container.KeepStopped();
                 RecordExit(now);

@@ -196,10 +196,13 @@ internal sealed partial class GuestTaskController
     // Only a check in the spec applies. An image's check describes its own command, which a sandbox usually replaces.
     private async Task CheckHealthAsync(bool untilHealthy, CancellationToken stop)
     {
-        if (Spec.Healthcheck is not { Test: [not ContainerBuilder.NoTest and string kind, _, ..] } check)
+        HealthConfig? check = Spec.Healthcheck;
+        if (check is null || check.Test.Count < 2 || check.Test[0] == ContainerBuilder.NoTest)
         {
             return;
         }
+
+        string kind = check.Test[0];
 
         var start = new ExecStart
         {
@@ -257,7 +260,7 @@ internal sealed partial class GuestTaskController
             }
             catch (TaskControllerException e)
             {
-                return e.InnerException is SwarmException { Code: not SwarmErrorCode.FailedPrecondition } ? e.Message : null;
+                return e.InnerException is SwarmException cause && cause.Code != SwarmErrorCode.FailedPrecondition ? e.Message : null;
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unavailable)
             {

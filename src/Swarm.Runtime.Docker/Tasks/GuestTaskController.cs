@@ -391,7 +391,7 @@ internal sealed partial class GuestTaskController
             throw new TaskControllerException($"task {_task.Id} was not prepared, or its container was removed");
         }
 
-        if (_guest is { End: { } end, MayHaveStopped: false } && !_hasSentStart)
+        if (_guest is { } guest && guest.End is { } end && !guest.MayHaveStopped && !_hasSentStart)
         {
             throw new TaskControllerException($"the container stopped before the program started: {end.Message}", end);
         }
@@ -581,7 +581,9 @@ internal sealed partial class GuestTaskController
             throw TaskControllerException.Closed(_task.Id);
         }
         catch (Exception e)
-            when (e is DockerApiException or SwarmException { Code: not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded) })
+            when (e is DockerApiException
+                || (e is SwarmException error && error.Code is not (SwarmErrorCode.Unavailable or SwarmErrorCode.DeadlineExceeded))
+            )
         {
             throw new TaskControllerException(e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message, e);
         }

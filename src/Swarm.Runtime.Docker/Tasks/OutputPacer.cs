@@ -74,7 +74,8 @@ internal sealed class OutputPacer(DockerServices services, TaskContainer contain
             catch (Exception e)
             {
                 // The container is unaffected, and its controller reports it if the engine is unreachable or the container is gone.
-                if (e is not (SwarmException or DockerApiException { StatusCode: HttpStatusCode.NotFound }) && !hasWarned)
+                bool isExpected = e is SwarmException || (e is DockerApiException api && api.StatusCode == HttpStatusCode.NotFound);
+                if (!isExpected && !hasWarned)
                 {
                     hasWarned = true;
                     DockerLog.OutputNotPaced(services.Logger, container.Name, e.Message);

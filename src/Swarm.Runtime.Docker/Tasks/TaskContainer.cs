@@ -375,7 +375,12 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
             now,
             stop
         );
-        if (first is not { ExitCode: { } code } exit || exit.TaskId != task.Id || ContainerExitStatus.IsEngineRestartCode(code))
+        if (
+            first is not { } exit
+            || exit.ExitCode is not { } code
+            || exit.TaskId != task.Id
+            || ContainerExitStatus.IsEngineRestartCode(code)
+        )
         {
             return null;
         }

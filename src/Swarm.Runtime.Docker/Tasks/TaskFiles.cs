@@ -45,7 +45,12 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
     /// <exception cref="TaskControllerException">The engine does not see the configured directory.</exception>
     public async Task<bool> MustCopyAsync(ContainerPlan plan, ClusterTask task, DockerServices services, CancellationToken stop)
     {
-        if (plan.Files is not [{ HostPath: not null }, ..] || !OperatingSystem.IsLinux() || DirectoryOf(task.NodeId) is not { } root)
+        if (
+            plan.Files.Count == 0
+            || plan.Files[0].HostPath is null
+            || !OperatingSystem.IsLinux()
+            || DirectoryOf(task.NodeId) is not { } root
+        )
         {
             return false;
         }
@@ -78,7 +83,7 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
 
     public void Write(ContainerPlan plan, ClusterTask task)
     {
-        if (plan.Files is [{ HostPath: not null }, ..] && OperatingSystem.IsLinux() && DirectoryOf(task.NodeId) is { } root)
+        if (plan.Files.Count > 0 && plan.Files[0].HostPath is not null && OperatingSystem.IsLinux() && DirectoryOf(task.NodeId) is { } root)
         {
             SecretsFiles.Write(root, task.Id, plan.Files, given);
         }
@@ -118,7 +123,7 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
         bool mapsUsers =
             engine is not null && (EngineDescriptions.IsRootless(engine) || engine.SecurityOptions?.Contains("name=userns") == true);
         return (Environment.IsPrivilegedProcess && !mapsUsers)
-            || files.All(static file => file is { User: 0, Group: 0 } && file.Mode.HasFlag(UnixFileMode.OtherRead));
+            || files.All(static file => file.User == 0 && file.Group == 0 && file.Mode.HasFlag(UnixFileMode.OtherRead));
     }
 
     private void Warn(DockerServices services, string reason)

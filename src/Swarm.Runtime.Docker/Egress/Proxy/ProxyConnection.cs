@@ -128,7 +128,7 @@ internal sealed class ProxyConnection(DomainProxy proxy, TaskConnection client)
         await new HttpHead("HTTP/1.1 200 Connection established").WriteAsync(client, setup);
 
         // Many sites can share a server, so the program must ask it for the name that was checked. SSH has no such names.
-        if (_target is { Address: null, Port: not SshPort })
+        if (_target is { } target && target.Address is null && target.Port != SshPort)
         {
             _isTls = await _fromClient.PeekAsync(setup) == ClientHello.HandshakeRecord;
             if (!_isTls)
