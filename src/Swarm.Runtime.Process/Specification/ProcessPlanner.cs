@@ -57,8 +57,9 @@ internal static partial class ProcessPlanner
     public static bool NeedsServiceUser(ClusterTask task, ProcessExecutorOptions options) =>
         LibC.IsRoot
         && options.DefaultUser.Length == 0
-        && ReadSpec(task) is { User.Length: 0, Dir: var directory }
-        && !(Directory.Exists(directory) && FileStatus.Get(directory, followLink: true).User == UserAccount.FindNobody().Uid);
+        && ReadSpec(task) is { } spec
+        && spec.User.Length == 0
+        && !(Directory.Exists(spec.Dir) && FileStatus.Get(spec.Dir, followLink: true).User == UserAccount.FindNobody().Uid);
 
     /// <summary>Validates a task and builds its launch plan.</summary>
     /// <param name="task">The task, with its templates expanded.</param>

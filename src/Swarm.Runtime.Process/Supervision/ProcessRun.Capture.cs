@@ -150,7 +150,8 @@ internal sealed partial class ProcessRun
             var directory = new TaskDirectory(_directory.Commands, id);
             try
             {
-                if (RecoveredTask.Find(TaskId, directory, _services.Logger) is { State: RunState.Running, Record: { } record } found)
+                var found = RecoveredTask.Find(TaskId, directory, _services.Logger);
+                if (found.State == RunState.Running && found.Record is { } record)
                 {
                     var command = new ProcessCommand(directory, record, _services, CaptureBudget)
                     {

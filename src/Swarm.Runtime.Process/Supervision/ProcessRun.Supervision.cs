@@ -43,7 +43,7 @@ internal sealed partial class ProcessRun
         }
 
         RestoreCommands();
-        if (_record is { MaxOutputBytes: not null })
+        if (_record?.MaxOutputBytes is not null)
         {
             _capture = new CapturedProgram(_directory, _record, _services, CaptureBudget);
             _capture.Resume(hasSupervisor: found.Supervisor is not null);

@@ -69,7 +69,7 @@ internal sealed record TaskRecord
         try
         {
             TaskRecord? record = JsonSerializer.Deserialize(File.ReadAllBytes(path), TaskRecordJson.Default.TaskRecord);
-            return record is { Format: CurrentFormat }
+            return record?.Format == CurrentFormat
                 ? record
                 : throw new InvalidDataException($"{path} has a format that this version does not support");
         }
