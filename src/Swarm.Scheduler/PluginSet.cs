@@ -294,5 +294,7 @@ internal static class PluginRules
     }
 
     private static bool IsName(string? name) =>
-        name is { Length: > 0 and <= MaxName } && name.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-');
+        !string.IsNullOrEmpty(name)
+        && name.Length <= MaxName
+        && name.All(static c => char.IsAsciiLetterLower(c) || char.IsAsciiDigit(c) || c == '-');
 }

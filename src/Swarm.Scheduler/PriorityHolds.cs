@@ -145,7 +145,8 @@ internal sealed class PriorityHolds(TaskPlacer placer, PendingGroups pending)
         }
 
         ClusterTask task = group.First!;
-        return group.Failure is not { Counts: [{ Reason: PlacementReason.DataNotAvailable }, ..] }
+        bool lacksData = group.Failure?.Counts is [var first, ..] && first.Reason == PlacementReason.DataNotAvailable;
+        return !lacksData
             || LocalVolumes
                 .GetSources(task.Spec)
                 .Concat(LocalVolumes.GetReadSources(task.Spec))

@@ -52,9 +52,10 @@ internal sealed class RequiredDrivers
         foreach (Mount mount in spec?.Container?.Mounts ?? [])
         {
             // The "local" volume driver is built into every engine.
-            if (mount.Type == Mount.Types.Type.Volume && mount.VolumeOptions?.DriverConfig?.Name is { Length: > 0 } volume and not "local")
+            string? volumeDriver = mount.VolumeOptions?.DriverConfig?.Name;
+            if (mount.Type == Mount.Types.Type.Volume && volumeDriver is not (null or "" or "local"))
             {
-                _drivers.Add(("Volume", volume));
+                _drivers.Add(("Volume", volumeDriver));
             }
         }
 

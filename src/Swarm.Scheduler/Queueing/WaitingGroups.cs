@@ -53,7 +53,7 @@ internal sealed class WaitingGroups
     /// <summary>Removes a group, if present.</summary>
     public void Remove(TaskGroup group)
     {
-        if (group.Places.ByChange is { List: { } groups } place)
+        if (group.Places.ByChange is { } place && place.List is { } groups)
         {
             groups.Remove(place);
             if (groups.Count == 0 && group.NodeId.Length > 0)
