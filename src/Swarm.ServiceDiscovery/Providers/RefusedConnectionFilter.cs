@@ -83,7 +83,7 @@ internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttp
         {
             // The host is NAME or _PORT.NAME.
             string host = request.RequestUri?.Host ?? "";
-            EndpointQuery query = host.Split('.') is [['_', .. string port], string name] ? new(name, port) : new(host);
+            EndpointQuery query = host.Split('.') is [var port, var name] && port.StartsWith('_') ? new(name, port[1..]) : new(host);
             return SwarmEndpointProviderFactory.CanBeService(query.Service)
                 ? SendUntilAcceptedAsync(request, query, cancellationToken)
                 : base.SendAsync(request, cancellationToken);

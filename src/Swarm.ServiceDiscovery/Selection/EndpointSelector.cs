@@ -99,7 +99,7 @@ internal sealed class EndpointSelector(
         if (
             query.PreferTasks
             && ports.Find(p =>
-                p is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: > 0 } && p.TargetPort == published.TargetPort
+                p.PublishMode == PortConfig.Types.PublishMode.Host && p.PublishedPort > 0 && p.TargetPort == published.TargetPort
             )
                 is { } direct
         )
