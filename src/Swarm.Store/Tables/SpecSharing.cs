@@ -88,7 +88,7 @@ internal sealed class SpecSharing
             return copy;
         }
 
-        _equal = _equal is { Count: < MaxComparisons } ? _equal : new(ReferenceEqualityComparer.Instance);
+        _equal = _equal?.Count < MaxComparisons ? _equal : new(ReferenceEqualityComparer.Instance);
         _equal[copy] = stored;
         return stored;
     }

@@ -146,7 +146,7 @@ internal sealed class TableState
 
     private (PackedResource Packed, Resource Copy)? TryPack(Resource resource)
     {
-        if (resource is not { Payload: not null, Annotations.Labels.Count: 0 } || FindShape(resource) is not { } shape)
+        if (resource.Payload is null || resource.Annotations?.Labels.Count != 0 || FindShape(resource) is not { } shape)
         {
             return null;
         }

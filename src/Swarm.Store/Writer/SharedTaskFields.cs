@@ -30,7 +30,7 @@ public sealed class SharedTaskFields
     /// </summary>
     public (ClusterTask Own, byte[] Spec, byte[] ServiceAnnotations)? Split(ClusterTask task)
     {
-        if (task is not { Spec: { } spec, ServiceAnnotations: { } annotations })
+        if (task.Spec is not { } spec || task.ServiceAnnotations is not { } annotations)
         {
             return null;
         }

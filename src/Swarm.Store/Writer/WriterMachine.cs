@@ -68,7 +68,8 @@ internal sealed class WriterMachine
             return;
         }
 
-        if (_stopped || (_session is null && _pendingTerm is null or { Drained: true }) || _session is { IsDraining: true })
+        bool hasPendingTerm = _pendingTerm is not null && !_pendingTerm.Value.Drained;
+        if (_stopped || (_session is null && !hasPendingTerm) || _session?.IsDraining == true)
         {
             Reject(command, PendingReply.NotLeader());
         }
