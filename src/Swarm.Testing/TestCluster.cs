@@ -326,13 +326,14 @@ public sealed class TestCluster : IAsyncDisposable
         FindLeader() is { } leader
         && _nodes.Exists(node =>
             (node.Node is null || !_links.AreConnected(node.Name, leader.Name))
-            && state.Get<Node>(node.Id) is { Status.State: not NodeStatus.Types.State.Down }
+            && state.Get<Node>(node.Id)?.Status is { } status
+            && status.State != NodeStatus.Types.State.Down
             && state.TasksByNode(node.Id).Any(static task => task.ObservedState() == TaskState.Running)
         );
 
     // Wait for the engine description too, because a node reconnects after first describing itself.
     private static int CountReady(StoreView state) =>
-        state.All<Node>().Count(static node => node is { Status.State: NodeStatus.Types.State.Ready, Description.Engine: not null });
+        state.All<Node>().Count(static node => node.Status?.State == NodeStatus.Types.State.Ready && node.Description?.Engine is not null);
 
     private SwarmNode RequireRunning(TestClusterNode node)
     {

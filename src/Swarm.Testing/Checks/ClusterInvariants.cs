@@ -84,7 +84,7 @@ internal static class ClusterInvariants
             return $"{real.Length} tasks are actually running, but {desired} should be";
         }
 
-        RunningTask? unexpected = Array.Find(real, r => state.Get<ClusterTask>(r.TaskId) is not { DesiredState: TaskState.Running });
+        RunningTask? unexpected = Array.Find(real, r => state.Get<ClusterTask>(r.TaskId)?.DesiredState != TaskState.Running);
         return unexpected is null ? null : $"task {unexpected.TaskId} is running on {unexpected.Node} but should not be";
     }
 

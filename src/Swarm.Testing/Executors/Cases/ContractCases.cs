@@ -49,8 +49,8 @@ internal static class ContractCases
     private static async Task ResourcesAsync(CaseContext bench)
     {
         Resources? resources = (await GetDescriptionAsync(bench)).Resources;
-        CaseContext.Require(resources is { NanoCpus: > 0 }, "the description contains no CPUs");
-        CaseContext.Require(resources is { MemoryBytes: > 0 }, "the description contains no memory");
+        CaseContext.Require(resources?.NanoCpus > 0, "the description contains no CPUs");
+        CaseContext.Require(resources?.MemoryBytes > 0, "the description contains no memory");
     }
 
     private static async Task ForeignAsync(CaseContext bench)

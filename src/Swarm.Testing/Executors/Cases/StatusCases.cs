@@ -66,7 +66,7 @@ internal static class StatusCases
             return status?.Ports.Count > 0;
         });
         CaseContext.Require(
-            status!.Ports is [{ TargetPort: Port, PublishedPort: >= 1 and <= 65535 }],
+            status!.Ports is [var port] && port.TargetPort == Port && port.PublishedPort is >= 1 and <= 65535,
             $"the work is listening on port {Port}, but its port status is {status}"
         );
     }
@@ -77,7 +77,10 @@ internal static class StatusCases
         await subject.ExpectRunningAsync();
         await bench.WaitBrieflyAsync();
         PortStatus? status = subject.Controller is IPortStatusSource source ? await source.GetPortStatusAsync(bench.Cancellation) : null;
-        CaseContext.Require(status is null or { Ports.Count: 0 }, $"the work is not listening on a port, but its port status is {status}");
+        CaseContext.Require(
+            status is null || status.Ports.Count == 0,
+            $"the work is not listening on a port, but its port status is {status}"
+        );
     }
 
     private static async Task StatusAsync(CaseContext bench)
@@ -96,7 +99,7 @@ internal static class StatusCases
         await subject.StartAsync();
         await subject.ExpectRunningAsync();
         ContainerStatus? status = await source.GetContainerStatusAsync(bench.Cancellation);
-        CaseContext.Require(status is { ExitCode: 0 }, $"the container status of running work is {status?.ToString() ?? "missing"}");
+        CaseContext.Require(status?.ExitCode == 0, $"the container status of running work is {status?.ToString() ?? "missing"}");
     }
 
     private static async Task SecretAsync(CaseContext bench)

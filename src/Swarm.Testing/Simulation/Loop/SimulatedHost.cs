@@ -126,7 +126,7 @@ public sealed class SimulatedHost : IMailboxFactory
         Loop.Trace.Record($"{Loop.Now:O} crash {Name}");
     }
 
-    internal int CountWaitingForPool() => _mailboxes.Count(static m => m is { Kind: MailboxKind.ThreadPool, HasWork: true });
+    internal int CountWaitingForPool() => _mailboxes.Count(static m => m.Kind == MailboxKind.ThreadPool && m.HasWork);
 
     private SimulatedMailbox Create(string name, MailboxKind kind)
     {
