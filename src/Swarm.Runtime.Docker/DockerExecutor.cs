@@ -423,7 +423,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             // Containers from a former cluster keep their volumes, since the user may still need the data.
             await (
                 _nodeIds.Contains(nodeId)
-                    ? _services.RemoveAndKeepDataAsync(container, taskId, cancellationToken)
+                    ? _services.RemoveAndKeepDataAsync(container, taskId, isCrashLoop: false, cancellationToken)
                     : RemoveFormerAsync(container, cancellationToken)
             );
             _services.Files.Delete(nodeId, taskId);

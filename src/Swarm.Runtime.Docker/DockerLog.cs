@@ -162,4 +162,12 @@ internal static partial class DockerLog
             + "reached forbidden addresses. Don't flush the firewall while containers have an egress policy."
     )]
     public static partial void EgressRulesRestored(ILogger logger, int count);
+
+    [LoggerMessage(
+        EventId = 628,
+        Level = LogLevel.Warning,
+        Message = "Deleting the files that task {TaskId} left in {Path}, an anonymous volume, because its service is in a crash loop. "
+            + "Mount a named volume there to keep them"
+    )]
+    public static partial void VolumeDiscarded(ILogger logger, string taskId, string path);
 }

@@ -190,8 +190,8 @@ internal sealed record DockerServices(
         }
     }
 
-    /// <summary>Removes a task's container, but keeps any anonymous volumes that contain files.</summary>
-    public async Task RemoveAndKeepDataAsync(string container, string taskId, CancellationToken cancellationToken)
+    /// <summary>Removes a task's container, but keeps any anonymous volumes that contain files, except in a crash loop.</summary>
+    public async Task RemoveAndKeepDataAsync(string container, string taskId, bool isCrashLoop, CancellationToken cancellationToken)
     {
         ContainerInspectResponse? found;
         try
@@ -205,7 +205,12 @@ internal sealed record DockerServices(
         }
 
         List<MountPoint> kept = found is null ? [] : await ContainerVolumes.FindAnonymousWithFilesAsync(found, Access, cancellationToken);
-        if (kept.Count > 0)
+        if (isCrashLoop)
+        {
+            kept.ForEach(mount => DockerLog.VolumeDiscarded(Logger, taskId, mount.Destination));
+            kept.Clear();
+        }
+        else if (kept.Count > 0)
         {
             kept.ForEach(mount => DockerLog.VolumeKept(Logger, taskId, mount.Destination, mount.Name!));
             _emptyVolumes[container] = [.. found!.Mounts.Except(kept).Select(static m => m.Name!).Where(VolumeIdentities.IsAnonymous)];

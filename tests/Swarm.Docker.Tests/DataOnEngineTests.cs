@@ -28,6 +28,9 @@ public sealed class DataOnEngineTests
         }
 
         Assert.Equal((" [swarm.volumes=/data,/empty]", 4), await RunAsync("rows", "echo 1 >/data/rows"));
+        var discarded = Assert.Single(on.Log.Collector.GetSnapshot(), static line => line.Id.Id == 628);
+        Assert.Equal("crash4", discarded.GetStructuredStateValue("TaskId"));
+        Assert.Equal("/data", discarded.GetStructuredStateValue("Path"));
 
         async Task<(string? Status, int Left)> RunAsync(string id, string script, bool isCache = false, bool crashes = false)
         {

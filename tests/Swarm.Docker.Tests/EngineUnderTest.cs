@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet;
 using Docker.DotNet.Models;
+using Microsoft.Extensions.Logging.Testing;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
@@ -28,6 +29,8 @@ internal sealed class EngineUnderTest : IAsyncDisposable
     public DockerClient Others { get; }
 
     public DockerExecutor Executor { get; private set; }
+
+    public FakeLogger<DockerExecutor> Log { get; } = new();
 
     /// <summary>Gets or sets the boot ID that the next executor sees, or null for the real one.</summary>
     public string? BootId { get; set; }
@@ -119,6 +122,7 @@ internal sealed class EngineUnderTest : IAsyncDisposable
                 ReconnectDelay = TimeSpan.FromMilliseconds(50),
                 CallTimeout = TestLimits.Hang,
                 SecretsDirectory = Path.Combine(Engine.Root, "secrets"),
-            }
+            },
+            logger: Log
         );
 }

@@ -295,9 +295,9 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (await _container.FindIdAsync(stop))
                 {
                     // Callers that want a grace period call shutdown first.
-                    bool mayHaveData =
-                        !ContainerVolumes.IsShortLived(_task) && services.EarlyExits.Add(_task.ServiceId, _task.Id, _hasExitedEarly);
-                    await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, stop));
+                    bool mayHaveData = !ContainerVolumes.IsShortLived(_task);
+                    bool isCrashLoop = mayHaveData && !services.EarlyExits.Add(_task.ServiceId, _task.Id, _hasExitedEarly);
+                    await _transfers.PreemptAsync(_container.RemoveAsync(mayHaveData, isCrashLoop, stop));
                 }
                 else if (_container.MayStillAppear)
                 {

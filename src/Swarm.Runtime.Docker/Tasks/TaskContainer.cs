@@ -425,13 +425,14 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 
     /// <summary>Force-removes the container and waits until it is gone.</summary>
     /// <param name="mayHaveData">False to remove its anonymous volumes even if they contain files.</param>
+    /// <param name="isCrashLoop">True to remove them too, but with a warning.</param>
     /// <param name="stop">Cancels the wait.</param>
-    public async Task RemoveAsync(bool mayHaveData, CancellationToken stop)
+    public async Task RemoveAsync(bool mayHaveData, bool isCrashLoop, CancellationToken stop)
     {
         IsBeingRemoved = true;
         if (mayHaveData)
         {
-            await services.RemoveAndKeepDataAsync(Id!, task.Id, stop);
+            await services.RemoveAndKeepDataAsync(Id!, task.Id, isCrashLoop, stop);
         }
         else if (await services.RemoveAsync(Id!, stop))
         {
