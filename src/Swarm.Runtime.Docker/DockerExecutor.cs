@@ -236,7 +236,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
 
         // Engines before 20.10 don't report a version, and support only cgroup v1.
-        if (hasGuest && _services.Info is { CgroupVersion: not "2" } && !Interlocked.Exchange(ref _hasWarnedAboutCgroups, true))
+        if (hasGuest && _services.Info is { } info && info.CgroupVersion != "2" && !Interlocked.Exchange(ref _hasWarnedAboutCgroups, true))
         {
             DockerLog.SocketBuffersNotLimited(_logger);
         }
@@ -425,7 +425,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             // Containers from a former cluster keep their volumes, since the user may still need the data.
             await (
                 _nodeIds.Contains(nodeId)
-                    ? _services.RemoveAndKeepDataAsync(container, taskId, cancellationToken)
+                    ? _services.RemoveAndKeepDataAsync(container, taskId, isCrashLoop: false, cancellationToken)
                     : RemoveFormerAsync(container, cancellationToken)
             );
             _services.Files.Delete(nodeId, taskId);

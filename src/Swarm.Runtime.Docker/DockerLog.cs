@@ -154,4 +154,20 @@ internal static partial class DockerLog
             + "Run hostile code only on a host with cgroup v2."
     )]
     public static partial void SocketBuffersNotLimited(ILogger logger);
+
+    [LoggerMessage(
+        EventId = 627,
+        Level = LogLevel.Warning,
+        Message = "Restored egress rules that another program had removed. In the meantime, {Count} running container(s) may have "
+            + "reached forbidden addresses. Don't flush the firewall while containers have an egress policy."
+    )]
+    public static partial void EgressRulesRestored(ILogger logger, int count);
+
+    [LoggerMessage(
+        EventId = 628,
+        Level = LogLevel.Warning,
+        Message = "Deleting the files that task {TaskId} left in {Path}, an anonymous volume, because its service is in a crash loop. "
+            + "Mount a named volume there to keep them"
+    )]
+    public static partial void VolumeDiscarded(ILogger logger, string taskId, string path);
 }

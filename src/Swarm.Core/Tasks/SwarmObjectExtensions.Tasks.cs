@@ -104,7 +104,7 @@ public static partial class SwarmObjectExtensions
 
     /// <summary>Gets whether a task runs as an operating system process.</summary>
     [Experimental("SWARM001")]
-    public static bool IsProcess(this TaskSpec? spec) => spec?.Generic is { Kind: RuntimeNames.Process };
+    public static bool IsProcess(this TaskSpec? spec) => spec?.Generic?.Kind == RuntimeNames.Process;
 
     /// <summary>Gets a copy of a task's process settings, or null if it is not a process or its payload is unreadable.</summary>
     [Experimental("SWARM001")]
