@@ -30,7 +30,7 @@ internal abstract class PendingProposal(ReadOnlyMemory<byte> data, EntryType typ
 }
 
 /// <summary>A proposal whose caller awaits the result.</summary>
-internal sealed class AwaitedProposal(ReadOnlyMemory<byte> data, EntryType type) : PendingProposal(data, type)
+internal sealed class AwaitedProposal(RaftNode node, ReadOnlyMemory<byte> data, EntryType type) : PendingProposal(data, type)
 {
     private readonly TaskCompletionSource<object?> _done = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -38,7 +38,7 @@ internal sealed class AwaitedProposal(ReadOnlyMemory<byte> data, EntryType type)
 
     internal override void Applied(object? result) => _done.TrySetResult(result);
 
-    internal override void Rejected(RaftErrorCode code, ulong leader) => _done.TrySetException(new RaftException(code, leader));
+    internal override void Rejected(RaftErrorCode code, ulong leader) => _done.TrySetException(node.CreateError(code, leader));
 }
 
 /// <summary>A proposal that reports only failure, because its caller observes applied entries directly.</summary>

@@ -126,7 +126,7 @@ internal sealed class RaftInbox(RaftNode node)
 
         if (rejection is { } code)
         {
-            read.TrySetException(new RaftException(code, node.Leader));
+            read.TrySetException(node.CreateError(code, node.Leader));
             return;
         }
 
@@ -187,7 +187,7 @@ internal sealed class RaftInbox(RaftNode node)
     internal void Reject(List<TaskCompletionSource> reads, RaftErrorCode code)
     {
         Completed(reads.Count);
-        reads.ForEach(read => read.TrySetException(new RaftException(code, node.Leader)));
+        reads.ForEach(read => read.TrySetException(node.CreateError(code, node.Leader)));
     }
 
     // Must be called under the lock. Returns an error code if the request is rejected.

@@ -146,7 +146,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <exception cref="RaftException">The entry was not committed, or the outcome is unknown. See
     /// <see cref="RaftException.Code"/>.</exception>
     public Task<object?> ProposeAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default) =>
-        Await(new AwaitedProposal(data, EntryType.Normal), cancellationToken);
+        Await(new AwaitedProposal(this, data, EntryType.Normal), cancellationToken);
 
     /// <summary>Proposes a single-member configuration change. Only the leader accepts proposals.</summary>
     /// <param name="cancellationToken">Cancels the wait. The change may still be committed.</param>
@@ -156,7 +156,7 @@ public sealed class RaftNode : IAsyncDisposable
     public Task<object?> ChangeMembersAsync(ConfChange change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        return Await(new AwaitedProposal(change.Encode(), EntryType.ConfChange), cancellationToken);
+        return Await(new AwaitedProposal(this, change.Encode(), EntryType.ConfChange), cancellationToken);
     }
 
     /// <summary>Proposes a configuration change that affects several members atomically. Only the leader accepts proposals.</summary>
@@ -170,7 +170,7 @@ public sealed class RaftNode : IAsyncDisposable
     public Task<object?> ChangeMembersAsync(ConfChangeV2 change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        return Await(new AwaitedProposal(change.Encode(), EntryType.ConfChangeV2), cancellationToken);
+        return Await(new AwaitedProposal(this, change.Encode(), EntryType.ConfChangeV2), cancellationToken);
     }
 
     /// <summary>
@@ -330,7 +330,7 @@ public sealed class RaftNode : IAsyncDisposable
         // Even an obsolete snapshot gets a response, which tells the leader what entries this member has.
         if (Inbox.IsClosed)
         {
-            throw new RaftException(RaftErrorCode.Stopped);
+            throw CreateError(RaftErrorCode.Stopped);
         }
 
         Volatile.Write(ref _incomingSnapshotIndex, snapshot.Index);
@@ -379,7 +379,7 @@ public sealed class RaftNode : IAsyncDisposable
     public Task<RaftStatus> GetStatusAsync(CancellationToken cancellationToken = default)
     {
         var done = new TaskCompletionSource<RaftStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
-        void Reject() => done.TrySetException(new RaftException(RaftErrorCode.Stopped));
+        void Reject() => done.TrySetException(CreateError(RaftErrorCode.Stopped));
         if (!Inbox.Call(() => done.TrySetResult(_core.Status), Reject))
         {
             Reject();
@@ -454,6 +454,26 @@ public sealed class RaftNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Creates the error for a rejected request, with the cause if retrying alone will not help.</summary>
+    internal RaftException CreateError(RaftErrorCode code, ulong leader = 0)
+    {
+        if (code == RaftErrorCode.Stopped && Failure is { } failure)
+        {
+            string message = $"The member has stopped, and in-flight requests may have been executed. The cause: {failure.Message}";
+            return new RaftException(message, code, innerException: failure);
+        }
+
+        if (code == RaftErrorCode.NotLeader && leader == 0 && Members.Voters.Count == 0)
+        {
+            return new RaftException(
+                "This member knows of no voters yet. If this persists, bootstrap the group, or add this member on the leader.",
+                code
+            );
+        }
+
+        return new RaftException(code, leader);
+    }
+
     internal void RecordTime(Histogram<double> histogram, long started)
     {
         if (histogram.Enabled)
@@ -495,6 +515,12 @@ public sealed class RaftNode : IAsyncDisposable
 
     private Task<object?> Await(AwaitedProposal proposal, CancellationToken cancellationToken)
     {
+        // This is NotLeader because a transport, which starts first, may already forward proposals from other members.
+        if (!Deciding.IsStarted && !Inbox.IsClosed)
+        {
+            return Task.FromException<object?>(new RaftException("This member has not been started. Call Start.", RaftErrorCode.NotLeader));
+        }
+
         Inbox.Add(proposal);
         return cancellationToken.CanBeCanceled ? proposal.Done.WaitAsync(cancellationToken) : proposal.Done;
     }

@@ -30,7 +30,10 @@ public sealed class LogCorruptedException : IOException
         string remedy,
         Exception? innerException = null
     )
-        : base($"{file} is corrupt at offset {offset}: {detail}. {remedy}", innerException)
+        : base(
+            problem == LogProblem.OtherMember ? $"{file}: {detail}. {remedy}" : $"{file} is corrupt at offset {offset}: {detail}. {remedy}",
+            innerException
+        )
     {
         File = file;
         Offset = offset;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -24,6 +25,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Dictionary<(ulong Id, bool Entries), TcpPeerLink> _links = [];
     private readonly Dictionary<ulong, string> _reported = [];
+    private readonly ConcurrentDictionary<ulong, bool> _withoutAddress = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SemaphoreSlim _requests = new(MaxRequests);
@@ -53,6 +55,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 
     /// <summary>Starts listening and delivering messages to the local member. Call this before <see cref="RaftNode.Start"/>.</summary>
     /// <param name="node">The local member.</param>
+    /// <exception cref="ArgumentException">The member's id differs from <see cref="TcpRaftTransportOptions.Id"/>.</exception>
     /// <exception cref="IOException">The address is in use, or does not belong to this machine.</exception>
     /// <exception cref="InvalidOperationException">The transport was already started.</exception>
     public void Start(RaftNode node)
@@ -61,6 +64,14 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         if (_node is not null)
         {
             throw new InvalidOperationException("The transport has already been started. Create a new instance to restart it.");
+        }
+
+        if (node.Id != Options.Id)
+        {
+            throw new ArgumentException(
+                $"The transport has the id {Options.Id}, but the member has {node.Id}. Use the same id.",
+                nameof(node)
+            );
         }
 
         node.Inbox.AllowsInlining = true;
@@ -198,10 +209,19 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
                 or FormatException
                 or ObjectDisposedException;
 
+    private void ReportMissingAddress(ulong id)
+    {
+        if (Node.Members.IsVoter(id) && !_addresses().IsRemoved(id) && _withoutAddress.TryAdd(id, true))
+        {
+            Report($"member {id} has no address. Add members with RaftAddresses.CreateChange, and pass each change to RaftAddresses.Apply");
+        }
+    }
+
     private TcpPeerLink? GetLink(ulong id, bool entries)
     {
         if (FindAddress(id) is null)
         {
+            ReportMissingAddress(id);
             return null;
         }
 

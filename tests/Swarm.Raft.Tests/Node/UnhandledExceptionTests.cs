@@ -28,6 +28,8 @@ public sealed class UnhandledExceptionTests : IRaftTransport, IRaftObserver
         Assert.Same(_bug, await _failure.Task.WaitAsync(TestLimits.Hang));
         RaftException error = await Assert.ThrowsAsync<RaftException>(() => node.GetStatusAsync());
         Assert.Equal(RaftErrorCode.Stopped, error.Code);
+        Assert.Same(_bug, error.InnerException);
+        Assert.Same(_bug, (await Assert.ThrowsAsync<RaftException>(() => node.ProposeAsync(new byte[1]))).InnerException);
     }
 
     [Fact]

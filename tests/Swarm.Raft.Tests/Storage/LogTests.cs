@@ -19,6 +19,24 @@ public sealed class LogTests : DiskTestBase
     }
 
     [Fact]
+    public void Bootstrap_OnAUsedLog_IsRejected()
+    {
+        RaftInitialState initial = RaftInitialState.Bootstrap(new ConfChange(ConfChangeType.AddNode, 1));
+        using (RaftDisk disk = Open())
+        {
+            disk.Write(initial.Entries.Span, initial.HardState);
+            disk.Write([Entry(2, 2)], new HardState(2, 1, 2));
+            disk.Sync();
+
+            Assert.Throws<ArgumentException>(() => disk.Write(initial.Entries.Span, initial.HardState));
+        }
+
+        RaftInitialState kept = Recover().State;
+        Assert.Equal(new HardState(2, 1, 2), kept.HardState);
+        Assert.Equal(2, kept.Entries.Length);
+    }
+
+    [Fact]
     public void Append_AndReopen_GivesAllBack()
     {
         LogEntry[] entries = [Entry(1, 1), new LogEntry(1, 2, default), new LogEntry(2, 3, Data(2, 3, 30), EntryType.ConfChangeV2)];

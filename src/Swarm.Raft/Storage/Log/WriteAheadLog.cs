@@ -157,6 +157,14 @@ internal sealed class WriteAheadLog : IDisposable
         }
 
         HardState hard = hardState ?? HardState;
+        if (hard.Term < HardState.Term)
+        {
+            throw new ArgumentException(
+                $"the term cannot go back from {HardState.Term} to {hard.Term}. Write a group's initial state only if RaftRecovery.IsNew.",
+                nameof(hardState)
+            );
+        }
+
         if (hard.Commit > last)
         {
             throw new ArgumentException($"entry {hard.Commit} cannot be committed: the log ends at {last}.", nameof(hardState));
