@@ -215,27 +215,46 @@ internal sealed partial class TaskSet
         [
             .. _runners.Values.Where(runner => !runner.Machine.IsAbandoned && !runner.HasNoWork && IsUnwanted(runner.Machine)),
         ];
-        var clock = new MonotonicClock(_mailbox.Time);
-        var timer = new MailboxTimer(_mailbox, () => clock.Now, () => unwanted.ForEach(static runner => runner.Detach()));
-        timer.Set(clock.Now + _options.DrainTimeout);
         unwanted.ForEach(static runner => runner.Update(static machine => machine.Unassign()));
-        foreach (TaskRunner runner in unwanted)
-        {
-            await runner.Completion;
-        }
-
-        timer.Stop();
+        await WaitForCompletionAsync(unwanted, _options.DrainTimeout);
     }
 
     /// <summary>Stops managing the tasks. Tasks keep running if their executor supports it.</summary>
-    /// <returns>A task that completes when all controller calls have returned.</returns>
+    /// <returns>
+    /// A task that completes when all controller calls have returned, or after <see cref="TaskManagerMachine.MaxStopRetryTime"/>.
+    /// </returns>
     internal async Task DetachAsync()
     {
         List<TaskRunner> runners = [.. _runners.Values];
         runners.ForEach(static runner => runner.Detach());
-        foreach (TaskRunner runner in runners)
+        await WaitForCompletionAsync(runners, TaskManagerMachine.MaxStopRetryTime);
+        foreach (TaskRunner runner in runners.Where(static runner => !runner.Completion.IsCompleted && !runner.Machine.IsAbandoned))
         {
-            await runner.Completion;
+            LogAbandoned(_logger, runner.Id, "A call to the executor ignored its cancellation token.");
+        }
+    }
+
+    // The limit keeps an executor that ignores cancellation from blocking the application's shutdown.
+    private async Task WaitForCompletionAsync(List<TaskRunner> runners, TimeSpan limit)
+    {
+        using var expired = new CancellationTokenSource();
+        var clock = new MonotonicClock(_mailbox.Time);
+        var timer = new MailboxTimer(_mailbox, () => clock.Now, expired.Cancel);
+        timer.Set(clock.Now + limit);
+        try
+        {
+            foreach (TaskRunner runner in runners)
+            {
+                await runner.Completion.WaitAsync(expired.Token);
+            }
+        }
+        catch (OperationCanceledException) when (expired.IsCancellationRequested)
+        {
+            // The next start resumes or removes the remaining tasks.
+        }
+        finally
+        {
+            timer.Stop();
         }
     }
 

@@ -32,8 +32,11 @@ internal sealed class TaskStepExecutor(
     ILogger logger
 )
 {
+    private static readonly TimeSpan MaxCancellationTime = TimeSpan.FromSeconds(20);
+
     private readonly RuntimeStatusReader _statusReader = new(machine.Task.Id, logger);
     private CancellationTokenSource? _callCancellation;
+    private MailboxTimer? _slowCancellation;
     private TaskOperation _operation;
     private bool _isDraining;
     private bool _isInterrupted;
@@ -74,6 +77,8 @@ internal sealed class TaskStepExecutor(
         {
             _isInterrupted = true;
             Cancel();
+            _slowCancellation = new MailboxTimer(mailbox, () => clock.Stamp, ReportSlowCancellation);
+            _slowCancellation.Set(clock.Stamp + MaxCancellationTime);
         }
     }
 
@@ -123,6 +128,13 @@ internal sealed class TaskStepExecutor(
         {
             mailbox.Post(() => CancellationGuard.Cancel(end, error => Record("a cancellation callback", error)));
         }
+    }
+
+    private void ReportSlowCancellation()
+    {
+        string call = _isDraining ? "Drain" : _operation.ToString();
+        string runtime = RuntimePlugins.NameOf(machine.Task);
+        TaskRunnerLog.NotStopped(logger, Id, $"executor {runtime} has not returned from {call}, although its token was canceled");
     }
 
     private async Task SaveAsync(StoredTask value)
@@ -298,6 +310,8 @@ internal sealed class TaskStepExecutor(
         finally
         {
             _callCancellation = null;
+            _slowCancellation?.Stop();
+            _slowCancellation = null;
         }
     }
 }

@@ -51,6 +51,30 @@ public sealed class UnreachableExecutorTests
         Assert.InRange(_world.Loop.Now - before, limit, limit + TimeSpan.FromSeconds(13));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void StopAsync_ExecutorIgnoresCancellation_AbandonsTheTask(bool drain)
+    {
+        _world.Executor.IgnoresCancellation = true;
+        StartTask();
+
+        _world.Stop(drain);
+
+        Assert.Single(_log.Events, static name => name == "TaskAbandoned");
+    }
+
+    [Fact]
+    public void Remove_ExecutorIgnoresCancellation_IsLogged()
+    {
+        _world.Executor.IgnoresCancellation = true;
+        StartTask();
+
+        _manager.Session.Assignments[^1].Send(Samples.Incremental("1", "2", Samples.RemoveTask("t1")));
+
+        _world.Until(() => _log.Events.Contains("NotStopped"), "the warning");
+    }
+
     // Otherwise a removed service's containers would stay on the engine until the node restarts.
     [Fact]
     public void Remove_ExecutorDoesNotRespondForALongTime_IsRepeatedUntilItSucceeds()

@@ -64,6 +64,9 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
     /// <summary>Whether shutdown blocks until it is canceled.</summary>
     internal bool HangsOnShutdown { get; set; }
 
+    /// <summary>Whether a blocked call keeps blocking after it is canceled.</summary>
+    internal bool IgnoresCancellation { get; set; }
+
     public async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
         RecordCall("describe", name);
@@ -280,6 +283,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
 
         private async Task WaitUntilAsync(Func<bool> holds, CancellationToken cancellationToken)
         {
+            cancellationToken = _owner.IgnoresCancellation ? CancellationToken.None : cancellationToken;
             while (!holds())
             {
                 var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
