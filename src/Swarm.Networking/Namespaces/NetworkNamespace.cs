@@ -9,7 +9,7 @@ namespace Swarm.Networking;
 
 /// <summary>
 /// A handle to a Linux network namespace, which isolates links, addresses, rules and ports. A namespace lives as long as it has an open
-/// handle, a process or a name (a file in <c>/run/netns</c>, as with <c>ip netns</c>). Creating or entering one requires CAP_SYS_ADMIN.
+/// handle, a process or a name (a file in <c>/run/netns</c>, as with <c>ip netns</c>). Creating or entering another needs CAP_SYS_ADMIN.
 /// This type is thread-safe.
 /// </summary>
 public sealed class NetworkNamespace : IDisposable
@@ -138,7 +138,12 @@ public sealed class NetworkNamespace : IDisposable
             {
                 if (LibC.setns(_handle, Linux.CLONE_NEWNET) < 0)
                 {
-                    throw Failed("enter the network namespace", "");
+                    // Without CAP_SYS_ADMIN, the kernel refuses even the namespace that the thread is already in.
+                    NetlinkException error = Failed("enter the network namespace", "");
+                    if (error.Errno != Linux.EPERM || !IsAt(CurrentThreadPath))
+                    {
+                        throw error;
+                    }
                 }
 
                 _entered = this;

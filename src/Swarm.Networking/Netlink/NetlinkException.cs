@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Networking.Netlink;
 
@@ -38,6 +39,10 @@ public sealed class NetlinkException : IOException
     /// <summary>Gets the kernel's extended error message, or an empty string if there is none.</summary>
     public string Detail { get; }
 
-    private static string Reason(int errno, string detail) =>
-        $"{(detail is { Length: > 0 } ? detail + "; " : "")}{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno})";
+    private static string Reason(int errno, string detail)
+    {
+        string prefix = string.IsNullOrEmpty(detail) ? "" : detail + "; ";
+        string advice = errno == Linux.EPERM ? ". Run as root, or with CAP_NET_ADMIN and, for namespaces, CAP_SYS_ADMIN" : "";
+        return $"{prefix}{Marshal.GetPInvokeErrorMessage(errno)} (errno {errno}){advice}";
+    }
 }
