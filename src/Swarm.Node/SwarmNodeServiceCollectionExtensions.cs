@@ -161,8 +161,8 @@ public static class SwarmNodeServiceCollectionExtensions
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
                 "the node has no executor and no work. On the result of AddSwarmNode(…), call UseDockerExecutor() (package "
-                    + "Swarm.Runtime.Docker) or UseProcessExecutor() (package Swarm.Runtime.Process), or register work, such as with "
-                    + "AddJob, AddSchedule or AddLocks."
+                    + "Swarm.Runtime.Docker), UseProcessExecutor() (package Swarm.Runtime.Process) or UseExecutor(), or register work, "
+                    + "such as with AddJob, AddSchedule or AddLocks."
             );
         }
 
