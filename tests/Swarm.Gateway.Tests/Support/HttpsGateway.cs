@@ -190,19 +190,9 @@ internal sealed class HttpsGateway : IAsyncDisposable
         return new NetworkStream(socket, ownsSocket: true);
     }
 
-    private sealed class Manager : CallInvoker, IAsyncStreamReader<HostChanges>
+    private sealed class Manager : CallInvoker
     {
         public Channel<HostChanges> Messages { get; } = Channel.CreateUnbounded<HostChanges>();
-
-        public HostChanges Current { get; private set; } = new();
-
-        public async Task<bool> MoveNext(CancellationToken cancellationToken)
-        {
-            // ReadAsync would wrap the error that ends the stream.
-            await Messages.Reader.WaitToReadAsync(cancellationToken);
-            Current = await Messages.Reader.ReadAsync(cancellationToken);
-            return true;
-        }
 
         public override AsyncServerStreamingCall<TOut> AsyncServerStreamingCall<TIn, TOut>(
             Method<TIn, TOut> method,
@@ -211,7 +201,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
             TIn request
         ) =>
             new(
-                (IAsyncStreamReader<TOut>)(object)this,
+                (IAsyncStreamReader<TOut>)(object)new Reader(Messages.Reader, options.CancellationToken),
                 Task.FromResult(Metadata.Empty),
                 static () => default,
                 static () => [],
@@ -239,5 +229,21 @@ internal sealed class HttpsGateway : IAsyncDisposable
             string? host,
             CallOptions options
         ) => throw new InvalidOperationException(method.Name);
+    }
+
+    // As in gRPC, canceling the call ends a pending read.
+    private sealed class Reader(ChannelReader<HostChanges> messages, CancellationToken call) : IAsyncStreamReader<HostChanges>
+    {
+        public HostChanges Current { get; private set; } = new();
+
+        public async Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(call, cancellationToken);
+
+            // ReadAsync would wrap the error that ends the stream.
+            await messages.WaitToReadAsync(either.Token);
+            Current = await messages.ReadAsync(either.Token);
+            return true;
+        }
     }
 }
