@@ -13,10 +13,7 @@ await using var writer = new StoreWriter(
     mailbox,
     seed: 1
 );
-var leading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-writer.LeadershipChanged += (_, _) => leading.TrySetResult();
 writer.Start();
-await leading.Task;
 
 // Skip the feed's first item, which is the current state. Later items contain changes.
 using FeedReader feed = writer.Feed.Subscribe();

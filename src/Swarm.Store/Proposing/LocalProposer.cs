@@ -4,7 +4,10 @@ using Swarm.Core;
 namespace Swarm.Store;
 
 /// <summary>An in-memory, unreplicated log for a single manager or for tests. Its contents are lost when the process exits.</summary>
-/// <remarks>This manager is always the leader. Proposals commit as soon as the mailbox processes them.</remarks>
+/// <remarks>
+/// This manager is always the leader, so you can submit commands as soon as <see cref="StoreWriter.Start"/> returns. Proposals commit when
+/// the mailbox processes them.
+/// </remarks>
 public sealed class LocalProposer : IProposer, IDisposable
 {
     private readonly Mailbox _mailbox;
@@ -35,7 +38,9 @@ public sealed class LocalProposer : IProposer, IDisposable
     {
         ArgumentNullException.ThrowIfNull(listener);
         _listener = listener;
-        _mailbox.Post(StartLeading);
+
+        // Report the first term before returning, so that it reaches the writer ahead of any command submitted next.
+        StartLeading();
     }
 
     /// <inheritdoc/>
