@@ -15,7 +15,11 @@ namespace Swarm.Store;
 /// </remarks>
 public interface IController
 {
-    /// <summary>Gets a short name used for logs, metrics and random number streams. It must be unique within the writer.</summary>
+    /// <summary>Gets a short name used for logs, metrics and random number streams.</summary>
+    /// <remarks>
+    /// Give each controller a unique name. The writer does not check this: controllers with the same name all run, but they share metrics
+    /// and receive the same random numbers.
+    /// </remarks>
     string Name { get; }
 
     /// <summary>

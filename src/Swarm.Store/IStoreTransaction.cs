@@ -69,6 +69,9 @@ public interface IStoreTransaction : IStoreReader
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the resource's extension does not exist, or the update would rename an extension
     /// that has resources.
     /// </exception>
+    /// <exception cref="InvalidOperationException">
+    /// The stored instance was renamed in place. Other edits to it are detected only by <see cref="StoreWriterOptions.DetectMutation"/>.
+    /// </exception>
     void Update<T>(T o)
         where T : class, IStoreObject;
 

@@ -20,6 +20,8 @@ namespace Swarm.Store;
 /// </remarks>
 public sealed class StoreWriter : IAsyncDisposable
 {
+    private const string AsyncCommandError = "A command must be synchronous. Do the asynchronous work before calling SubmitAsync.";
+
     // Smaller clock jumps are ignored, since they only slightly lengthen or shorten delays.
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ClockCheckPeriod = TimeSpan.FromSeconds(30);
@@ -157,8 +159,10 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <returns>The result, once every log entry it may depend on has committed.</returns>
     /// <exception cref="SwarmException">
     /// Thrown by the command, or by the writer with one of these codes. <see cref="SwarmErrorCode.NotLeader"/>: nothing was changed.
+    /// This includes a writer that has not been started or has been disposed.
     /// <see cref="SwarmErrorCode.OutcomeUnknown"/>: leadership was lost while the change was in flight.
     /// <see cref="SwarmErrorCode.ResourceExhausted"/>: the change exceeds the maximum log entry size, or the queue is full.
+    /// If a controller's exception ended the leadership term, it is the <see cref="Exception.InnerException"/>.
     /// </exception>
     public Task<T> SubmitAsync<T>(
         string name,
@@ -178,7 +182,7 @@ public sealed class StoreWriter : IAsyncDisposable
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. The command still runs if the writer has already picked it up.</param>
     /// <returns>A task that completes once every log entry the command may depend on has committed.</returns>
-    /// <exception cref="SwarmException">The same errors as for the other overload.</exception>
+    /// <exception cref="SwarmException">The same errors as for the overload that returns a result.</exception>
     public Task SubmitAsync(string name, Action<IStoreTransaction> command, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(command);
@@ -192,6 +196,16 @@ public sealed class StoreWriter : IAsyncDisposable
             cancellationToken
         );
     }
+
+    /// <summary>Not supported. This overload makes an async command a compile-time error instead of an async void lambda.</summary>
+    /// <param name="name">Not used.</param>
+    /// <param name="command">Not used.</param>
+    /// <param name="cancellationToken">Not used.</param>
+    /// <returns>This method always throws.</returns>
+    /// <exception cref="NotSupportedException">Always.</exception>
+    [Obsolete(AsyncCommandError, error: true)]
+    public Task SubmitAsync(string name, Func<IStoreTransaction, Task> command, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException(AsyncCommandError);
 
     /// <summary>
     /// Appends a non-store entry, such as a membership change. The leader must route every entry through the writer, because object
@@ -289,9 +303,10 @@ public sealed class StoreWriter : IAsyncDisposable
             command.Registration = cancellationToken.Register(() => _mailbox.Post(() => command.Cancel(cancellationToken)));
         }
 
+        bool isStarted = Volatile.Read(ref _started) != 0;
         _mailbox.Post(() =>
         {
-            _machine.Submit(command);
+            _machine.Submit(command, isStarted);
             Pump();
         });
         return command.Result;

@@ -32,13 +32,14 @@ public sealed class ChangeFeed
         }
     }
 
-    /// <summary>Creates a reader. Its first item is a reset with the current state.</summary>
+    /// <summary>Creates a reader. Its first item is a reset with the state at the time of the first read.</summary>
+    /// <remarks>Changes committed before that read are part of the reset and are not reported individually.</remarks>
     /// <param name="capacity">The maximum number of buffered changes, at least 1. An item without changes counts as one change.</param>
     /// <returns>A reader that the caller must dispose.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The capacity is less than 1.</exception>
     public FeedReader Subscribe(int capacity = DefaultCapacity) => Subscribe(capacity, FeedItem.AllKinds);
 
-    /// <summary>Creates a reader filtered by object kind. Its first item is a reset with the current state.</summary>
+    /// <summary>Creates a reader filtered by object kind. Its first item is a reset with the state at the time of the first read.</summary>
     /// <remarks>
     /// <see cref="FeedReader.TryRead"/> coalesces log entries that don't match the filter into one empty item. Such entries wake a waiting
     /// consumer only once they have replaced about 1 MiB of objects, so that it can release its stale view.

@@ -48,6 +48,10 @@ internal static class StoreRules
         {
             CheckName(root, o);
         }
+        else if (ReferenceEquals(old, o))
+        {
+            CheckNotRenamedInPlace(root, o);
+        }
 
         CheckExtension(root, o);
     }
@@ -68,6 +72,19 @@ internal static class StoreRules
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"extension {name} is in use by resource {user.Annotations?.Name ?? user.Id}; remove its resources first"
+            );
+        }
+    }
+
+    // Passing the stored instance is a valid way to give it a new version, but not after editing it. Only the name can be checked cheaply.
+    private static void CheckNotRenamedInPlace(StoreRoot root, IStoreObject o)
+    {
+        TableState table = root.Table(o.Kind);
+        if (table.Schema.UniqueNames && o.Name.Length > 0 && table.FindByName(o.Name)?.Id != o.Id)
+        {
+            throw new InvalidOperationException(
+                $"The stored {ObjectKinds.Noun(o.Kind)} {o.Id} was renamed in place. "
+                    + "Do not modify stored objects: create copies with the With… methods."
             );
         }
     }

@@ -92,7 +92,16 @@ internal sealed class LeaderSession
         _nextController = 0;
         foreach (Func<IController> make in controllers)
         {
-            var slot = new ControllerSlot(make(), this, seed);
+            IController? controller = make();
+            if (controller is null)
+            {
+                throw new ControllerFailedException(
+                    $"at index {_controllers.Count}",
+                    new InvalidOperationException("The controller factory returned null.")
+                );
+            }
+
+            var slot = new ControllerSlot(controller, this, seed);
             _controllers.Add(slot);
             try
             {
@@ -224,15 +233,15 @@ internal sealed class LeaderSession
     }
 
     /// <summary>Fails all pending commands and disposes the controllers.</summary>
-    public void End()
+    public void End(ControllerFailedException? failure)
     {
         DisposeControllers();
         foreach (PendingEntry entry in _inFlight)
         {
-            _outputs.AddRange(entry.Replies.Select(r => r.OnLeadershipLost(proposed: true)));
+            _outputs.AddRange(entry.Replies.Select(r => r.OnLeadershipLost(proposed: true, failure)));
         }
 
-        _outputs.AddRange(_entry.Replies.Select(r => r.OnLeadershipLost(proposed: false)));
+        _outputs.AddRange(_entry.Replies.Select(r => r.OnLeadershipLost(proposed: false, failure)));
     }
 
     private void DisposeControllers()

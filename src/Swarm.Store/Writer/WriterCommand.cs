@@ -75,8 +75,16 @@ internal sealed class WriterCommand<T>(
 /// <param name="HasWrites">Whether the command wrote anything to the entry.</param>
 internal readonly record struct PendingReply(WriterCommand Command, Exception? Rejection, bool HasWrites)
 {
-    public static SwarmException NotLeader() =>
-        new(SwarmErrorCode.NotLeader, "this manager is not the leader, so nothing was changed; try again");
+    /// <param name="failure">The controller failure that ended the last term, if any.</param>
+    public static SwarmException NotLeader(ControllerFailedException? failure) =>
+        failure is null
+            ? new(SwarmErrorCode.NotLeader, "this manager is not the leader, so nothing was changed; try again")
+            : new(SwarmErrorCode.NotLeader, $"nothing was changed, because {failure.Message}", failure.InnerException);
+
+    public static SwarmException NotStarted() =>
+        new(SwarmErrorCode.NotLeader, "the store writer has not been started, so nothing was changed");
+
+    public static SwarmException Stopped() => new(SwarmErrorCode.NotLeader, "the store writer has been disposed, so nothing was changed");
 
     /// <summary>Creates the reply after the entry has committed.</summary>
     public WriterOutput OnCommitted(StoreView committed) =>
@@ -84,15 +92,17 @@ internal readonly record struct PendingReply(WriterCommand Command, Exception? R
 
     /// <summary>Creates the reply to send when leadership is lost before the entry commits.</summary>
     /// <param name="proposed">Whether the entry was proposed.</param>
-    public WriterOutput OnLeadershipLost(bool proposed) =>
+    /// <param name="failure">The controller failure that ended the term, if any.</param>
+    public WriterOutput OnLeadershipLost(bool proposed, ControllerFailedException? failure = null) =>
         new WriterOutput.Reply(
             Command,
             null,
             proposed && HasWrites
                 ? new SwarmException(
                     SwarmErrorCode.OutcomeUnknown,
-                    "leadership was lost while the change was in flight; check whether the change was applied before retrying"
+                    "leadership was lost while the change was in flight; check whether the change was applied before retrying",
+                    failure?.InnerException
                 )
-                : NotLeader()
+                : NotLeader(failure)
         );
 }

@@ -23,6 +23,9 @@ internal sealed class WriterMachine
     private readonly LeaderSessionContext _context;
     private LeaderSession? _session;
     private (ulong Term, ulong LastIndex, bool Drained)? _pendingTerm;
+
+    // Explains rejected commands until a later term begins, on this manager or another.
+    private (ulong Term, ControllerFailedException Error)? _failure;
     private bool _stopped;
     private bool _drainRequested;
 
@@ -61,7 +64,7 @@ internal sealed class WriterMachine
 
     public bool HasWork(DateTimeOffset now) => _session?.HasWork(_queue.Count > 0, now) ?? false;
 
-    public void Submit(WriterCommand command)
+    public void Submit(WriterCommand command, bool isStarted = true)
     {
         if (command.IsCanceled)
         {
@@ -71,7 +74,7 @@ internal sealed class WriterMachine
         bool hasPendingTerm = _pendingTerm is not null && !_pendingTerm.Value.Drained;
         if (_stopped || (_session is null && !hasPendingTerm) || _session?.IsDraining == true)
         {
-            Reject(command, PendingReply.NotLeader());
+            Reject(command, isStarted ? CreateNotLeaderError() : PendingReply.NotStarted());
         }
         else if (_queue.Count >= _options.MaxQueuedCommands)
         {
@@ -85,6 +88,7 @@ internal sealed class WriterMachine
 
     public void StartedLeading(ulong term, ulong lastIndex, DateTimeOffset now)
     {
+        _failure = null;
         StopLeading();
         if (!_stopped)
         {
@@ -120,6 +124,11 @@ internal sealed class WriterMachine
             if (_session is { } lost)
             {
                 StepDown(lost, $"entry {index} of term {term} was committed, but the leader of term {lost.Term} did not expect it");
+            }
+
+            if (term > _failure?.Term)
+            {
+                _failure = null;
             }
 
             Apply(index, request);
@@ -159,6 +168,7 @@ internal sealed class WriterMachine
         }
         catch (ControllerFailedException e)
         {
+            _failure = (session.Term, e);
             StepDown(session, e.Message, e.InnerException);
         }
     }
@@ -179,6 +189,7 @@ internal sealed class WriterMachine
         }
         catch (ControllerFailedException e)
         {
+            _failure = (session.Term, e);
             StepDown(session, e.Message, e.InnerException);
         }
     }
@@ -228,8 +239,9 @@ internal sealed class WriterMachine
         }
         catch (ControllerFailedException e)
         {
+            _failure = (session.Term, e);
             ReportError(e.Message, e.InnerException);
-            session.End();
+            session.End(e);
             Outputs.Add(new WriterOutput.StepDown(session.Term, e.Message));
             FailQueue();
         }
@@ -289,7 +301,7 @@ internal sealed class WriterMachine
         if (_session is { } session)
         {
             _session = null;
-            session.End();
+            session.End(_failure?.Error);
             Outputs.Add(new WriterOutput.LeadershipChanged(session.Term, IsLeading: false));
         }
 
@@ -301,7 +313,7 @@ internal sealed class WriterMachine
     {
         while (_queue.TryDequeue(out WriterCommand? command))
         {
-            Reject(command, PendingReply.NotLeader());
+            Reject(command, CreateNotLeaderError());
         }
     }
 
@@ -313,6 +325,8 @@ internal sealed class WriterMachine
             Outputs.Add(new WriterOutput.Drained());
         }
     }
+
+    private SwarmException CreateNotLeaderError() => _stopped ? PendingReply.Stopped() : PendingReply.NotLeader(_failure?.Error);
 
     private void Reject(WriterCommand command, SwarmException error) => Outputs.Add(new WriterOutput.Reply(command, null, error));
 

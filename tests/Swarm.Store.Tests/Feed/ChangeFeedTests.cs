@@ -23,6 +23,17 @@ public sealed class ChangeFeedTests
     }
 
     [Fact]
+    public void Subscribe_ChangesBeforeTheFirstRead_ArePartOfTheReset()
+    {
+        using FeedReader reader = _feed.Subscribe();
+        Publish(2);
+
+        Assert.True(reader.TryRead(out FeedItem? first));
+        Assert.Equal((true, 1ul), (first.IsReset, first.Index));
+        Assert.False(reader.TryRead(out _));
+    }
+
+    [Fact]
     public void Publish_ReaderThatKeepsUp_GetsEveryItemInOrder()
     {
         using FeedReader reader = _feed.Subscribe(capacity: 4);
