@@ -34,6 +34,10 @@ public sealed class PlacementOptions
     public int MaxScoredNodes { get; set; } = 32;
 
     /// <summary>Gets or sets the plugins, in execution order. The default is <see cref="PlacementPlugins.Default"/>.</summary>
+    /// <remarks>
+    /// Setting this property replaces the built-in rules, so resources and constraints are ignored unless the new list includes them. To
+    /// add a plugin, call <see cref="WithPlugins"/>.
+    /// </remarks>
     public IReadOnlyList<IPlacementPlugin> Plugins { get; set; } = PlacementPlugins.Default;
 
     /// <summary>

@@ -14,7 +14,8 @@ namespace Swarm.Scheduler;
 /// </summary>
 /// <remarks>
 /// <see cref="Run"/> produces decisions for the pending tasks. A rejected task is retried only after a change that could unblock it. To
-/// rebuild the queue, report all nodes and then all tasks. This type is not thread-safe.
+/// rebuild the queue, report all nodes and then all tasks. The queue keeps the objects you report and compares them with later versions, so
+/// never modify them: report a changed copy instead. This type is not thread-safe.
 /// </remarks>
 public sealed class PlacementQueue
 {
@@ -73,9 +74,16 @@ public sealed class PlacementQueue
     public PlacementFailure? ReasonFor(string taskId) => _pending.GroupOf(taskId)?.Failure;
 
     /// <summary>Reports a new or changed node.</summary>
-    /// <param name="node">The new version of the node.</param>
+    /// <param name="node">The new version of the node. Do not modify it after the call.</param>
+    /// <exception cref="ArgumentException">The node has no ID.</exception>
     public void NodeChanged(Node node)
     {
+        ArgumentNullException.ThrowIfNull(node);
+        if (node.Id.Length == 0)
+        {
+            throw new ArgumentException("The node has no ID. Set Node.Id to a unique value.", nameof(node));
+        }
+
         NodeChange change = Nodes.AddOrUpdateNode(node);
         if (change.Kinds != NodeChangeKinds.None)
         {
@@ -104,9 +112,9 @@ public sealed class PlacementQueue
 
     /// <summary>
     /// Reports a new or changed task. The task is queued if it is PENDING and its desired state is not past COMPLETE. It holds node
-    /// resources from ASSIGNED until it has stopped.
+    /// resources from ASSIGNED until it has stopped. A task without a status counts as NEW and is not queued.
     /// </summary>
-    /// <param name="task">The new version of the task.</param>
+    /// <param name="task">The new version of the task. Do not modify it after the call.</param>
     /// <param name="now">The current time, also used for failures that have no timestamp.</param>
     public void TaskChanged(ClusterTask task, DateTimeOffset now)
     {

@@ -267,6 +267,11 @@ internal static class PluginRules
         HashSet<string> names = ["ready", "described", PriorityFilter.PluginName];
         foreach (IPlacementPlugin plugin in plugins)
         {
+            if (plugin is null)
+            {
+                return "the list contains null; remove it or replace it with a plugin";
+            }
+
             string type = plugin.GetType().Name;
             PluginProperties properties = PluginProperties.Of(plugin);
             if (!IsName(properties.Name))

@@ -324,6 +324,88 @@ public sealed class PlacementQueueTests
         }
     }
 
+    [Theory]
+    [InlineData("node.labels.zone=a")]
+    [InlineData("node.labels.zone==")]
+    [InlineData("")]
+    public void Run_ConstraintWithSyntaxError_NamesIt(string constraint)
+    {
+        _queue.NodeChanged(Make.Node("a"));
+        Change(Make.Pending("t", with: Make.Constrained("node.id==a", constraint)));
+
+        Assert.Contains(
+            $"scheduling constraints not satisfied on 1 node: invalid constraint \"{constraint}\"",
+            Assert.Single(Run()),
+            StringComparison.Ordinal
+        );
+        Assert.Equal("constraint-not-met=1", _queue.ReasonFor("t")?.Code);
+    }
+
+    [Fact]
+    public void Run_ConstraintWithUnknownKey_KeepsSwarmKitsMessage()
+    {
+        _queue.NodeChanged(Make.Node("a"));
+        Change(Make.Pending("t", with: Make.Constrained("zone==a")));
+
+        Assert.Equal(["t: no suitable node (scheduling constraints not satisfied on 1 node)"], Run());
+    }
+
+    [Fact]
+    public void Run_NodeWithoutDescription_SaysThatItIsMissing()
+    {
+        _queue.NodeChanged(Make.Node("a", with: static node => node.Description = null));
+        Change(Make.Pending("t", with: Make.Reserving(1)));
+
+        Assert.Contains("1 node has not reported its description", Assert.Single(Run()), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Run_PluginsReplaced_IgnoresResourcesAndConstraints()
+    {
+        var queue = new PlacementQueue(new PlacementOptions { Plugins = [new CountingFilter()] });
+        queue.NodeChanged(Make.Node("a", cpus: 1));
+        queue.TaskChanged(Make.Pending("t", with: Make.Reserving(64) + Make.Constrained("node.id==b")), Make.Now);
+        string? nodeId = null;
+
+        queue.Run(Make.Now, decision =>
+        {
+            nodeId = decision.NodeId;
+            return PlacementResult.Applied;
+        });
+
+        Assert.Equal("a", nodeId);
+    }
+
+    [Fact]
+    public void NodeChanged_NodeWithoutId_IsRejected()
+    {
+        Assert.Throws<ArgumentException>("node", () => _queue.NodeChanged(Make.Node("")));
+        Assert.Equal(0, _queue.Nodes.Count);
+    }
+
+    [Fact]
+    public void NodeChanged_EditedClone_RetriesPendingTasks()
+    {
+        Node node = Make.Node("a");
+        _queue.NodeChanged(node);
+        Change(Make.Pending("t", with: Make.Constrained("node.labels.zone==b")));
+        Run();
+
+        Node labeled = node.Clone();
+        labeled.Spec.Annotations = new Annotations { Labels = { ["zone"] = "b" } };
+        _queue.NodeChanged(labeled);
+
+        Assert.Equal(["t -> a"], Run());
+    }
+
+    [Fact]
+    public void TaskChanged_TaskWithoutStatus_IsNotQueued()
+    {
+        Change(Make.Pending("t", with: static task => task.Status = null));
+
+        Assert.Equal(0, _queue.PendingTasks);
+    }
+
     private void Change(ClusterTask task) => _queue.TaskChanged(task, Make.Now);
 
     private IEnumerable<string> Run(int budget = int.MaxValue)

@@ -34,4 +34,13 @@ internal sealed class ConstraintFilter : IFilterPlugin
 
         return node.ReservedReason is { } reason && ReservedNodes.Excludes(node.Node, context.Task.Spec) ? reason : null;
     }
+
+    /// <inheritdoc/>
+    public string Explain(PlacementContext context, string reason, int nodes)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        string text = Rejections.Describe(reason, nodes);
+        string? error = context.Requirements.ConstraintError;
+        return error is null ? text : $"{text}: {error}";
+    }
 }

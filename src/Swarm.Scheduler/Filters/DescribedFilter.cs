@@ -30,5 +30,7 @@ internal sealed class DescribedFilter : IFilterPlugin
     public string? Filter(PlacementContext context, NodeInfo node) => null;
 
     public string Explain(PlacementContext context, string reason, int nodes) =>
-        nodes == 1 ? "1 node is still starting or cannot reach Docker" : $"{nodes} nodes are still starting or cannot reach Docker";
+        nodes == 1
+            ? "1 node has not reported its description, for example because it is still starting or cannot reach Docker"
+            : $"{nodes} nodes have not reported their descriptions, for example because they are still starting or cannot reach Docker";
 }

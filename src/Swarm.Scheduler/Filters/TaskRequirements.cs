@@ -15,7 +15,7 @@ internal sealed class TaskRequirements(ClusterTask task)
     private (string Id, string Name)[]? _networks;
     private Mount[]? _volumes;
     private ConstraintExpression[]? _constraints;
-    private bool _hasInvalidConstraint;
+    private string? _constraintError;
 
     /// <summary>Gets the requested resources, each with a count of the nodes that are short of it.</summary>
     public ResourceShortage[] Resources => _resources ??= ResourceShortage.Of(task);
@@ -36,9 +36,12 @@ internal sealed class TaskRequirements(ClusterTask task)
         get
         {
             _constraints ??= ReadConstraints();
-            return _hasInvalidConstraint ? null : _constraints;
+            return _constraintError is null ? _constraints : null;
         }
     }
+
+    /// <summary>Gets the syntax error in the first invalid constraint, or null if all are valid.</summary>
+    public string? ConstraintError => Constraints is null ? _constraintError : null;
 
     private ConstraintExpression[] ReadConstraints()
     {
@@ -50,9 +53,9 @@ internal sealed class TaskRequirements(ClusterTask task)
         var constraints = new List<ConstraintExpression>(texts.Count);
         foreach (string text in texts)
         {
-            if (!ConstraintExpression.TryParse(text, out ConstraintExpression? constraint, out _))
+            if (!ConstraintExpression.TryParse(text, out ConstraintExpression? constraint, out string? error))
             {
-                _hasInvalidConstraint = true;
+                _constraintError = error;
                 return [];
             }
 

@@ -13,7 +13,7 @@ namespace Swarm.Scheduler;
 /// <summary>Tracks all nodes and the resources their tasks use. This type is deterministic and is not thread-safe.</summary>
 /// <remarks>
 /// Call the update methods whenever a node, task or cluster volume changes. Objects can be reported in any order, and updates are
-/// idempotent.
+/// idempotent. The set keeps the objects you report, so never modify them: report a changed copy instead.
 /// </remarks>
 public sealed class NodeSet
 {

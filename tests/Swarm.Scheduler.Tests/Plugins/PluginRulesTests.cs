@@ -33,6 +33,9 @@ public sealed class PluginRulesTests
         Assert.Contains("the plugin Idle has no effect; implement IFilterPlugin", Reject(new Idle()), StringComparison.Ordinal);
 
     [Fact]
+    public void Options_NullPlugin_IsRejected() => Assert.Contains("the list contains null", Reject(null!), StringComparison.Ordinal);
+
+    [Fact]
     public void WithPlugins_Options_DoNotChange()
     {
         var options = new PlacementOptions { FailureThreshold = 7 };
