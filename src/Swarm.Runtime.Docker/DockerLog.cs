@@ -170,4 +170,12 @@ internal static partial class DockerLog
             + "Mount a named volume there to keep them"
     )]
     public static partial void VolumeDiscarded(ILogger logger, string taskId, string path);
+
+    [LoggerMessage(
+        EventId = 629,
+        Level = LogLevel.Warning,
+        Message = "Containers on Docker network {Network} can send packets into the cluster's networks, because the node doesn't filter "
+            + "its bridge {Bridge}. Recreate the network with a bridge name that starts with 'br-'."
+    )]
+    public static partial void BridgeNotFiltered(ILogger logger, string network, string bridge);
 }

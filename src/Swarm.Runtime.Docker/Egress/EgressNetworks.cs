@@ -28,7 +28,7 @@ internal sealed class EgressNetworks(
     ILogger logger
 ) : IAsyncDisposable
 {
-    private const string OwnerLabel = "swarm.owner.egress.node.id";
+    private const string OwnerLabel = EngineNetworks.EgressOwnerLabel;
     private const string SlotLabel = "swarm.owner.egress.slot";
     private const string MtuOption = "com.docker.network.driver.mtu";
 
@@ -199,7 +199,7 @@ internal sealed class EgressNetworks(
             EnableIPv6 = families.Length > 1,
             Options = new Dictionary<string, string>(StringComparer.Ordinal)
             {
-                ["com.docker.network.bridge.name"] = link.GetBridge(EgressLink.GetPrefix(task.NodeId)),
+                [EngineNetworks.BridgeNameOption] = link.GetBridge(EgressLink.GetPrefix(task.NodeId)),
             },
             IPAM = new IPAM
             {

@@ -24,6 +24,7 @@ namespace Swarm.Networking.Overlays;
 internal sealed class TunnelFilter(HostNetworks desired)
 {
     // Docker Engine's bridge name prefixes. Containers can spoof other hosts' addresses, and Docker masquerades their traffic as this host.
+    // The Docker executor warns about bridges with other names.
     private static readonly string[] ContainerLinks = ["docker", "br-"];
     private const int MaxRules = 16;
     private readonly VxlanEncryption _encryption = new(desired.Address, [], []) { Port = desired.TunnelPort };
