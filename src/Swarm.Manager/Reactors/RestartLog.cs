@@ -9,12 +9,22 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>Logs, on the leader, why tasks exited or were replaced, and when nodes go down or come back.</summary>
+/// <summary>Logs, on the leader, why tasks exited or were replaced, and when nodes go down, come back or weaken isolation.</summary>
 internal sealed partial class RestartLog(ILogger logger) : IReactor
 {
+    private bool _hasWarnedAboutDockerWorkers;
+
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
 
-    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
+    {
+        foreach (Node node in state.All<Node>())
+        {
+            WarnIfDockerWorker(node);
+        }
+
+        return Task.CompletedTask;
+    }
 
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
@@ -24,6 +34,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
             {
                 case (Node old, Node node):
                     OnNode(old, node);
+                    WarnIfDockerWorker(node);
                     break;
                 case (Service old, Service service) when old.UpdateStatus?.State != service.UpdateStatus?.State && IsReplacing(service):
                     UpdateStarted(logger, service.Spec.Annotations.Name, StatusText.WithoutTags(service.UpdateStatus!.Message));
@@ -98,6 +109,16 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
     }
 
+    // Once per leader, because a migrated swarm can have hundreds of them.
+    private void WarnIfDockerWorker(Node node)
+    {
+        if (!_hasWarnedAboutDockerWorkers && node.Status?.State == NodeState.Ready && DockerWorkers.IsDockerEngine(node))
+        {
+            _hasWarnedAboutDockerWorkers = true;
+            DockerWorkersNotIsolated(logger, NameOf(node));
+        }
+    }
+
     private void OnTask(ClusterTask task, StoreView state)
     {
         // Standalone tasks report their results to their owner, and hundreds can finish per second.
@@ -150,4 +171,13 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         Message = "Two machines are running as node {Node}. The one at {Address} has a copy of the node's state directory and was rejected"
     )]
     private static partial void DuplicateNodeRejected(ILogger logger, string node, string address);
+
+    [LoggerMessage(
+        EventId = 236,
+        Level = LogLevel.Warning,
+        Message = "The cluster has Docker Engine workers, such as {Node}. They accept packets for unencrypted networks from anyone who can "
+            + "reach the data path port (UDP 4789 by default), so allow only nodes to reach it. They also let tasks on internal networks "
+            + "connect to the outside if they publish a port, so run those tasks on other nodes"
+    )]
+    private static partial void DockerWorkersNotIsolated(ILogger logger, string node);
 }
