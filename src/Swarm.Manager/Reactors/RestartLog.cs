@@ -41,6 +41,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
                     break;
                 case (ClusterTask old, ClusterTask task) when old.DesiredState <= TaskState.Complete && !old.ObservedState().IsTerminal():
                     OnTask(task, state);
+                    WarnIfDataMayBeLeft(old, task, state);
                     break;
             }
         }
@@ -150,6 +151,34 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
     }
 
+    // A volume's location is recorded when its task reports a start. A node can start the task and fail before that report arrives.
+    private void WarnIfDataMayBeLeft(ClusterTask old, ClusterTask task, StoreView state)
+    {
+        bool wasStopped = old.DesiredState >= TaskState.Running && task.DesiredState == TaskState.Shutdown;
+        if (!wasStopped || task.ObservedState() >= TaskState.Starting)
+        {
+            return;
+        }
+
+        Node? node = state.Get<Node>(task.NodeId);
+        Service? service = state.Get<Service>(task.ServiceId);
+        if (node is null || service is null || !node.HasLost(task) || !task.HasSlotNumber(service))
+        {
+            return;
+        }
+
+        foreach (string source in LocalVolumes.GetSources(task.Spec))
+        {
+            string volume = LocalVolumes.GetName(source, task, node);
+            Resource? record = state.Get<Resource>(DataLocationRecords.GetId(service.Spec, task, source));
+            bool isRecorded = DataLocationRecords.Read(record)?.NodeId == node.Id;
+            if (!isRecorded && LocalVolumes.IsPinned(service.Spec, source) && !EngineVolumes.IsRemote(node, volume))
+            {
+                DataMayBeLeft(logger, NameOf(node), ObjectNaming.GetName(task), UntrustedText.Sanitize(volume));
+            }
+        }
+    }
+
     [LoggerMessage(EventId = 230, Message = "Node {Node} is DOWN: {Reason}")]
     private static partial void NodeDown(ILogger logger, LogLevel level, string node, string reason);
 
@@ -180,4 +209,12 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
             + "connect to the outside if they publish a port, so run those tasks on other nodes"
     )]
     private static partial void DockerWorkersNotIsolated(ILogger logger, string node);
+
+    [LoggerMessage(
+        EventId = 237,
+        Level = LogLevel.Warning,
+        Message = "Node {Node} failed before reporting whether task {Task} had started, so its replacement may start elsewhere with an "
+            + "empty volume. When the node is back, check whether its volume {Volume} holds data that you need"
+    )]
+    private static partial void DataMayBeLeft(ILogger logger, string node, string task, string volume);
 }

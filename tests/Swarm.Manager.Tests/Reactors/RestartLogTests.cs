@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Manager.Tests.Orchestration.Support;
+using static Swarm.Manager.Tests.Orchestration.Support.TestSpecs;
 
 namespace Swarm.Manager.Tests.Reactors;
 
@@ -39,5 +40,53 @@ public sealed class RestartLogTests : IAsyncDisposable
         );
 
         MessageAssert.Mentions(Assert.Single(_log.Lines), "Docker Engine workers", "docker1", "4789", "internal networks");
+    }
+
+    [Fact]
+    public async Task Node_FailsBeforeReportingTheFirstStart_ItsVolumeIsReported()
+    {
+        _world.AddNode("n1");
+        string id = _world.CreateService(Replicated("db", 1, static s => s.MountVolume("rows")));
+        string first = _world.MustRunIn(id, 1).Id;
+        _world.AddNode("n2");
+
+        _world.TakeDown("n1");
+        _world.Advance(20);
+
+        Assert.Equal("n2", Assert.Single(_world.Running(id)).NodeId);
+        MessageAssert.Mentions(Assert.Single(await GetVolumeWarningsAsync()), "n1", first, "volume rows");
+    }
+
+    [Fact]
+    public async Task Node_FailsBeforeReportingALaterStart_NoVolumeIsReported()
+    {
+        _world.AddNode("n1");
+        string id = _world.CreateService(Replicated("db", 1, static s => s.MountVolume("rows")));
+        _world.RunAgents();
+        _world.Scale(id, 0);
+        _world.Advance(5);
+        _world.Scale(id, 1);
+        Assert.Equal(TaskState.Assigned, _world.MustRunIn(id, 1).Status.State);
+
+        _world.TakeDown("n1");
+
+        Assert.Empty(await GetVolumeWarningsAsync());
+    }
+
+    [Fact]
+    public async Task Node_FailsWithReplicasThatAreNotPinned_NoVolumeIsReported()
+    {
+        _world.AddNode("n1");
+        _world.CreateService(Replicated("cache", 2, static s => s.MountVolume("rows")));
+
+        _world.TakeDown("n1");
+
+        Assert.Empty(await GetVolumeWarningsAsync());
+    }
+
+    private async Task<List<string>> GetVolumeWarningsAsync()
+    {
+        await new RestartLog(_log).OnChangesAsync(_world.Changes, _world.View, Cancel);
+        return _log.Lines.FindAll(static line => line.Contains("volume", StringComparison.Ordinal));
     }
 }
