@@ -139,4 +139,12 @@ internal static partial class ConsensusLog
 
     [LoggerMessage(EventId = 704, Level = LogLevel.Information, Message = "Manager {NodeId} sent a snapshot up to entry {Index}")]
     public static partial void SnapshotReceived(ILogger logger, string nodeId, ulong index);
+
+    [LoggerMessage(
+        EventId = 706,
+        Level = LogLevel.Warning,
+        Message = "Manager {NodeId} at {Address} runs SwarmKit. Whenever it is the leader, tasks can start on nodes without their local "
+            + "volumes, and node reservations are ignored. Demote it once you have migrated"
+    )]
+    public static partial void SwarmKitManagerFound(ILogger logger, string nodeId, string address);
 }

@@ -13,6 +13,7 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
 {
     private int _parallel;
     private TaskCompletionSource? _callCompleted;
+    private bool _hasWarned;
 
     /// <summary>Sends the next queued message.</summary>
     /// <param name="isOrdered">True to wait until the message is sent; false to allow concurrent sends.</param>
@@ -76,6 +77,13 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
             await peer.Invoker.AsyncUnaryCall(RaftMethods.Process, null, peer.CreateCallOptions(limit), envelope);
+        }
+
+        // Wait for an accepted message, because the member's kind may be out of date until then.
+        if (!_hasWarned)
+        {
+            _hasWarned = true;
+            ConsensusLog.SwarmKitManagerFound(peer.Transport.Logger, peer.Peer.NodeId, peer.Peer.Address);
         }
     }
 }

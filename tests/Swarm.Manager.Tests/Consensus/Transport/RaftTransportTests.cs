@@ -109,6 +109,7 @@ public sealed class RaftTransportTests
         );
 
         Assert.Equal(RaftPeerKind.SwarmKit, leader.Kinds[2]);
+        MessageAssert.Mentions(Assert.Single(leader.Log.Warnings), "node2", "runs SwarmKit", "Demote");
         Assert.All(theirs.Calls, static messages => Assert.Equal(1, messages));
         Assert.Equal(1, theirs.MostEntriesAtOnce);
         Assert.All(theirs.Taken, static m => Assert.Equal((1UL, 2UL), (m.From, m.To)));

@@ -192,10 +192,12 @@ internal sealed class WireGroup
     {
         public List<string> Lines { get; } = [];
 
+        public List<string> Warnings { get; } = [];
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
 
         public void Log<TState>(
             LogLevel logLevel,
@@ -203,7 +205,7 @@ internal sealed class WireGroup
             TState state,
             Exception? exception,
             Func<TState, Exception?, string> formatter
-        ) => Lines.Add(formatter(state, exception));
+        ) => (logLevel == LogLevel.Warning ? Warnings : Lines).Add(formatter(state, exception));
     }
 
     internal sealed class WellService : Health.HealthBase
