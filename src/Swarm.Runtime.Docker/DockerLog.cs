@@ -178,4 +178,12 @@ internal static partial class DockerLog
             + "its bridge {Bridge}. Recreate the network with a bridge name that starts with 'br-'."
     )]
     public static partial void BridgeNotFiltered(ILogger logger, string network, string bridge);
+
+    [LoggerMessage(
+        EventId = 630,
+        Level = LogLevel.Warning,
+        Message = "The log driver of task {TaskId} keeps only one file, so each rotation drops all earlier output without a notice. "
+            + "Set max-file to at least 2 wherever you set max-size: in services, or in the Docker Engine's log-opts."
+    )]
+    public static partial void LogKeepsOneFile(ILogger logger, string taskId);
 }

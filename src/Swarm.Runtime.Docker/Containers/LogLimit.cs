@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
+using Microsoft.Extensions.Logging;
+using Swarm.Runtime.Docker.Logs;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -15,6 +17,7 @@ internal sealed class LogLimit
 
     private readonly SemaphoreSlim _reading = new(1);
     private volatile LogConfig? _engineDefaults;
+    private bool _hasWarned;
 
     /// <summary>Gets or sets the engine's default log driver, or an empty string if not yet known.</summary>
     public string DefaultDriver { get; set; } = "";
@@ -45,6 +48,15 @@ internal sealed class LogLimit
         options.Add(MaxSize, "20m");
         options.TryAdd("max-file", "5");
         host.LogConfig = new LogConfig { Type = JsonFile, Config = options };
+    }
+
+    /// <summary>Warns about the first container whose log can lose output without a notice.</summary>
+    public void WarnIfOneFile(LogConfig? config, string taskId, ILogger logger)
+    {
+        if (new LogRotation(config).DropsWithoutNotice && !Interlocked.Exchange(ref _hasWarned, true))
+        {
+            DockerLog.LogKeepsOneFile(logger, taskId);
+        }
     }
 
     private static bool HasLimit(LogConfig? config) => config?.Config?.ContainsKey(MaxSize) == true;

@@ -32,6 +32,8 @@ internal sealed class LogRotation(LogConfig? config)
     private DateTimeOffset _lastRead;
 
     // A single-file log can be any size after rotation, so loss cannot be detected.
+    public bool DropsWithoutNotice => _files.Count == 1 && double.IsFinite(_files.Bytes);
+
     public bool MayHaveDropped => _files.Count > 1 && _stored >= _files.Bytes * (_files.Count - 1);
 
     /// <summary>

@@ -209,6 +209,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
                 if (!HasGuest)
                 {
                     await WaitHealthyAsync(stop);
+                    services.LogLimit.WarnIfOneFile(_container.LastState?.HostConfig?.LogConfig, _task.Id, services.Logger);
                 }
 
                 if (started)
