@@ -186,4 +186,12 @@ internal static partial class DockerLog
             + "Set max-file to at least 2 wherever you set max-size: in services, or in the Docker Engine's log-opts."
     )]
     public static partial void LogKeepsOneFile(ILogger logger, string taskId);
+
+    [LoggerMessage(
+        EventId = 631,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: cannot verify that volume {Volume} still holds its data, because the volume was created manually and "
+            + "the engine reports no stable creation time. Upgrade to Docker Engine 24, or drain the node before you recreate the volume."
+    )]
+    public static partial void VolumeNotVerified(ILogger logger, string taskId, string volume);
 }

@@ -2,6 +2,7 @@
 using System.Formats.Tar;
 using Docker.DotNet;
 using Docker.DotNet.Models;
+using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
@@ -57,7 +58,7 @@ internal static class ContainerVolumes
 
     /// <summary>Verifies that a task's data volumes still exist. The engine would otherwise silently create empty ones.</summary>
     /// <exception cref="TaskControllerException">A volume is missing or has been replaced by another with the same name.</exception>
-    public static async Task RequireExpectedAsync(ClusterTask task, EngineAccess access, CancellationToken stop)
+    public static async Task RequireExpectedAsync(ClusterTask task, EngineAccess access, ILogger logger, CancellationToken stop)
     {
         foreach (string volume in DataLocationRecords.GetExpectedVolumes(task))
         {
@@ -72,6 +73,11 @@ internal static class ContainerVolumes
                 {
                     Reason = StatusReason.DataGone,
                 };
+            }
+
+            if (identity == EngineVolumes.ForeignIdentity)
+            {
+                DockerLog.VolumeNotVerified(logger, task.Id, volume);
             }
         }
     }

@@ -196,7 +196,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     /// <exception cref="TaskControllerException">The container name is taken, or the task's data volume is missing.</exception>
     public async Task CreateAsync(CreateContainerParameters parameters, CancellationToken stop)
     {
-        await ContainerVolumes.RequireExpectedAsync(task, services.Access, stop);
+        await ContainerVolumes.RequireExpectedAsync(task, services.Access, services.Logger, stop);
         ContainerVolumes.Mark(task, parameters);
         if (services.BootId.Length > 0)
         {

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using Microsoft.Extensions.Logging.Testing;
 using Swarm.Core.Internal;
 using MountType = Swarm.Api.Mount.Types.Type;
 
@@ -124,6 +125,27 @@ public class MountsTests
     }
 
     [Theory]
+    [InlineData("1.42", false, 1)]
+    [InlineData("1.42", true, 0)]
+    [InlineData("1.43", false, 0)]
+    public async Task Prepare_TheVolumeWithTheDataHasNoIdentity_LogsAWarning(string version, bool isCreatedByATask, int warnings)
+    {
+        string labels = isCreatedByATask ? $$"""{"{{EngineVolumes.CreatorLabel}}":"task0"}""" : "{}";
+        string volume = $$"""{"Name":"rows","CreatedAt":"2026-01-01T00:00:00Z","Labels":{{labels}}}""";
+        await using FakeEngine fake = Engine(version, static call => call.JsonAsync("""{"Id":"c1"}""", 201), volume);
+        var log = new FakeLogger<DockerExecutor>();
+        await using var executor = new DockerExecutor(fake.Options(), logger: log);
+        await using ITaskController controller = OneContainer.ControllerOf(
+            executor,
+            DataLocationRecords.WithExpectedVolumes(OneContainer.Task(), [new() { Volume = "rows" }])
+        );
+
+        await controller.PrepareAsync(Cancel);
+
+        Assert.Equal(warnings, log.Collector.GetSnapshot().Count(static line => line.Id.Name == nameof(DockerLog.VolumeNotVerified)));
+    }
+
+    [Theory]
     [InlineData(true, "~files rows")]
     [InlineData(false, null)]
     public async Task Describe_ReportsTheNamedVolumes_OrLeavesThemUnknown(bool lists, string? expected)
@@ -150,11 +172,12 @@ public class MountsTests
         return body.RootElement.Clone();
     }
 
-    private static FakeEngine Engine(string version, Func<FakeCall, Task> create) =>
+    private static FakeEngine Engine(string version, Func<FakeCall, Task> create, string? volume = null) =>
         new(call =>
             (call.Method, call.Path) switch
             {
                 (_, "/containers/create") => create(call),
+                (_, "/volumes/rows") when volume is not null => call.JsonAsync(volume),
                 (_, "/images/create") => call.JsonAsync("{}"),
                 (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Id":"sha256:1"}"""),
                 _ => call.RejectAsync(404, "no such thing"),
