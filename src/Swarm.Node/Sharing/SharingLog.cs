@@ -22,7 +22,8 @@ internal static partial class SharingLog
     [LoggerMessage(
         EventId = 88,
         Level = LogLevel.Warning,
-        Message = "failed to read {Subject} from the cluster. The host keeps its current data and will retry: {Reason}"
+        Message = "failed to read {Subject} from the cluster. The host keeps its copy, which may lack recent changes such as a key "
+            + "revocation, and will retry: {Reason}"
     )]
     public static partial void SharedDataNotRead(ILogger logger, string subject, string reason);
 

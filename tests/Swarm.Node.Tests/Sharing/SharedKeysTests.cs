@@ -85,6 +85,24 @@ public sealed class SharedKeysTests
         }
     }
 
+    [Fact]
+    [Slow]
+    public async Task Host_StartsWithoutAQuorum_WarnsThatItsKeysMayBeStale()
+    {
+        await using TestCluster cluster = await StartAsync(managers: 3);
+        TestClusterNode worker = cluster.Nodes[^1];
+        await cluster.LoseQuorumAsync();
+        await cluster.KillAsync(worker);
+        _log.Clear();
+
+        await cluster.StartAsync(worker);
+        AssertShared([worker]);
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(15));
+
+        string warning = Assert.Single(_log, static line => line.Contains("revocation", StringComparison.Ordinal));
+        MessageAssert.Mentions(warning, "Warning", "Data Protection keys", "quorum");
+    }
+
     // dotnet/aspnetcore#53989
     [Fact]
     public async Task Host_StartsWithoutAnyManager_CreatesNoKey_AndRecovers()
