@@ -125,6 +125,7 @@ internal static class GuestPlanner
 
     // The runtime reads /etc/passwd after mounting, and a named pipe there blocks it, so that the container can't be removed. Code could
     // leave one in a volume that is mounted on /etc, or that it moves there by replacing the volume's parent directory with a link.
+    // Links in the image aren't followed. The image is trusted, since it could contain such a pipe itself.
     private static void CheckVolumes(ClusterTask task, HostConfig host, ImageInspectResponse image)
     {
         IEnumerable<Mount> writable = (host.Mounts ?? []).Where(static mount => mount.Type != "tmpfs" && mount.ReadOnly != true);
