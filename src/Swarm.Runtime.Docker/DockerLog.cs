@@ -170,4 +170,28 @@ internal static partial class DockerLog
             + "Mount a named volume there to keep them"
     )]
     public static partial void VolumeDiscarded(ILogger logger, string taskId, string path);
+
+    [LoggerMessage(
+        EventId = 629,
+        Level = LogLevel.Warning,
+        Message = "Containers on Docker network {Network} can send packets into the cluster's networks, because the node doesn't filter "
+            + "its bridge {Bridge}. Recreate the network with a bridge name that starts with 'br-'."
+    )]
+    public static partial void BridgeNotFiltered(ILogger logger, string network, string bridge);
+
+    [LoggerMessage(
+        EventId = 630,
+        Level = LogLevel.Warning,
+        Message = "The log driver of task {TaskId} keeps only one file, so each rotation drops all earlier output without a notice. "
+            + "Set max-file to at least 2 wherever you set max-size: in services, or in the Docker Engine's log-opts."
+    )]
+    public static partial void LogKeepsOneFile(ILogger logger, string taskId);
+
+    [LoggerMessage(
+        EventId = 631,
+        Level = LogLevel.Warning,
+        Message = "Task {TaskId}: cannot verify that volume {Volume} still holds its data, because the volume was created manually and "
+            + "the engine reports no stable creation time. Upgrade to Docker Engine 24, or drain the node before you recreate the volume."
+    )]
+    public static partial void VolumeNotVerified(ILogger logger, string taskId, string volume);
 }

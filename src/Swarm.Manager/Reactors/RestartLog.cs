@@ -9,12 +9,22 @@ using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager;
 
-/// <summary>Logs, on the leader, why tasks exited or were replaced, and when nodes go down or come back.</summary>
+/// <summary>Logs, on the leader, why tasks exited or were replaced, and when nodes go down, come back or weaken isolation.</summary>
 internal sealed partial class RestartLog(ILogger logger) : IReactor
 {
+    private bool _hasWarnedAboutDockerWorkers;
+
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
 
-    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task OnStateAsync(StoreView state, CancellationToken cancellationToken)
+    {
+        foreach (Node node in state.All<Node>())
+        {
+            WarnIfDockerWorker(node);
+        }
+
+        return Task.CompletedTask;
+    }
 
     public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, StoreView state, CancellationToken cancellationToken)
     {
@@ -24,12 +34,14 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
             {
                 case (Node old, Node node):
                     OnNode(old, node);
+                    WarnIfDockerWorker(node);
                     break;
                 case (Service old, Service service) when old.UpdateStatus?.State != service.UpdateStatus?.State && IsReplacing(service):
                     UpdateStarted(logger, service.Spec.Annotations.Name, StatusText.WithoutTags(service.UpdateStatus!.Message));
                     break;
                 case (ClusterTask old, ClusterTask task) when old.DesiredState <= TaskState.Complete && !old.ObservedState().IsTerminal():
                     OnTask(task, state);
+                    WarnIfDataMayBeLeft(old, task, state);
                     break;
             }
         }
@@ -98,6 +110,16 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
     }
 
+    // Once per leader, because a migrated swarm can have hundreds of them.
+    private void WarnIfDockerWorker(Node node)
+    {
+        if (!_hasWarnedAboutDockerWorkers && node.Status?.State == NodeState.Ready && DockerWorkers.IsDockerEngine(node))
+        {
+            _hasWarnedAboutDockerWorkers = true;
+            DockerWorkersNotIsolated(logger, NameOf(node));
+        }
+    }
+
     private void OnTask(ClusterTask task, StoreView state)
     {
         // Standalone tasks report their results to their owner, and hundreds can finish per second.
@@ -129,6 +151,34 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
     }
 
+    // A volume's location is recorded when its task reports a start. A node can start the task and fail before that report arrives.
+    private void WarnIfDataMayBeLeft(ClusterTask old, ClusterTask task, StoreView state)
+    {
+        bool wasStopped = old.DesiredState >= TaskState.Running && task.DesiredState == TaskState.Shutdown;
+        if (!wasStopped || task.ObservedState() >= TaskState.Starting)
+        {
+            return;
+        }
+
+        Node? node = state.Get<Node>(task.NodeId);
+        Service? service = state.Get<Service>(task.ServiceId);
+        if (node is null || service is null || !node.HasLost(task) || !task.HasSlotNumber(service))
+        {
+            return;
+        }
+
+        foreach (string source in LocalVolumes.GetSources(task.Spec))
+        {
+            string volume = LocalVolumes.GetName(source, task, node);
+            Resource? record = state.Get<Resource>(DataLocationRecords.GetId(service.Spec, task, source));
+            bool isRecorded = DataLocationRecords.Read(record)?.NodeId == node.Id;
+            if (!isRecorded && LocalVolumes.IsPinned(service.Spec, source) && !EngineVolumes.IsRemote(node, volume))
+            {
+                DataMayBeLeft(logger, NameOf(node), ObjectNaming.GetName(task), UntrustedText.Sanitize(volume));
+            }
+        }
+    }
+
     [LoggerMessage(EventId = 230, Message = "Node {Node} is DOWN: {Reason}")]
     private static partial void NodeDown(ILogger logger, LogLevel level, string node, string reason);
 
@@ -150,4 +200,21 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         Message = "Two machines are running as node {Node}. The one at {Address} has a copy of the node's state directory and was rejected"
     )]
     private static partial void DuplicateNodeRejected(ILogger logger, string node, string address);
+
+    [LoggerMessage(
+        EventId = 236,
+        Level = LogLevel.Warning,
+        Message = "The cluster has Docker Engine workers, such as {Node}. They accept packets for unencrypted networks from anyone who can "
+            + "reach the data path port (UDP 4789 by default), so allow only nodes to reach it. They also let tasks on internal networks "
+            + "connect to the outside if they publish a port, so run those tasks on other nodes"
+    )]
+    private static partial void DockerWorkersNotIsolated(ILogger logger, string node);
+
+    [LoggerMessage(
+        EventId = 237,
+        Level = LogLevel.Warning,
+        Message = "Node {Node} failed before reporting whether task {Task} had started, so its replacement may start elsewhere with an "
+            + "empty volume. When the node is back, check whether its volume {Volume} holds data that you need"
+    )]
+    private static partial void DataMayBeLeft(ILogger logger, string node, string task, string volume);
 }
