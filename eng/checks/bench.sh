@@ -118,7 +118,9 @@ bench_native() {
   need_engine && need_native "$architecture_here" && need_guest || exit 1
   ! command -v clang >/dev/null 2>&1 || linker=clang
   for app in Empty Jobs Containers; do
-    attended dotnet publish benchmarks/SmallHost --use-current-runtime -p:NativeApp=$app -p:CppCompilerAndLinker=$linker \
+    # An incremental build doesn't notice that the entry point has changed.
+    rm -rf artifacts/obj/SmallHost/release_*
+    attended dotnet publish benchmarks/SmallHost -r "linux-$architecture_here" -p:NativeApp=$app -p:CppCompilerAndLinker=$linker \
       -p:SwarmSkipAnalysis=true -p:TreatWarningsAsErrors=false -o "$out/$app" -v:q -nologo
   done
   dotnet restore benchmarks/SmallHost -v:q
