@@ -525,10 +525,6 @@ public sealed class SwarmManager : IAsyncDisposable
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
         ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
-
-        // Controllers, plugins and transactions run here. An async void callback would outlive its transaction and take down one leader
-        // after another.
-        store.RejectsAsyncVoid = true;
         var writer = new StoreWriter(options.Store, Consensus.Proposer, controllers, store, random.NextUInt64())
         {
             Logger = logger,

@@ -86,10 +86,10 @@ public interface IStoreReader
     IEnumerable<Node> NodesByMembership(NodeSpec.Types.Membership membership);
 
     /// <summary>Gets a superset of the nodes that own a host name.</summary>
-    IEnumerable<Node> NodesWithHostname(string hostname) => All<Node>();
+    IEnumerable<Node> NodesWithHostname(string hostname);
 
     /// <summary>Gets a superset of the nodes that report a host name owned by the given node.</summary>
-    IEnumerable<Node> NodesWithHostnameOf(string ownerId) => All<Node>();
+    IEnumerable<Node> NodesWithHostnameOf(string ownerId);
 
     /// <summary>Gets the services whose spec refers to a network.</summary>
     /// <param name="networkId">The network ID.</param>

@@ -20,8 +20,6 @@ namespace Swarm.Store;
 /// </remarks>
 public sealed class StoreWriter : IAsyncDisposable
 {
-    private const string AsyncCommandError = "A command must be synchronous. Do the asynchronous work before calling SubmitAsync.";
-
     // Smaller clock jumps are ignored, since they only slightly lengthen or shorten delays.
     private static readonly TimeSpan MinClockStep = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ClockCheckPeriod = TimeSpan.FromSeconds(30);
@@ -48,7 +46,7 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <param name="options">The writer options, which are copied.</param>
     /// <param name="proposer">The log to append to.</param>
     /// <param name="controllers">Factories that create the controllers for each leadership term, in execution order.</param>
-    /// <param name="mailbox">The mailbox that runs the writer and provides its clock.</param>
+    /// <param name="mailbox">The mailbox that runs the writer and provides its clock. From now on, it rejects async void code.</param>
     /// <param name="seed">The seed for all random number streams. The same seed and inputs always produce the same result.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public StoreWriter(
@@ -74,6 +72,9 @@ public sealed class StoreWriter : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(controllers);
         ArgumentNullException.ThrowIfNull(mailbox);
         options.Validate();
+
+        // An async void command or controller would outlive its transaction, and take down one leader after another.
+        mailbox.RejectsAsyncVoid = true;
         _proposer = proposer;
         _mailbox = mailbox;
         _time = mailbox.Time;
@@ -177,8 +178,8 @@ public sealed class StoreWriter : IAsyncDisposable
     /// <summary>Runs a command without a result.</summary>
     /// <param name="name">A short name for logs.</param>
     /// <param name="command">
-    /// The transaction body. It may run twice, so it must have no side effects outside the store. If it throws, the command fails and
-    /// nothing is written.
+    /// The transaction body. It may run twice, so it must have no side effects outside the store. If it throws or is an async lambda, the
+    /// command fails and nothing is written.
     /// </param>
     /// <param name="cancellationToken">Cancels the wait. The command still runs if the writer has already picked it up.</param>
     /// <returns>A task that completes once every log entry the command may depend on has committed.</returns>
@@ -196,16 +197,6 @@ public sealed class StoreWriter : IAsyncDisposable
             cancellationToken
         );
     }
-
-    /// <summary>Not supported. This overload makes an async command a compile-time error instead of an async void lambda.</summary>
-    /// <param name="name">Not used.</param>
-    /// <param name="command">Not used.</param>
-    /// <param name="cancellationToken">Not used.</param>
-    /// <returns>This method always throws.</returns>
-    /// <exception cref="NotSupportedException">Always.</exception>
-    [Obsolete(AsyncCommandError, error: true)]
-    public Task SubmitAsync(string name, Func<IStoreTransaction, Task> command, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException(AsyncCommandError);
 
     /// <summary>
     /// Appends a non-store entry, such as a membership change. The leader must route every entry through the writer, because object

@@ -52,6 +52,10 @@ internal sealed partial class AdmittedTransaction
 
     public IEnumerable<Node> NodesByMembership(NodeSpec.Types.Membership membership) => tx.NodesByMembership(membership);
 
+    public IEnumerable<Node> NodesWithHostname(string hostname) => tx.NodesWithHostname(hostname);
+
+    public IEnumerable<Node> NodesWithHostnameOf(string ownerId) => tx.NodesWithHostnameOf(ownerId);
+
     public IEnumerable<Service> ServicesByNetwork(string networkId) => tx.ServicesByNetwork(networkId);
 
     public IEnumerable<Service> ServicesBySecret(string secretId) => tx.ServicesBySecret(secretId);

@@ -63,6 +63,10 @@ internal class CopyingReader(IStoreReader state) : IStoreReader
 
     public IEnumerable<Node> NodesByMembership(NodeSpec.Types.Membership membership) => CopyAll(state.NodesByMembership(membership));
 
+    public IEnumerable<Node> NodesWithHostname(string hostname) => CopyAll(state.NodesWithHostname(hostname));
+
+    public IEnumerable<Node> NodesWithHostnameOf(string ownerId) => CopyAll(state.NodesWithHostnameOf(ownerId));
+
     public IEnumerable<Service> ServicesByNetwork(string networkId) => CopyAll(state.ServicesByNetwork(networkId));
 
     public IEnumerable<Service> ServicesBySecret(string secretId) => CopyAll(state.ServicesBySecret(secretId));

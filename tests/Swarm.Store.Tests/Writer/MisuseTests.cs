@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Reflection;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tests.Support;
@@ -159,18 +158,21 @@ public sealed class MisuseTests
     }
 
     [Fact]
-    [Obsolete("Only obsolete code can call the overload under test.")]
-    public void Submit_AsyncLambda_BindsToAnOverloadThatDoesNotCompile()
+    public void Submit_AsyncLambda_FailsAndWritesNothing()
     {
-        StoreWriter writer = new WriterWorld().Writer;
-        Type[] parameters = [typeof(string), typeof(Func<IStoreTransaction, Task>), typeof(CancellationToken)];
-        MethodInfo overload = typeof(StoreWriter).GetMethod(nameof(StoreWriter.SubmitAsync), parameters)!;
+        var world = new WriterWorld(proposer: static log => new LocalProposer(log));
 
-        Assert.True(overload.GetCustomAttribute<ObsoleteAttribute>()?.IsError);
-        Assert.Throws<NotSupportedException>(() =>
+#pragma warning disable VSTHRD101 // The mistake under test.
+        Task task = world.Write(static async tx =>
         {
-            _ = writer.SubmitAsync("test", static async tx => await Task.Yield());
+            tx.Create(Make.Service("a", "a"));
+            await Task.Yield();
         });
+#pragma warning restore VSTHRD101
+        world.Settle();
+
+        Assert.IsType<InvalidOperationException>(task.Exception?.InnerException);
+        Assert.Equal(0, world.Writer.Committed.Count<Service>());
     }
 
     private static Task Create(WriterWorld world, string id = "a")
