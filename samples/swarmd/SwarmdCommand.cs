@@ -418,6 +418,7 @@ internal static partial class SwarmdCommand
             UseProcesses(builder, parsed, stateDirectory);
         }
 
+        builder.AddAutomaticHttps();
         foreach (string plugin in parsed.GetValue(VolumePlugins) ?? [])
         {
             int equals = plugin.IndexOf('=', StringComparison.Ordinal);

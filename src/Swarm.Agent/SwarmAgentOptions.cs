@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using Swarm.Agent.Internal;
+using Swarm.Agent.Volumes;
 using Swarm.Api;
 using Swarm.Rpc;
 
@@ -69,11 +70,11 @@ public sealed class SwarmAgentOptions
     /// <value>The default is false. <c>swarmd</c> enables it.</value>
     public bool ReportMachineUsage { get; set; }
 
-    /// <summary>Gets or sets the machine's storage plugins. The caller must dispose them after the agent.</summary>
-    /// <value>The default is null, in which case the node receives no tasks that use cluster volumes.</value>
-    /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IVolumePlugins? VolumePlugins { get; set; }
+    /// <summary>Gets the machine's storage plugins, or null without <see cref="UseVolumePlugins"/>.</summary>
+    internal IVolumePlugins? VolumePlugins { get; private set; }
+
+    /// <summary>Gets the function that finds a storage plugin by name.</summary>
+    internal Func<string, NodeVolumePlugin?> FindVolumePlugin { get; private set; } = static _ => null;
 
     /// <summary>
     /// Gets or sets the directory under which cluster volumes are mounted. Every task's user must be able to traverse it, and nodes on the
@@ -81,7 +82,7 @@ public sealed class SwarmAgentOptions
     /// </summary>
     /// <value>
     /// The default is empty, in which case <c>AddSwarmNode</c> uses <c>volumes</c> under the state directory. The path must be absolute if
-    /// <see cref="VolumePlugins"/> is set.
+    /// you call <see cref="UseVolumePlugins"/>.
     /// </value>
     public string VolumeDirectory { get; set; } = "";
 
@@ -182,6 +183,16 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<Action, bool> TrySleep { get; set; } = static _ => false;
 
+    /// <summary>Lets the node run tasks that use cluster volumes.</summary>
+    /// <param name="plugins">The machine's storage plugins. Dispose them after the agent.</param>
+    public void UseVolumePlugins(IVolumePlugins plugins)
+    {
+        ArgumentNullException.ThrowIfNull(plugins);
+        VolumePlugins = plugins;
+        FindVolumePlugin = name =>
+            plugins.Find(name) is { } invoker ? new NodeVolumePlugin(name, invoker, plugins.RequiresDirectories) : null;
+    }
+
     /// <summary>Validates all options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
     internal void Validate()
@@ -193,7 +204,7 @@ public sealed class SwarmAgentOptions
         Require(
             VolumePlugins is null || Path.IsPathRooted(VolumeDirectory),
             nameof(VolumeDirectory),
-            $"must be an absolute path when {nameof(VolumePlugins)} is not empty"
+            "must be an absolute path on a node with volume plugins"
         );
         Require(MaxLogSubscriptions >= 1, nameof(MaxLogSubscriptions), "must be at least 1");
         Require(MaxBufferedLogLines >= 1, nameof(MaxBufferedLogLines), "must be at least 1");

@@ -42,13 +42,8 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
 
-    /// <summary>
-    /// Gets or sets this machine's storage plugins for cluster volumes. The default is null (none). Every manager needs the same plugins,
-    /// since any can become the leader. The caller must dispose them after the manager.
-    /// </summary>
-    /// <remarks>Intended for use only by other Swarm packages.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IVolumePlugins? VolumePlugins { get; set; }
+    /// <summary>Gets the function that finds a storage plugin by name. See <see cref="UseVolumePlugins"/>.</summary>
+    internal Func<string, ControllerPlugin?> FindVolumePlugin { get; private set; } = static _ => null;
 
     /// <summary>
     /// Gets or sets whether this manager's node has peers. If so, they can use the control API even while they are workers. The default is
@@ -97,10 +92,10 @@ public sealed class SwarmManagerOptions
     internal TimeSpan ReplacementDelay { get; set; } = ManagerCountMachine.ChangeDelay;
 
     /// <summary>
-    /// Gets or sets the function that orders a certificate for a host name. Simulations use it to replace the ACME client.
+    /// Gets or sets the function that orders a certificate for a host name, or null without <see cref="UseAutomaticHttps"/>. Simulations
+    /// use it to replace the ACME client.
     /// </summary>
-    internal Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> OrderCertificate { get; set; } =
-        AcmeClient.OrderAsync;
+    internal OrderCertificate? OrderCertificate { get; set; }
 
     /// <summary>Gets the wrapper set by <see cref="WrapStoreMailbox"/>.</summary>
     internal Func<Mailbox, Mailbox> StoreMailbox { get; private set; } = static mailbox => mailbox;
@@ -160,6 +155,19 @@ public sealed class SwarmManagerOptions
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void UseExternalCas(Func<NodeCredentials?> credentials) => ExternalCaClient ??= new CfsslCaClient(credentials);
+
+    /// <summary>Lets the manager order certificates for published host names from an ACME CA, such as Let's Encrypt.</summary>
+    public void UseAutomaticHttps() => OrderCertificate ??= AcmeClient.OrderAsync;
+
+    /// <summary>Lets the manager create, attach and delete cluster volumes.</summary>
+    /// <param name="plugins">
+    /// This machine's storage plugins. Every manager needs the same ones, since any can become the leader. Dispose them after the manager.
+    /// </param>
+    public void UseVolumePlugins(IVolumePlugins plugins)
+    {
+        ArgumentNullException.ThrowIfNull(plugins);
+        FindVolumePlugin = name => plugins.Find(name) is { } invoker ? new ControllerPlugin(invoker) : null;
+    }
 
     /// <summary>Lists the features for one manager.</summary>
     internal IReadOnlyList<ManagerFeature> CreateFeatures() => [.. EnabledFeatures ?? SwarmManager.DefaultFeatures, .. _features];

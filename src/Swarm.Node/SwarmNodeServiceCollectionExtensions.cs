@@ -54,7 +54,7 @@ public static class SwarmNodeServiceCollectionExtensions
             services.TryAddSingleton(TimeProvider.System);
             services.TryAddSingleton<IMailboxFactory>(s => new ThreadPoolMailboxFactory(s.GetRequiredService<TimeProvider>()));
             services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
-            services.TryAddSingleton<CertificateIssuer>(_ => new OperatingSystemCertificateIssuer());
+            services.TryAddSingleton<CertificateIssuer>(_ => OperatingSystemCertificateIssuer.Instance);
             services.AddSingleton(static s => new DeferredLoggerFactory(s.GetRequiredService<ILoggerFactory>()));
             services.AddSingleton(s => new RateLimitedLoggerFactory(
                 s.GetRequiredService<DeferredLoggerFactory>(),
@@ -77,11 +77,13 @@ public static class SwarmNodeServiceCollectionExtensions
                 ApplicationWithoutNode.Configure(services, tool);
             }
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
-            services.TryAddSingleton<TaskStateStore>(s => new FileTaskStateStore(
-                s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
-                s.GetRequiredService<IMailboxFactory>(),
-                s.GetRequiredService<RateLimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()
-            ));
+            services.TryAddSingleton<TaskStateStore>(s =>
+                new FileTaskStateStore(
+                    s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
+                    s.GetRequiredService<IMailboxFactory>(),
+                    s.GetRequiredService<RateLimitedLoggerFactory>().CreateLogger<TaskStateStore>()
+                )
+            );
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
             services.TryAddSingleton<Func<GatewayStorage?>>(static s => () => FindGatewayStorage(s));
@@ -237,7 +239,6 @@ public static class SwarmNodeServiceCollectionExtensions
         SwarmManagerOptions manager = services.GetService<SwarmManagerOptions>()
             ?? services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
         ManagerExtensions.AddTo(manager, services);
-        manager.VolumePlugins ??= services.GetService<IVolumePlugins>();
         return manager;
     }
 
@@ -247,7 +248,6 @@ public static class SwarmNodeServiceCollectionExtensions
         agent.Networks ??= services.GetService<INodeNetworks>();
         agent.TrafficSources = services.GetServices<ITrafficSource>;
         agent.Metrics = services.GetServices<ApplicationMetric>().ToDictionary(static m => m.Name, static m => m.Read);
-        agent.VolumePlugins ??= services.GetService<IVolumePlugins>();
 
         if (string.IsNullOrEmpty(agent.VolumeDirectory))
         {

@@ -268,9 +268,15 @@ public sealed class SimulatedCluster
             Store = new StoreWriterOptions { DetectMutation = true, VerifyEntries = true },
             Controllers = _options.Controllers,
             PlacementPlugins = _options.PlacementPlugins,
-            VolumePlugins = _options.CreateVolumePlugins?.Invoke(node.Name),
         };
         manager.AddFeature(new JobsFeature());
+        var agent = new SwarmAgentOptions { VolumeDirectory = "/volumes" };
+        if (_options.CreateVolumePlugins is { } createPlugins)
+        {
+            manager.UseVolumePlugins(createPlugins(node.Name));
+            agent.UseVolumePlugins(createPlugins(node.Name));
+        }
+
         node.Node = new SwarmNode(
             new SwarmNodeOptions
             {
@@ -301,11 +307,7 @@ public sealed class SimulatedCluster
                 // A lone manager sends no heartbeats, so tick less often to keep long simulations fast.
                 Consensus = new ManagerConsensusOptions { TickInterval = TimeSpan.FromSeconds(1) },
                 Manager = manager,
-                Agent = new SwarmAgentOptions
-                {
-                    VolumePlugins = _options.CreateVolumePlugins?.Invoke(node.Name),
-                    VolumeDirectory = "/volumes",
-                },
+                Agent = agent,
                 Loggers = _loggers,
             }
         );

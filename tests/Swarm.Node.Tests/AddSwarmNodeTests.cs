@@ -108,6 +108,24 @@ public sealed class AddSwarmNodeTests : IDisposable
         await host.StopAsync(TestContext.Current.CancellationToken);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Start_HttpsAndVolumeClients_ArriveWithTheirCalls(bool isAdded)
+    {
+        void Add(ISwarmBuilder node) => node.AddAutomaticHttps().AddVolumePlugin("disk", _temporary.At("plugin.sock"));
+        using IHost host = Build(static _ => { }, "state", more: isAdded ? Add : null);
+
+        await host.StartAsync(TestContext.Current.CancellationToken);
+
+        SwarmManagerOptions manager = host.Services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
+        Agent.SwarmAgentOptions agent = host.Services.GetRequiredService<IOptions<Agent.SwarmAgentOptions>>().Value;
+        Assert.Equal(isAdded, manager.OrderCertificate is not null);
+        Assert.Equal(isAdded, manager.FindVolumePlugin("disk") is not null);
+        Assert.Equal(isAdded, agent.FindVolumePlugin("disk") is not null);
+        await host.StopAsync(TestContext.Current.CancellationToken);
+    }
+
     // The agent rejects relative paths because storage plugins run in a different working directory.
     [Fact]
     public async Task Start_RelativeStateDirectory_VolumesHaveAnAbsolutePath()
@@ -347,7 +365,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         Assert.False(File.Exists(socket), "the control socket is left behind");
         foreach (string name in new[] { "one", "two" })
         {
-            using var free = new NodeStateDirectory(_temporary.At(name), new OperatingSystemCertificateIssuer());
+            using var free = new NodeStateDirectory(_temporary.At(name), OperatingSystemCertificateIssuer.Instance);
             Assert.NotNull(free.Load(null));
         }
     }
@@ -392,7 +410,7 @@ public sealed class AddSwarmNodeTests : IDisposable
             Disposals++;
             try
             {
-                new NodeStateDirectory(state, new OperatingSystemCertificateIssuer()).Dispose();
+                new NodeStateDirectory(state, OperatingSystemCertificateIssuer.Instance).Dispose();
             }
             catch (SwarmException)
             {

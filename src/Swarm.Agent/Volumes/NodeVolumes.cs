@@ -288,7 +288,7 @@ internal sealed partial class NodeVolumes
     // Returns the error message, or an empty string on success.
     private async Task<string> CallAsync(string name, TimeSpan timeout, Func<NodeVolumePlugin, CancellationToken, Task> call)
     {
-        if (_options.VolumePlugins is not { } plugins || plugins.Find(name) is not { } invoker)
+        if (_options.FindVolumePlugin(name) is not { } plugin)
         {
             return $"this node has no volume plugin {name}";
         }
@@ -297,7 +297,7 @@ internal sealed partial class NodeVolumes
         using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stopping);
         try
         {
-            await _pluginMailbox.RunAsync(() => call(new NodeVolumePlugin(name, invoker, plugins.RequiresDirectories), end.Token));
+            await _pluginMailbox.RunAsync(() => call(plugin, end.Token));
             return "";
         }
         catch (Exception e)

@@ -17,3 +17,12 @@ namespace Swarm.Manager;
 /// <param name="RetryAfter">How long the CA asked the client to wait before retrying, or zero if unspecified.</param>
 /// <param name="IsRateLimit">True if the CA rate-limited the request.</param>
 internal sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default, bool IsRateLimit = false);
+
+/// <summary>Orders a certificate for a host name. Failures are returned, not thrown.</summary>
+internal delegate Task<AcmeResult> OrderCertificate(
+    AcmeSettings settings,
+    string accountKey,
+    string host,
+    TimeProvider time,
+    CancellationToken cancellationToken
+);

@@ -14,11 +14,15 @@ namespace Swarm.Manager;
 /// Chooses each host name's certificate and schedules the next order. Deterministic and not thread-safe. It holds only cached data, so a
 /// new leader can resume from the store.
 /// </summary>
-internal sealed class HostCertificatePlanner
+/// <param name="canOrder">Whether this manager has an ACME client.</param>
+internal sealed class HostCertificatePlanner(bool canOrder = true)
 {
     /// <summary>The problem reported when a host name needs a certificate but no gateway is connected.</summary>
     public const string NoGateway =
         "no gateway is connected to the leader: start swarmd with --gateway on a node, or call AddSwarmGateway()";
+
+    /// <summary>The problem reported when a host name needs a certificate but the leader has no ACME client.</summary>
+    public const string NoAcmeClient = "the leader can't order certificates: call AddAutomaticHttps() on every manager";
 
     private const int MaxHourlyAttempts = 50;
 
@@ -55,6 +59,9 @@ internal sealed class HostCertificatePlanner
     // reference equality is enough to validate an entry.
     private Dictionary<string, (Secret Secret, ValidityPeriod? Validity)> _previousCache = new(StringComparer.Ordinal);
     private Dictionary<string, (Secret Secret, ValidityPeriod? Validity)> _cache = new(StringComparer.Ordinal);
+
+    /// <summary>Gets the host names in the last plan whose problem is <see cref="NoAcmeClient"/>.</summary>
+    public HashSet<string> HostsNeedingAcme { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Creates the failure record for an order, including when to retry.</summary>
     /// <param name="before">The previous failure, if any.</param>
@@ -119,6 +126,7 @@ internal sealed class HostCertificatePlanner
     /// <returns>The statuses, ordered by host name.</returns>
     public List<HostStatus> Plan(IStoreReader state, DateTimeOffset now, bool hasGateway)
     {
+        HostsNeedingAcme.Clear();
         _previousCache = _cache;
         _cache = new(StringComparer.Ordinal);
         string caUrl = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
@@ -220,7 +228,7 @@ internal sealed class HostCertificatePlanner
         return unused;
     }
 
-    private static void PlanOrder(
+    private void PlanOrder(
         HostStatus status,
         HostStatus? stored,
         ValidityPeriod? validity,
@@ -243,6 +251,12 @@ internal sealed class HostCertificatePlanner
         if (obstacle is null && !hasGateway)
         {
             obstacle = NoGateway;
+        }
+
+        if (obstacle is null && !canOrder)
+        {
+            obstacle = NoAcmeClient;
+            HostsNeedingAcme.Add(status.Host);
         }
 
         status.Problem = obstacle ?? status.Failure?.Reason ?? "";

@@ -19,7 +19,7 @@ namespace Swarm.Manager;
 internal sealed class HostCertificateReactor(
     StoreWriter writer,
     GatewayService gateways,
-    Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> order,
+    OrderCertificate? order,
     Mailbox mailbox,
     ILogger logger
 ) : IReactor, IAsyncDisposable
@@ -28,7 +28,7 @@ internal sealed class HostCertificateReactor(
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
-    private readonly HostCertificatePlanner _planner = new();
+    private readonly HostCertificatePlanner _planner = new(canOrder: order is not null);
     private readonly CancellationTokenSource _stop = new();
     private Task _work = Task.CompletedTask;
     private Task _ordering = Task.CompletedTask;
@@ -148,6 +148,10 @@ internal sealed class HostCertificateReactor(
                     Put(tx, status);
                 }
             });
+            if (_planner.HostsNeedingAcme.Contains(status.Host))
+            {
+                HostLog.CertificateNotOrdered(logger, status.Host, status.Problem);
+            }
         }
 
         HashSet<string> names = [.. plan.Select(static s => ManagerRecords.GetName(ManagerRecords.HostKind, s.Host))];
@@ -163,7 +167,7 @@ internal sealed class HostCertificateReactor(
 
         (HostStatus Status, DateTimeOffset At)? next = HostCertificatePlanner.FindNext(plan, now);
         TimeSpan wait = (next?.At - now) ?? MaxWait;
-        if (wait <= TimeSpan.Zero && _ordering.IsCompleted && _outcome is null)
+        if (order is not null && wait <= TimeSpan.Zero && _ordering.IsCompleted && _outcome is null)
         {
             var settings = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec);
             if (state.GetByName<Secret>(HostCertificateSecrets.Account)?.Spec.Data.ToStringUtf8() is not { } key)
@@ -198,7 +202,7 @@ internal sealed class HostCertificateReactor(
     {
         try
         {
-            _outcome = (host, settings.Url, before, await order(settings, accountKey, host, mailbox.Time, _stop.Token));
+            _outcome = (host, settings.Url, before, await order!(settings, accountKey, host, mailbox.Time, _stop.Token));
             mailbox.Post(Request);
         }
         catch (OperationCanceledException)
@@ -295,4 +299,7 @@ internal static partial class HostLog
         Message = "Failed to obtain a certificate for {Host}: {Reason}. The next attempt is at {Next}"
     )]
     public static partial void CertificateNotIssued(ILogger logger, string host, string reason, string next);
+
+    [LoggerMessage(EventId = 297, Level = LogLevel.Warning, Message = "{Host} needs a certificate, but {Reason}")]
+    public static partial void CertificateNotOrdered(ILogger logger, string host, string reason);
 }

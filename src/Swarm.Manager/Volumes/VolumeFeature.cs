@@ -13,7 +13,7 @@ internal sealed class VolumeFeature : BuiltInFeature
         manager.Parts.Add(
             new VolumeManager(
                 manager.Writer,
-                options.VolumePlugins,
+                options.FindVolumePlugin,
                 SwarmManagerOptions.VolumeCallTimeout,
                 manager.CreateMailbox("volumes"),
                 logger

@@ -16,19 +16,19 @@ internal sealed partial class VolumeManager : IStartable
 {
     private readonly ClusterVolumesMachine _machine = new();
     private readonly LeaderMachineRunner _runner;
-    private readonly IVolumePlugins? _plugins;
+    private readonly Func<string, ControllerPlugin?> _findPlugin;
     private readonly TimeSpan _timeout;
     private readonly ILogger _logger;
 
     /// <summary>Creates the volume manager. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The store writer.</param>
-    /// <param name="plugins">This machine's storage plugins, or null if there are none.</param>
+    /// <param name="findPlugin">Finds one of this machine's storage plugins by name.</param>
     /// <param name="timeout">The timeout for each plugin call.</param>
     /// <param name="mailbox">The mailbox that runs the state machine.</param>
     /// <param name="logger">Logs errors.</param>
-    public VolumeManager(StoreWriter writer, IVolumePlugins? plugins, TimeSpan timeout, Mailbox mailbox, ILogger logger)
+    public VolumeManager(StoreWriter writer, Func<string, ControllerPlugin?> findPlugin, TimeSpan timeout, Mailbox mailbox, ILogger logger)
     {
-        _plugins = plugins;
+        _findPlugin = findPlugin;
         _timeout = timeout;
         _logger = logger;
         _runner = new LeaderMachineRunner(writer, mailbox, _machine, logger, call => mailbox.Observe(RunAsync((VolumeCall)call)));
@@ -52,12 +52,12 @@ internal sealed partial class VolumeManager : IStartable
         bool isDone = true;
         try
         {
-            CallInvoker invoker = _plugins?.Find(plugin)
+            ControllerPlugin controller = _findPlugin(plugin)
                 ?? throw new SwarmException(
                     SwarmErrorCode.FailedPrecondition,
                     $"the leader has no volume plugin {plugin}. Add it to all managers, for example with --volume-plugin."
                 );
-            write = await CallAsync(new ControllerPlugin(invoker), call, end.Token);
+            write = await CallAsync(controller, call, end.Token);
         }
         catch (Exception e)
         {

@@ -30,6 +30,11 @@ internal static class ManagerExtensions
             registration.AddTo(options, services);
         }
 
+        foreach (ManagerSetup setup in services.GetServices<ManagerSetup>())
+        {
+            setup.Apply(options, services);
+        }
+
         foreach (ManagerFeature feature in services.GetServices<ManagerFeature>())
         {
             options.AddFeature(feature);
@@ -119,6 +124,9 @@ internal sealed record ControllerRegistration(Func<IServiceProvider, IController
 
 /// <summary>A reconciler that the application added.</summary>
 internal sealed record ReconcilerRegistration(string Kind, Action<SwarmManagerOptions, IServiceProvider> AddTo);
+
+/// <summary>Turns on an optional part of the manager. Only its registering call refers to it, so trimming can remove it.</summary>
+internal sealed record ManagerSetup(Action<SwarmManagerOptions, IServiceProvider> Apply);
 
 /// <summary>A placement plugin that the application added.</summary>
 internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlacementPlugin> Create);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Agent;
 using Swarm.Core;
 using Swarm.Hosting;
 using Swarm.Manager;
@@ -189,6 +190,24 @@ public static partial class SwarmBuilderExtensions
         builder.Services.TryAddSingleton<IVolumePlugins>(static services => new VolumePluginSockets(
             services.GetServices<VolumePluginRegistration>().Select(static p => KeyValuePair.Create(p.Name, p.Socket))
         ));
+        builder
+            .Services.AddOptions<SwarmAgentOptions>()
+            .Configure<IVolumePlugins>(static (agent, plugins) => agent.UseVolumePlugins(plugins));
+        builder.Services.AddSingleton(
+            new ManagerSetup(static (manager, s) => manager.UseVolumePlugins(s.GetRequiredService<IVolumePlugins>()))
+        );
+        return builder;
+    }
+
+    /// <summary>
+    /// Orders and renews certificates for the host names that gateways publish, from Let's Encrypt or the cluster's ACME CA. Add it on all
+    /// nodes that can become managers. A leader without it keeps the existing certificates, and logs a warning when one is due.
+    /// </summary>
+    [Experimental("SWARM001")]
+    public static ISwarmBuilder AddAutomaticHttps(this ISwarmBuilder builder)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.AddSingleton(new ManagerSetup(static (manager, _) => manager.UseAutomaticHttps()));
         return builder;
     }
 

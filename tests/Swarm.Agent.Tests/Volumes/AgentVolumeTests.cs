@@ -30,7 +30,7 @@ public sealed class AgentVolumeTests
     public AgentVolumeTests()
     {
         _world = new AgentWorld(11, _manager);
-        _world.Options.VolumePlugins = _storage.CreatePlugins(Node, "east");
+        _world.Options.UseVolumePlugins(_storage.CreatePlugins(Node, "east"));
         _world.Options.VolumeDirectory = "/volumes";
         Attach();
     }
@@ -48,7 +48,7 @@ public sealed class AgentVolumeTests
     [Fact]
     public void Node_OnePluginNeverResponds_StaysOnlineAndDescribesTheOthers()
     {
-        _world.Options.VolumePlugins = new SilentVolumePlugin(_storage.CreatePlugins(Node, "east"));
+        _world.Options.UseVolumePlugins(new SilentVolumePlugin(_storage.CreatePlugins(Node, "east")));
         Assign(Samples.Put(Samples.Task("t1")));
         _world.Start();
         _world.UntilReported("t1", TaskState.Running);

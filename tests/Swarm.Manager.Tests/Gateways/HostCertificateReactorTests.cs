@@ -38,6 +38,24 @@ public sealed class HostCertificateReactorTests
     }
 
     [Fact]
+    public async Task Renewal_LeaderWithoutAcmeClient_KeepsTheCertificateForTheNextLeaderToRenew()
+    {
+        using ControlHarness harness = await StartAsync();
+        DateTimeOffset now = harness.Time.GetUtcNow();
+        string due = TestCertificates.Create(Host, now.AddDays(-70));
+        string issued = TestCertificates.Create(Host, now.AddMinutes(-1));
+        await harness.Writer.SubmitAsync("test", tx => HostCertificateSecrets.Put(tx, Name, due, AcmeSettings.LetsEncrypt));
+        string Stored() => harness.State.GetByName<Secret>(Name)!.Spec.Data.ToStringUtf8();
+
+        await LeadAsync(harness, result: null, () => Find(harness)?.Problem == HostCertificatePlanner.NoAcmeClient);
+        Assert.Equal(due, Stored());
+        Assert.Null(Find(harness)!.Failure);
+
+        await LeadAsync(harness, Task.FromResult(new AcmeResult(issued)), () => Stored() == issued);
+        Assert.Equal(1, _orders);
+    }
+
+    [Fact]
     public async Task Order_LeaderChangesEachTime_TheDelayGrows()
     {
         using ControlHarness harness = await StartAsync();
@@ -92,13 +110,13 @@ public sealed class HostCertificateReactorTests
         return harness;
     }
 
-    // Runs one leadership term with a connected gateway.
-    private async Task LeadAsync(ControlHarness harness, Task<AcmeResult> result, Func<bool> until)
+    // Runs one leadership term with a connected gateway. Without a result, the leader has no ACME client.
+    private async Task LeadAsync(ControlHarness harness, Task<AcmeResult>? result, Func<bool> until)
     {
         Task<AcmeResult> OrderAsync(AcmeSettings settings, string key, string host, TimeProvider time, CancellationToken cancellationToken)
         {
             Interlocked.Increment(ref _orders);
-            return result.WaitAsync(cancellationToken);
+            return result!.WaitAsync(cancellationToken);
         }
 
         using var stop = new CancellationTokenSource();
@@ -107,7 +125,7 @@ public sealed class HostCertificateReactorTests
         var gateways = new GatewayService(harness.Writer);
         Task following = gateways.Follow(new(), new NoClient(), call);
         var mailbox = new ThreadPoolMailboxFactory(harness.Time).Create("hosts");
-        var keeper = new HostCertificateReactor(harness.Writer, gateways, OrderAsync, mailbox, NullLogger.Instance);
+        var keeper = new HostCertificateReactor(harness.Writer, gateways, result is null ? null : OrderAsync, mailbox, NullLogger.Instance);
         await mailbox.RunAsync(() => keeper.OnStateAsync(harness.State, default));
         await Eventually.TrueAsync(until, () => $"{Find(harness)}");
         await mailbox.RunAsync(() => keeper.DisposeAsync().AsTask());
