@@ -15,7 +15,7 @@ const string NodeId = "one-container";
 await using var executor = new DockerExecutor(new DockerExecutorOptions { NodeId = NodeId });
 var task = new ClusterTask
 {
-    Id = SystemIdGenerator.Instance.NewId(),
+    Id = IIdGenerator.Default.NewId(),
     Annotations = new() { Name = "one-container" },
     NodeId = NodeId,
     Spec = new()

@@ -63,7 +63,7 @@ internal sealed class StoppedManager : IDisposable
         {
             // Only take the lock if the file already exists, because inspection must not create files.
             string path = Path.Combine(full, "lock");
-            directoryLock = File.Exists(path) ? SystemBlockFileSystem.Instance.Lock(path) : null;
+            directoryLock = File.Exists(path) ? IBlockFileSystem.Default.Lock(path) : null;
             ManagerKeys? keys = ManagerKeys.Inspect(full, unlockKey);
             return new StoppedManager(
                 full,

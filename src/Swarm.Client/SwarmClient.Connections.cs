@@ -76,7 +76,7 @@ public partial class SwarmClient
         TimeProvider clock = time ?? TimeProvider.System;
         var options = new RpcClientOptions { Time = clock };
         options.ConnectTimeout = addresses.Count > 1 ? ShortConnectTimeout : options.ConnectTimeout;
-        var connection = new ClusterConnection(new GrpcConnector(RpcTrust.Client(credentials), options), GetManagers);
+        var connection = new ClusterConnection(new GrpcTransport(options).CreateConnector(RpcTrust.Client(credentials)), GetManagers);
         return new SwarmClient(connection, clock, callTimeout ?? DefaultCallTimeout);
 
         // Managers drop an expired client's connection without saying why, so check the certificate before each call.
@@ -102,6 +102,6 @@ public partial class SwarmClient
     private static IRpcConnection ConnectSocket(string path)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return new GrpcConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(path), SwarmRoleNames.Manager);
+        return new GrpcTransport().ConnectUnix(path);
     }
 }

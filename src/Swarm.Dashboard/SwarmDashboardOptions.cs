@@ -43,7 +43,7 @@ public sealed class SwarmDashboardOptions
     /// Gets or sets the maximum lifetime of a stream. When it elapses, shells are closed, and other streams reconnect and are reauthorized.
     /// Must be positive and at most 49 days. The default is 1 hour.
     /// </summary>
-    public TimeSpan MaxStreamTime { get; set; } = TimeSpan.FromHours(1);
+    internal TimeSpan MaxStreamTime { get; set; } = TimeSpan.FromHours(1);
 
     /// <summary>
     /// Gets or sets how long to wait for a registry to resolve a new image. On timeout, each node resolves the image itself. Must be

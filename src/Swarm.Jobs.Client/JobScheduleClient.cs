@@ -79,7 +79,7 @@ public class JobScheduleClient(JobConnection connection) : IJobSchedules
         ChangeAsync(new ClaimCommand { ScheduleId = CheckId(id), RemoveSchedule = new() }, cancellationToken);
 
     /// <summary>Generates the unique key of a triggered job.</summary>
-    protected virtual string CreateJobKey() => SystemIdGenerator.Instance.NewId();
+    protected virtual string CreateJobKey() => IIdGenerator.Default.NewId();
 
     /// <summary>Validates a schedule ID and returns it.</summary>
     protected virtual string CheckId(string id)

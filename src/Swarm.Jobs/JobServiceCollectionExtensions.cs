@@ -61,7 +61,7 @@ public static class JobServiceCollectionExtensions
             );
         }
 
-        services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
+        services.TryAddSingleton(IIdGenerator.Default);
         services.AddSingleton<JobSink>(s =>
             s.GetServices<ClaimWork>().FirstOrDefault(static work => work.IsOffered) is { } work
                 ? throw new InvalidOperationException(

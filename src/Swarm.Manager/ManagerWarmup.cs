@@ -29,7 +29,7 @@ public static partial class ManagerWarmup
         try
         {
             ClusterBootstrap? bootstrap = isFirstStart
-                ? ClusterBootstrap.Create(OperatingSystemCertificateIssuer.Instance, SystemIdGenerator.Instance, TimeProvider.System)
+                ? ClusterBootstrap.Create(CertificateIssuer.Default, IIdGenerator.Default, TimeProvider.System)
                 : null;
             Write(bootstrap, hasServices);
             foreach (ManagerFeature feature in features)

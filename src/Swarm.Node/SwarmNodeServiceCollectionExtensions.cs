@@ -53,8 +53,8 @@ public static class SwarmNodeServiceCollectionExtensions
             services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<SwarmNodeOptions>, SwarmNodeOptionsValidator>());
             services.TryAddSingleton(TimeProvider.System);
             services.TryAddSingleton<IMailboxFactory>(s => new ThreadPoolMailboxFactory(s.GetRequiredService<TimeProvider>()));
-            services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
-            services.TryAddSingleton<CertificateIssuer>(_ => OperatingSystemCertificateIssuer.Instance);
+            services.TryAddSingleton(IIdGenerator.Default);
+            services.TryAddSingleton<CertificateIssuer>(_ => CertificateIssuer.Default);
             services.AddSingleton(static s => new DeferredLoggerFactory(s.GetRequiredService<ILoggerFactory>()));
             services.AddSingleton(s => new RateLimitedLoggerFactory(
                 s.GetRequiredService<DeferredLoggerFactory>(),
@@ -78,7 +78,7 @@ public static class SwarmNodeServiceCollectionExtensions
             }
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
             services.TryAddSingleton<TaskStateStore>(s =>
-                new FileTaskStateStore(
+                TaskStateStore.InFile(
                     s.GetRequiredService<NodeStateDirectory>().File("tasks.db"),
                     s.GetRequiredService<IMailboxFactory>(),
                     s.GetRequiredService<RateLimitedLoggerFactory>().CreateLogger<TaskStateStore>()

@@ -8,7 +8,7 @@ internal class GroupEnvironment
 {
     internal virtual TimeProvider Time => TimeProvider.System;
 
-    internal virtual IBlockFileSystem Files => SystemBlockFileSystem.Instance;
+    internal virtual IBlockFileSystem Files => IBlockFileSystem.Default;
 
     internal virtual RaftWorkQueues CreateWorkQueues(ulong id) => RaftWorkQueues.CreateDedicated(id);
 

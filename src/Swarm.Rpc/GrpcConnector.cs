@@ -7,11 +7,8 @@ using Swarm.Rpc.Tls;
 
 namespace Swarm.Rpc;
 
-/// <summary>
-/// Creates HTTP/2 connections over TLS 1.2 or later. Use <see cref="RpcErrors.ToSwarmException"/> to turn call failures into readable
-/// one-line errors. Thread-safe.
-/// </summary>
-public sealed class GrpcConnector : IRpcConnector
+/// <summary>Creates HTTP/2 connections over TLS. Thread-safe.</summary>
+internal sealed class GrpcConnector : IRpcConnector
 {
     private readonly RpcTrust _trust;
     private readonly RpcClientOptions _options;

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Rpc;
 
-/// <summary>Creates connectors that use TLS. Thread-safe.</summary>
+/// <summary>
+/// Creates connectors that use HTTP/2 over TLS 1.2 or later. Use <see cref="RpcErrors.ToSwarmException"/> to turn call failures into
+/// readable one-line errors. Thread-safe.
+/// </summary>
 /// <param name="options">The connection options, or null to use the defaults.</param>
 public sealed class GrpcTransport(RpcClientOptions? options = null) : IRpcTransport
 {

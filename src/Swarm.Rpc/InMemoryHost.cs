@@ -33,7 +33,12 @@ public sealed class InMemoryHost : IRpcTransport
     /// <param name="services">The services to host. Error mapping and authorization work as they do on a TLS server.</param>
     /// <param name="credentials">The node's credentials.</param>
     /// <param name="mailbox">The mailbox in which the services run.</param>
-    /// <param name="options">The listener options, or null to use the defaults.</param>
+    /// <param name="rules">The rules that authorize callers, or null to use the defaults.</param>
+    /// <param name="isLocal">True to simulate a control socket, which gives clients on the same host the node's identity.</param>
+    /// <param name="otherMethods">
+    /// The mailbox for methods that a real server runs on the thread pool rather than on a link, or null for <paramref name="mailbox"/>.
+    /// For simulations only, because the two mailboxes share call state.
+    /// </param>
     /// <returns>The listener. Disposing it stops listening and fails in-flight calls with Unavailable.</returns>
     /// <exception cref="SwarmException">FailedPrecondition: the address is in use.</exception>
     public IAsyncDisposable Listen(
@@ -41,21 +46,25 @@ public sealed class InMemoryHost : IRpcTransport
         IReadOnlyList<ServerServiceDefinition> services,
         NodeCredentialsSource credentials,
         Mailbox mailbox,
-        InMemoryListenOptions? options = null
+        CallerRules? rules = null,
+        bool isLocal = false,
+        Mailbox? otherMethods = null
     )
     {
-        options ??= new InMemoryListenOptions();
+        rules ??= new CallerRules();
         var listener = new InMemoryListener(
             _network,
             new LinkEnd(Name, mailbox),
             InMemoryListener.KeyOf(
                 address,
-                options.IsLocal || address.StartsWith(InMemoryNetwork.AllAddresses, StringComparison.Ordinal) ? Name : null
+                isLocal || address.StartsWith(InMemoryNetwork.AllAddresses, StringComparison.Ordinal) ? Name : null
             ),
             credentials,
-            options
+            rules,
+            isLocal,
+            otherMethods ?? mailbox
         );
-        listener.Methods.AddAll(services, new CallerAuthorizer(options, credentials, mailbox.Time), _network.Logger);
+        listener.Methods.AddAll(services, new CallerAuthorizer(rules, credentials, mailbox.Time), _network.Logger);
 
         _network.Add(listener);
         return listener;

@@ -60,7 +60,7 @@ public sealed class DockerExecutorOptions
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The delay before reconnecting to the engine. Default: 1 s. Range: 10 ms to 1 min.</summary>
-    public TimeSpan ReconnectDelay { get; set; } = TimeSpan.FromSeconds(1);
+    internal TimeSpan ReconnectDelay { get; set; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The stop grace period for containers that do not specify one. Default: 10 s. Must not be negative.</summary>
     public TimeSpan StopGracePeriod { get; set; } = SwarmDefaults.StopGracePeriod;

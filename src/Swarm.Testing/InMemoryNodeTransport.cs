@@ -37,21 +37,15 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
         {
             if (options.RemoteAddress is not null)
             {
-                var listen = new InMemoryListenOptions
-                {
-                    Roles = options.Roles,
-                    CriticalFeatureMethods = options.CriticalFeatureMethods,
-                    IsBlacklisted = options.IsBlacklisted,
-                    IsWorker = options.IsWorker,
-                    IsReservedWorker = options.IsReservedWorker,
-                    HasNewerCertificate = options.HasNewerCertificate,
-                    IsLatestCertificate = options.IsLatestCertificate,
-                    WorkerClientRole = options.WorkerClientRole,
-                    CertificateRejected = options.CertificateRejected,
-                    OtherMethods = services,
-                };
                 listeners.Add(
-                    host.Listen(options.RemoteAddress, options.RemoteServices, credentials, CriticalServices ?? services, listen)
+                    host.Listen(
+                        options.RemoteAddress,
+                        options.RemoteServices,
+                        credentials,
+                        CriticalServices ?? services,
+                        options,
+                        otherMethods: services
+                    )
                 );
             }
 
@@ -63,7 +57,7 @@ internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services)
                         options.LocalServices,
                         credentials,
                         services,
-                        new InMemoryListenOptions { IsLocal = true }
+                        isLocal: true
                     )
                 );
             }

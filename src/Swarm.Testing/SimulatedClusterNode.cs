@@ -34,7 +34,7 @@ public sealed class SimulatedClusterNode
 
     internal InMemoryNodeIdentityStore Identity { get; } = new();
 
-    internal InMemoryTaskStateStore Tasks { get; } = new();
+    internal TaskStateStore Tasks { get; } = TaskStateStore.InMemory();
 
     internal SimulatedDisk Disk { get; }
 }

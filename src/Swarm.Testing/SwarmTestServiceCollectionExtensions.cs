@@ -75,7 +75,7 @@ public static class SwarmTestServiceCollectionExtensions
         services.AddSingleton<IMailboxFactory>(mailboxes);
         services.AddSingleton<INodeTransport>(new InMemoryNodeTransport(host, mailboxes.Create("services")));
         services.AddSingleton<INodeIdentityStore>(new InMemoryNodeIdentityStore());
-        services.AddSingleton<TaskStateStore>(static _ => new InMemoryTaskStateStore());
+        services.AddSingleton<TaskStateStore>(static _ => TaskStateStore.InMemory());
         services.AddSingleton(new ManagerStateDirectory("/state", new SimulatedDisk(seed: 1)));
 
         // Register the filter first so that its handler comes last in the pipeline.

@@ -61,7 +61,7 @@ public sealed class TestCluster : IAsyncDisposable
     /// The certificate issuer for all test clusters and nodes. Swarm's tests override it on platforms where the default issuer can't create
     /// keys.
     /// </summary>
-    internal static CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
+    internal static CertificateIssuer Issuer { get; set; } = CertificateIssuer.Default;
 
     /// <summary>Gets all nodes, including stopped ones. The initial managers come first.</summary>
     public IReadOnlyList<TestClusterNode> Nodes => _nodes;

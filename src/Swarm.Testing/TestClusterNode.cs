@@ -57,7 +57,7 @@ public sealed class TestClusterNode
 
     internal InMemoryNodeIdentityStore Identity { get; } = new();
 
-    internal InMemoryTaskStateStore Tasks { get; } = new();
+    internal TaskStateStore Tasks { get; } = TaskStateStore.InMemory();
 
     // Fake containers keep running while their node is stopped or killed.
     internal FakeContainerEngine? Engine { get; set; }

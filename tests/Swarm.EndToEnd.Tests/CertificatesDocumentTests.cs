@@ -39,7 +39,7 @@ public sealed class CertificatesDocumentTests : IDisposable
         ToolResult own = await RunAsync(cluster, "Use your own root certificate");
         Assert.Equal(await File.ReadAllTextAsync(Path.Combine(_home, "root.pem"), TestContext.Current.CancellationToken), own.Output);
 
-        CertificateKeyPair external = OperatingSystemCertificateIssuer.Instance.CreateRoot(DateTimeOffset.UtcNow);
+        CertificateKeyPair external = CertificateIssuer.Default.CreateRoot(DateTimeOffset.UtcNow);
         await File.WriteAllBytesAsync(
             Path.Combine(_home, "external.pem"),
             external.CertificatePem.ToByteArray(),

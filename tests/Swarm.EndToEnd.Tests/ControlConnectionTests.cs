@@ -96,5 +96,5 @@ public sealed class ControlConnectionTests(OneWorkerCluster fixture)
     }
 
     private NodeCredentials Credentials(string node) =>
-        new CertificateDirectory(Path.Combine(_cluster.StateOf(node), "certificates"), OperatingSystemCertificateIssuer.Instance).Load()!;
+        new CertificateDirectory(Path.Combine(_cluster.StateOf(node), "certificates"), CertificateIssuer.Default).Load()!;
 }

@@ -365,7 +365,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         Assert.False(File.Exists(socket), "the control socket is left behind");
         foreach (string name in new[] { "one", "two" })
         {
-            using var free = new NodeStateDirectory(_temporary.At(name), OperatingSystemCertificateIssuer.Instance);
+            using var free = new NodeStateDirectory(_temporary.At(name), CertificateIssuer.Default);
             Assert.NotNull(free.Load(null));
         }
     }
@@ -410,7 +410,7 @@ public sealed class AddSwarmNodeTests : IDisposable
             Disposals++;
             try
             {
-                new NodeStateDirectory(state, OperatingSystemCertificateIssuer.Instance).Dispose();
+                new NodeStateDirectory(state, CertificateIssuer.Default).Dispose();
             }
             catch (SwarmException)
             {

@@ -12,7 +12,7 @@ namespace Swarm.Tests;
 internal static class TestIssuer
 {
     /// <summary>Gets the real issuer, or a simulated one under Wine. Both are thread-safe.</summary>
-    public static CertificateIssuer Instance { get; } = IsWine ? new Simulated() : OperatingSystemCertificateIssuer.Instance;
+    public static CertificateIssuer Instance { get; } = IsWine ? new Simulated() : CertificateIssuer.Default;
 
     /// <summary>Gets whether the process is running under Wine.</summary>
     public static bool IsWine =>

@@ -12,7 +12,7 @@ internal static class FsyncLoop
     public static void Print(TimeSpan time, string directory)
     {
         string path = Path.Combine(directory, $"calibrate-{Environment.ProcessId}");
-        using IBlockFile file = SystemBlockFileSystem.Instance.Create(path);
+        using IBlockFile file = IBlockFileSystem.Default.Create(path);
         try
         {
             for (int i = 0; i < FileMiB; i++)

@@ -83,7 +83,9 @@ internal sealed class FloodClient(string clientFile, string manager, bool isRaw)
 
         string kind = FloodRequests.Kinds[count];
         var swarm = SwarmClient.Connect([manager], _file);
-        IRpcConnection raw = new GrpcConnector(RpcTrust.Client(_file.Credentials)).Connect(manager, SwarmRoleNames.Manager);
+        IRpcConnection raw = new GrpcTransport()
+            .CreateConnector(RpcTrust.Client(_file.Credentials))
+            .Connect(manager, SwarmRoleNames.Manager);
         _generator = new FloodGenerator(
             isRaw
                 ? await FloodRequests.CreateRawAsync(kind, swarm, raw.Invoker)

@@ -31,7 +31,7 @@ internal sealed class LoadedManager : IAsyncDisposable
     public static async Task<LoadedManager> StartAsync(string path, long snapshotBytes)
     {
         var mailboxes = new ThreadPoolMailboxFactory();
-        var issuer = new OperatingSystemCertificateIssuer();
+        var issuer = CertificateIssuer.Default;
         var directory = new NodeStateDirectory(path, issuer);
         var node = new SwarmNode(
             new SwarmNodeOptions
@@ -46,7 +46,7 @@ internal sealed class LoadedManager : IAsyncDisposable
             {
                 Executors = [new InProcessExecutor(mailboxes)],
                 Identity = directory,
-                Tasks = new FileTaskStateStore(directory.File("tasks.db"), mailboxes),
+                Tasks = TaskStateStore.InFile(directory.File("tasks.db"), mailboxes),
                 Issuer = issuer,
                 Mailboxes = mailboxes,
                 ManagerState = new ManagerStateDirectory(directory.Path),

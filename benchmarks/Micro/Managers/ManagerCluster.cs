@@ -111,7 +111,7 @@ internal sealed class ManagerCluster : IAsyncDisposable
     {
         string name = $"{_nodes.Count + 1}";
         string address = FreeAddress();
-        var issuer = new OperatingSystemCertificateIssuer();
+        var issuer = CertificateIssuer.Default;
         var mailboxes = new ThreadPoolMailboxFactory();
         var directory = new NodeStateDirectory(Path.Combine(_directory, name), issuer);
         _directories.Add(directory);
@@ -129,7 +129,7 @@ internal sealed class ManagerCluster : IAsyncDisposable
                 {
                     Executors = [new InProcessExecutor(mailboxes)],
                     Identity = directory,
-                    Tasks = new FileTaskStateStore(directory.File("tasks.db"), mailboxes),
+                    Tasks = TaskStateStore.InFile(directory.File("tasks.db"), mailboxes),
                     Issuer = issuer,
                     Mailboxes = mailboxes,
                     ManagerState = new ManagerStateDirectory(directory.Path),

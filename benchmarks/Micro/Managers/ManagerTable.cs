@@ -74,10 +74,9 @@ internal static class ManagerTable
         // The kilobyte goes in a label, because the control API can update a config's labels but not its data.
         async Task ControlUpdatesAsync(ManagerCluster group, string what, int[] callers)
         {
-            await using IRpcConnection connection = new GrpcConnector(RpcTrust.Unverified).Connect(
-                RpcAddress.FromSocketPath(group.ControlSocket),
-                SwarmRoleNames.Manager
-            );
+            await using IRpcConnection connection = new GrpcTransport()
+                .CreateConnector(RpcTrust.Unverified)
+                .Connect(RpcAddress.FromSocketPath(group.ControlSocket), SwarmRoleNames.Manager);
             var control = new Control.ControlClient(connection.Invoker);
             string[] ids = await ObjectsAsync(group, Math.Max(callers.Max(), Load.WarmUpCallers), 0);
             Config[] objects = [.. ids.Select(id => group.Leader.Committed.Get<Config>(id)!)];

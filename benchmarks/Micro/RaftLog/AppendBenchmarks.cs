@@ -47,7 +47,7 @@ public class AppendBenchmarks : IDisposable
         _batch = new LogEntry[Batch];
         _raw = new byte[Batch * (Bytes + 16)];
         new Random(1).NextBytes(_raw);
-        _floor = SystemBlockFileSystem.Instance.Create(Path.Combine(_directory, "floor"));
+        _floor = IBlockFileSystem.Default.Create(Path.Combine(_directory, "floor"));
         byte[] zeros = new byte[1 << 20];
         for (int i = 0; i < 64; i++)
         {

@@ -39,7 +39,7 @@ internal static class LatencyTable
         using RaftDisk secret = Open(directory, "encrypted", encrypted: true);
         byte[] raw = new byte[batch * (Bytes + 16)];
         new Random(1).NextBytes(raw);
-        using IBlockFile floor = SystemBlockFileSystem.Instance.Create(Path.Combine(directory, "floor"));
+        using IBlockFile floor = IBlockFileSystem.Default.Create(Path.Combine(directory, "floor"));
         for (int i = 0; i < 64; i++)
         {
             floor.WriteAt((long)i << 20, new byte[1 << 20]);

@@ -51,7 +51,7 @@ internal static class CertificateCommands
                     throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"node {old.NodeId} is no longer a manager of the cluster");
                 }
 
-                var ca = new ClusterCa(OperatingSystemCertificateIssuer.Instance, new CertificateKeyPair(root.CaCert, root.CaKey));
+                var ca = new ClusterCa(CertificateIssuer.Default, new CertificateKeyPair(root.CaCert, root.CaKey));
                 TimeSpan validity = cluster.Spec?.CaConfig?.NodeCertExpiry?.ToTimeSpan() ?? SwarmDefaults.NodeCertificateExpiry;
                 NodeCredentials renewed = ca.IssueCredentials(old.NodeId, NodeRole.Manager, old.Organization, validity, time.GetUtcNow());
                 directory.Save(renewed);
@@ -96,17 +96,14 @@ internal static class CertificateCommands
                 }
 
                 var pair = new CertificateKeyPair(old.Pair.CertificatePem, ByteString.CopyFromUtf8(key.ExportECPrivateKeyPem()));
-                directory.Save(NodeCredentials.Create(OperatingSystemCertificateIssuer.Instance, pair, old.RootPem));
+                directory.Save(NodeCredentials.Create(CertificateIssuer.Default, pair, old.RootPem));
                 output.WriteLine("Converted the key to the older format");
                 return 0;
             }
         );
 
     private static CertificateDirectory Certificates(StoppedManager manager) =>
-        new(Path.Combine(manager.Directory, "certificates"), OperatingSystemCertificateIssuer.Instance)
-        {
-            Protector = manager.Keys?.Protector,
-        };
+        new(Path.Combine(manager.Directory, "certificates"), CertificateIssuer.Default) { Protector = manager.Keys?.Protector };
 
     private static NodeCredentials Load(CertificateDirectory directory) =>
         directory.Load() ?? throw new SwarmException(SwarmErrorCode.NotFound, $"there is no certificate in {directory.Path}");

@@ -28,7 +28,7 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
         byte[]? salt = null;
         if (key is not null)
         {
-            salt = OperatingSystemCertificateIssuer.Instance.CreateTokenSecret();
+            salt = CertificateIssuer.Default.CreateTokenSecret();
             _cipher = new AesGcm(key.Derive(salt, key.Rounds), BackupFormat.TagBytes);
         }
 

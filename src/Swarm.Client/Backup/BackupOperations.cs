@@ -54,7 +54,7 @@ public class BackupOperations
     private async Task<BackupSummary> SaveOnceAsync(string path, SaveBackupOptions options, CancellationToken cancellationToken)
     {
         ThrowIfExists(path, options.Overwrite);
-        string aside = $"{path}.{SystemIdGenerator.Instance.NewId()}.part";
+        string aside = $"{path}.{IIdGenerator.Default.NewId()}.part";
         try
         {
             await using (Stream file = CreateFile(aside))

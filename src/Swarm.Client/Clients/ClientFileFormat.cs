@@ -64,7 +64,7 @@ internal static class ClientFileFormat
             throw Invalid($"it has format version {version}, but this program supports only version {Version}");
         }
 
-        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = CertificateIssuer.Default;
         ByteString rootPem = GetBytes(root, "rootCertificate");
         _ = issuer.ReadSubject(rootPem);
         var pair = new CertificateKeyPair(GetBytes(root, "certificate"), GetBytes(root, "key"));

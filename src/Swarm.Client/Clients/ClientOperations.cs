@@ -109,7 +109,7 @@ public class ClientOperations
     )
     {
         ArgumentNullException.ThrowIfNull(name);
-        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = CertificateIssuer.Default;
         CertificateKeyPair key = issuer.CreateRequest();
         request.Name = name;
         request.Csr = key.CertificatePem;

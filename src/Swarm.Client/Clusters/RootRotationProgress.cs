@@ -42,7 +42,7 @@ public sealed record RootRotationProgress
             return null;
         }
 
-        CertificateAuthorityInfo ca = OperatingSystemCertificateIssuer.Instance.ReadCaCertificate(rotation.CaCert);
+        CertificateAuthorityInfo ca = CertificateIssuer.Default.ReadCaCertificate(rotation.CaCert);
         ILookup<int, Node> groups = nodes.ToLookup(node =>
         {
             if (ca.IsIssuerOf(node))

@@ -140,7 +140,7 @@ internal sealed class RetryInterceptor(TimeProvider time, bool waitsForRestart) 
 
     private sealed class Session
     {
-        private readonly string _id = SystemIdGenerator.Instance.NewId();
+        private readonly string _id = IIdGenerator.Default.NewId();
         private ulong _lastNumber;
 
         public string NextKey() => RetryProtocol.FormatKey(_id, ++_lastNumber);

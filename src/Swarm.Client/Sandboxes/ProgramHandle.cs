@@ -71,8 +71,7 @@ public abstract class ProgramHandle
     public virtual Task WriteInputAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
         long id =
-            BitConverter.ToInt64(System.Security.Cryptography.SHA256.HashData(Encoding.UTF8.GetBytes(SystemIdGenerator.Instance.NewId())))
-            | 1;
+            BitConverter.ToInt64(System.Security.Cryptography.SHA256.HashData(Encoding.UTF8.GetBytes(IIdGenerator.Default.NewId()))) | 1;
         return ControlAsync(new ProgramControl { WriteId = id }, data, cancellationToken);
     }
 

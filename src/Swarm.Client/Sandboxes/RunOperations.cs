@@ -33,7 +33,7 @@ public class RunOperations
     /// </exception>
     public virtual async Task<RunHandle> StartAsync(RunBuilder run, string? id = null, CancellationToken cancellationToken = default)
     {
-        SandboxSession session = await CreateAsync(run, id ?? SystemIdGenerator.Instance.NewId(), cancellationToken);
+        SandboxSession session = await CreateAsync(run, id ?? IIdGenerator.Default.NewId(), cancellationToken);
         try
         {
             if (run.HasInput)

@@ -314,7 +314,7 @@ public partial class Sandbox
         {
             Id = options.Id is ""
                 ? throw new ArgumentException("The ID must not be empty.", nameof(options))
-                : options.Id ?? SystemIdGenerator.Instance.NewId(),
+                : options.Id ?? IIdGenerator.Default.NewId(),
             Program = new ExecStart
             {
                 TaskId = Info.TaskId,

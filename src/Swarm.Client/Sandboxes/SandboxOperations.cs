@@ -55,7 +55,7 @@ public class SandboxOperations
     /// <exception cref="SandboxStoppedException">The sandbox failed to start.</exception>
     public virtual async Task<TemporarySandbox> CreateAsync(SandboxBuilder sandbox, CancellationToken cancellationToken = default)
     {
-        CreateSandboxRequest request = await CreateRequestAsync(SystemIdGenerator.Instance.NewId(), sandbox, cancellationToken);
+        CreateSandboxRequest request = await CreateRequestAsync(IIdGenerator.Default.NewId(), sandbox, cancellationToken);
         return new TemporarySandbox(_client, await OpenAsync(request, sandbox.Inputs, cancellationToken, isTemporary: true));
     }
 

@@ -8,6 +8,9 @@ namespace Swarm.Core;
 [Experimental("SWARM001")]
 public interface IIdGenerator
 {
+    /// <summary>Gets the thread-safe generator that uses the operating system's random number generator.</summary>
+    static IIdGenerator Default { get; } = new SystemIdGenerator();
+
     /// <summary>Generates a unique ID.</summary>
     /// <returns>A 25-character base-36 string. See <see cref="SwarmId"/>.</returns>
     string NewId();

@@ -1,18 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using Swarm.Core.Internal;
 
 namespace Swarm.Core;
 
 /// <summary>Generates IDs using the operating system's random number generator. Thread-safe.</summary>
-[Experimental("SWARM001")]
-public sealed class SystemIdGenerator : IIdGenerator
+internal sealed class SystemIdGenerator : IIdGenerator
 {
-    /// <summary>Gets the shared instance.</summary>
-    public static SystemIdGenerator Instance { get; } = new();
-
-    /// <inheritdoc/>
     public string NewId()
     {
         Span<byte> bytes = stackalloc byte[SwarmId.RandomBytes];

@@ -176,9 +176,7 @@ internal static class ClusterMapping
         var info = new DockerTlsInfo { TrustRoot = root.CaCert.ToStringUtf8() };
         try
         {
-            CertificateAuthorityInfo issuer = OperatingSystemCertificateIssuer.Instance.ReadCaCertificate(
-                root.RootRotation?.CaCert ?? root.CaCert
-            );
+            CertificateAuthorityInfo issuer = CertificateIssuer.Default.ReadCaCertificate(root.RootRotation?.CaCert ?? root.CaCert);
             info.CertIssuerSubject = issuer.Subject.ToByteArray();
             info.CertIssuerPublicKey = issuer.PublicKey.ToByteArray();
         }

@@ -47,7 +47,7 @@ internal sealed class EngineLink : IDisposable
     /// <summary>
     /// Gets a unique ID for this process. The API returns it so that an engine address that loops back here can be detected.
     /// </summary>
-    public static string Identity { get; } = SystemIdGenerator.Instance.NewId();
+    public static string Identity { get; } = IIdGenerator.Default.NewId();
 
     /// <summary>Gets the client for forwarding non-upgrade requests, whose responses can have any size.</summary>
     public HttpMessageInvoker Client { get; }

@@ -24,7 +24,7 @@ public sealed class DnsServerOptions
     /// Gets or sets the timeout for each upstream server, from 10 ms to 60 s. The default is 2 s, which leaves time to try a second server
     /// within the 5 s most clients wait. A failed server is tried last for the next 30 s.
     /// </summary>
-    public TimeSpan UpstreamTimeout { get; set; } = TimeSpan.FromSeconds(2);
+    internal TimeSpan UpstreamTimeout { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Gets or sets the maximum number of concurrent forwarded queries, from 1 to 10,000. The default is 256. Each uses up to 72 KiB.
@@ -43,7 +43,7 @@ public sealed class DnsServerOptions
     /// clients in the same network namespace, where packets are not fragmented. For other clients, use 1,232, which avoids fragmentation on
     /// any IPv6 link.
     /// </summary>
-    public int MaxUdpBytes { get; set; } = 4096;
+    internal int MaxUdpBytes { get; set; } = 4096;
 
     /// <summary>
     /// Gets or sets the maximum number of TCP connections, from 1 to 10,000. The default is 32. Each uses up to 72 KiB. Excess connections

@@ -14,7 +14,7 @@ internal static class ApplicationWithoutNode
     {
         services.AddSingleton(tool);
         services.Replace(ServiceDescriptor.Singleton<INodeIdentityStore>(new InMemoryNodeIdentityStore()));
-        services.Replace(ServiceDescriptor.Singleton<TaskStateStore>(static _ => new InMemoryTaskStateStore()));
+        services.Replace(ServiceDescriptor.Singleton<TaskStateStore>(static _ => TaskStateStore.InMemory()));
         services.PostConfigure<SwarmNodeOptions>(InspectionTool.Simplify);
     }
 }

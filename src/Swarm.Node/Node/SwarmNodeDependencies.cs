@@ -35,7 +35,7 @@ public sealed class SwarmNodeDependencies
     /// <summary>
     /// Gets the key and certificate issuer. The default uses real cryptography and the operating system's random number generator.
     /// </summary>
-    public CertificateIssuer Issuer { get; init; } = new OperatingSystemCertificateIssuer();
+    public CertificateIssuer Issuer { get; init; } = CertificateIssuer.Default;
 
     /// <summary>Gets the mailbox factory, which also supplies the clock. The default uses the thread pool and the system clock.</summary>
     public IMailboxFactory Mailboxes { get; init; } = new ThreadPoolMailboxFactory();
@@ -43,7 +43,7 @@ public sealed class SwarmNodeDependencies
     /// <summary>
     /// Gets the generator for node, service and task IDs. The default uses the operating system's random number generator.
     /// </summary>
-    public IIdGenerator Ids { get; init; } = SystemIdGenerator.Instance;
+    public IIdGenerator Ids { get; init; } = IIdGenerator.Default;
 
     /// <summary>Gets the random seed for delays, jitter and manager selection. The default is this instance's creation timestamp.</summary>
     public ulong Seed { get; init; } = unchecked((ulong)TimeProvider.System.GetTimestamp());

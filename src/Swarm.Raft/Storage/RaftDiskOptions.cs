@@ -27,7 +27,7 @@ public sealed class RaftDiskOptions
     public ILogCipher? Cipher { get; set; }
 
     /// <summary>Gets or sets the file system that contains <see cref="Directory"/>. The default is the local file system.</summary>
-    public IBlockFileSystem FileSystem { get; set; } = SystemBlockFileSystem.Instance;
+    public IBlockFileSystem FileSystem { get; set; } = IBlockFileSystem.Default;
 
     /// <summary>
     /// Gets or sets the log segment size in bytes, from 64 KiB to 1 GiB. The default is 64 MiB. Allow space for at least two segments, one

@@ -7,7 +7,7 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Rpc;
 
 /// <summary>Authorization options shared by TLS and in-memory servers.</summary>
-public abstract class CallerRules
+public class CallerRules
 {
     /// <summary>Gets or sets the full names of the feature methods that may be called over a link. The default is an empty list.</summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>

@@ -12,7 +12,9 @@ internal sealed class InMemoryListener(
     LinkEnd end,
     string key,
     NodeCredentialsSource credentials,
-    InMemoryListenOptions options
+    CallerRules rules,
+    bool isLocal,
+    Mailbox otherMethods
 ) : IAsyncDisposable
 {
     public LinkEnd End => end;
@@ -26,8 +28,7 @@ internal sealed class InMemoryListener(
     public bool IsClosed { get; private set; }
 
     /// <summary>Gets the mailbox that runs a method's handler.</summary>
-    public Mailbox GetMailbox(string method) =>
-        CriticalMethods.Contains(method, options.CriticalFeatureMethods) ? end.Mailbox : options.OtherMethods ?? end.Mailbox;
+    public Mailbox GetMailbox(string method) => CriticalMethods.Contains(method, rules.CriticalFeatureMethods) ? end.Mailbox : otherMethods;
 
     /// <summary>Gets the lookup key for an address. Local addresses are scoped to their host; others are network-wide.</summary>
     public static string KeyOf(string address, string? localHost) => localHost is null ? address : $"{localHost} {address}";
@@ -44,9 +45,9 @@ internal sealed class InMemoryListener(
             throw new SwarmException(SwarmErrorCode.Unavailable, "nothing is listening there");
         }
 
-        if (options.IsLocal || callerPem is null)
+        if (isLocal || callerPem is null)
         {
-            return (new PeerIdentity(null, DateTimeOffset.MaxValue, options.IsLocal ? "" : callerHost, options.IsLocal), own);
+            return (new PeerIdentity(null, DateTimeOffset.MaxValue, isLocal ? "" : callerHost, isLocal), own);
         }
 
         if (own is null)
@@ -61,13 +62,13 @@ internal sealed class InMemoryListener(
         {
             issuer.Verify(callerPem, own.RootPem, end.Mailbox.Time.GetUtcNow());
         }
-        catch (SwarmException) when (isLast = options.IsLatestCertificate(info.Subject.CommonName, callerPem))
+        catch (SwarmException) when (isLast = rules.IsLatestCertificate(info.Subject.CommonName, callerPem))
         {
             // Accept the node so that it can renew its certificate after a long time offline.
         }
         catch (SwarmException)
         {
-            options.CertificateRejected(info.Subject);
+            rules.CertificateRejected(info.Subject);
             throw;
         }
 

@@ -17,7 +17,7 @@ public sealed class InMemoryNetworkOptions
     /// Gets or sets the issuer that reads and verifies the certificates of both sides. The default issuer supports real certificates. In a
     /// simulation, set the issuer that creates the simulated certificates.
     /// </summary>
-    public CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
+    public CertificateIssuer Issuer { get; set; } = CertificateIssuer.Default;
 
     /// <summary>Gets or sets the maximum request message size, in bytes. The default is 4 MiB.</summary>
     internal int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;

@@ -50,7 +50,7 @@ internal sealed class ExecProcess(ExecTarget target, string execId, string marke
     /// <exception cref="SwarmException">Unavailable: the engine is not reachable.</exception>
     public static async Task<ExecProcess> CreateAsync(ExecTarget target, ExecStart start, CancellationToken stop)
     {
-        string variable = $"SWARM_EXEC_ID={SystemIdGenerator.Instance.NewId()}";
+        string variable = $"SWARM_EXEC_ID={IIdGenerator.Default.NewId()}";
         var parameters = new ContainerExecCreateParameters
         {
             AttachStdin = true,

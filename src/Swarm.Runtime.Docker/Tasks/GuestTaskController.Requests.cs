@@ -52,7 +52,7 @@ internal sealed partial class GuestTaskController
 
     public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
     {
-        ProgramRequest request = GuestProgram.CreateRequest(SystemIdGenerator.Instance.NewId(), start) with { IsTransient = true };
+        ProgramRequest request = GuestProgram.CreateRequest(IIdGenerator.Default.NewId(), start) with { IsTransient = true };
         try
         {
             return new GuestExec(await LaunchAsync(request, cancellationToken), _services.Time);
@@ -249,7 +249,7 @@ internal sealed partial class GuestTaskController
         const int maxOutputBytes = 200;
         while (true)
         {
-            ProgramRequest request = GuestProgram.CreateRequest(SystemIdGenerator.Instance.NewId(), start);
+            ProgramRequest request = GuestProgram.CreateRequest(IIdGenerator.Default.NewId(), start);
             try
             {
                 request = request with { Timeout = timeout, MaxOutputBytes = maxOutputBytes, HasInput = false, IsTransient = true };

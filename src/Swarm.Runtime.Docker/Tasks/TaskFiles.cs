@@ -164,7 +164,7 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
     {
         const string target = "/.swarm-files-check";
         string container = $"swarm-files-check-{task.NodeId}";
-        string name = SystemIdGenerator.Instance.NewId();
+        string name = IIdGenerator.Default.NewId();
         var mount = new Mount
         {
             Type = "bind",

@@ -7,7 +7,7 @@ namespace Swarm.Client.Tests.Connections;
 
 public sealed class ClientFileTests : IDisposable
 {
-    private static readonly ClusterCa Ca = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow);
+    private static readonly ClusterCa Ca = ClusterCa.Create(CertificateIssuer.Default, DateTimeOffset.UtcNow);
 
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-client-file-").FullName;
     private readonly ClientFile _file = new(

@@ -24,7 +24,7 @@ namespace Swarm.Client.Tests.Connections;
 internal sealed class ServedManagers : IAsyncDisposable
 {
     private readonly ClusterBootstrap _bootstrap = ClusterBootstrap.Create(
-        OperatingSystemCertificateIssuer.Instance,
+        CertificateIssuer.Default,
         TestIds.Create(),
         TimeProvider.System
     );
@@ -134,11 +134,9 @@ internal sealed class ServedManagers : IAsyncDisposable
     {
         ServerServiceDefinition[] services =
         [
-            Control.BindService(new ControlService(_writer, OperatingSystemCertificateIssuer.Instance)),
+            Control.BindService(new ControlService(_writer, CertificateIssuer.Default)),
             Api.Logs.BindService(Logs),
-            Api.Ext.Clients.BindService(
-                new ClientsService(_writer, OperatingSystemCertificateIssuer.Instance, TimeProvider.System, _statuses)
-            ),
+            Api.Ext.Clients.BindService(new ClientsService(_writer, CertificateIssuer.Default, TimeProvider.System, _statuses)),
         ];
         int number = _servers.Count;
         services = [.. services.Select(s => s.With(new LossOfLeader(number, WithoutLeader)))];

@@ -71,7 +71,7 @@ internal sealed class TestManager : IAsyncDisposable
             ],
             source,
             mailbox,
-            new InMemoryListenOptions { IsLocal = true }
+            isLocal: true
         );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);
         Client = new SwarmClient(_connection.Invoker, Time);

@@ -64,7 +64,7 @@ public sealed class SwarmIdTests
 
     [Fact]
     public void SystemSource_DoesNotRepeat() =>
-        Assert.Equal(1000, Enumerable.Range(0, 1000).Select(_ => SystemIdGenerator.Instance.NewId()).Distinct().Count());
+        Assert.Equal(1000, Enumerable.Range(0, 1000).Select(_ => IIdGenerator.Default.NewId()).Distinct().Count());
 
     [Fact]
     public void Base36_PadsToTheWidth()

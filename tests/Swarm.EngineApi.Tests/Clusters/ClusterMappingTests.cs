@@ -36,7 +36,7 @@ public sealed class ClusterMappingTests
     [Fact]
     public void ToDocker_DuringAChangeOfTheRoot_HasTheNewIssuer()
     {
-        var issuer = new OperatingSystemCertificateIssuer();
+        var issuer = CertificateIssuer.Default;
         CertificateKeyPair before = issuer.CreateRoot(DateTimeOffset.UtcNow);
         CertificateKeyPair after = issuer.CreateRoot(DateTimeOffset.UtcNow);
         var root = new RootCA

@@ -77,7 +77,7 @@ public sealed class ClaimRunnerTests
         var credentials = new NodeCredentialsSource(ca.IssueCredentials("node1", NodeRole.Manager, "c1", TimeSpan.FromDays(90), loop.Now));
         SimulatedHost host = loop.AddHost("node1");
         InMemoryHost network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer }).AddHost(host.Name, host.Create("rpc"));
-        var listen = new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).Of };
+        var listen = new CallerRules { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).Of };
         network.Listen("node1:4242", services, credentials, host.Create("server"), listen);
         IRpcConnector connector = network.CreateConnector(RpcTrust.Mutual(credentials));
         return LeaderOnlyRunner.Start(

@@ -54,7 +54,7 @@ public sealed class ExternalSignerTests
     [Fact]
     public async Task CrossSignAsync_OtherSubject_IsRejected()
     {
-        OperatingSystemCertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = CertificateIssuer.Default;
         CertificateKeyPair current = issuer.CreateRoot(DateTimeOffset.UtcNow),
             next = issuer.CreateRoot(DateTimeOffset.UtcNow);
         using var other = new TestCertificateAuthority("other");

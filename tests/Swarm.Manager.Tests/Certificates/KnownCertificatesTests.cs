@@ -12,7 +12,7 @@ namespace Swarm.Manager.Tests.Ca;
 public sealed class KnownCertificatesTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = CertificateIssuer.Default;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, Now);
 
     [Theory]

@@ -55,13 +55,7 @@ public sealed class ManagerWithDiskTests
             issuer,
             1
         );
-        network.Listen(
-            "local",
-            manager.LocalServices,
-            new NodeCredentialsSource(bootstrap.Node),
-            _mailbox,
-            new InMemoryListenOptions { IsLocal = true }
-        );
+        network.Listen("local", manager.LocalServices, new NodeCredentialsSource(bootstrap.Node), _mailbox, isLocal: true);
         _writer = manager.Writer;
         _local = network.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager).Invoker;
         _loop.Run(_mailbox, () => manager.StartAsync(), Limit);

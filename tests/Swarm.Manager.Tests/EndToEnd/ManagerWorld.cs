@@ -56,10 +56,10 @@ internal sealed class ManagerWorld
             _random.NextUInt64()
         );
 
-        var listen = new InMemoryListenOptions { IsBlacklisted = Manager.IsBlacklisted, WorkerClientRole = Manager.GetWorkerClientRole };
+        var listen = new CallerRules { IsBlacklisted = Manager.IsBlacklisted, WorkerClientRole = Manager.GetWorkerClientRole };
         listen.Roles = Manager.GetAllowedCallers;
         host.Listen(Address, Manager.RemoteServices, credentials, Mailbox, listen);
-        host.Listen("local", Manager.LocalServices, credentials, Mailbox, new InMemoryListenOptions { IsLocal = true });
+        host.Listen("local", Manager.LocalServices, credentials, Mailbox, isLocal: true);
         Local = host.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager);
         if (start)
         {

@@ -21,7 +21,7 @@ public sealed class RealClockTests
         var mailboxes = new ThreadPoolMailboxFactory();
         var issuer = new SimulatedCertificateIssuer(new SeededRandom(1));
         var network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = issuer });
-        ClusterBootstrap bootstrap = ClusterBootstrap.Create(issuer, SystemIdGenerator.Instance, mailboxes.Time);
+        ClusterBootstrap bootstrap = ClusterBootstrap.Create(issuer, IIdGenerator.Default, mailboxes.Time);
         InMemoryHost host = network.AddHost("10.0.0.1", mailboxes.Create("rpc"));
         var credentials = new NodeCredentialsSource(bootstrap.Node);
         await using ManagerConsensus consensus = ManagerConsensus.CreateCluster(
@@ -38,7 +38,7 @@ public sealed class RealClockTests
             bootstrap.Node.NodeId,
             bootstrap,
             mailboxes,
-            SystemIdGenerator.Instance,
+            IIdGenerator.Default,
             issuer,
             seed: 1
         );
@@ -54,7 +54,7 @@ public sealed class RealClockTests
             manager.LocalServices,
             credentials,
             mailboxes.Create("local"),
-            new InMemoryListenOptions { IsLocal = true }
+            isLocal: true
         );
         await manager.StartAsync(cancellationToken);
         var nodes = new List<FakeNode>();

@@ -154,7 +154,7 @@ public sealed class RaftToolTests
     public void InUse_IsRejected(string file)
     {
         using var directory = new StoppedDirectory();
-        using (SystemBlockFileSystem.Instance.Lock(directory.At(file)))
+        using (IBlockFileSystem.Default.Lock(directory.At(file)))
         {
             Fails(directory.Run("verify"), $"Error: the state directory {directory.Path} is in use. Stop its swarmd first\n");
         }
@@ -202,7 +202,7 @@ public sealed class RaftToolTests
         NodeCredentials renewed = directory.Certificates.Load()!;
         Assert.True(renewed.NotAfter > now + TimeSpan.FromDays(80));
         Assert.Equal(("node1", "cluster1", NodeRole.Manager), (renewed.NodeId, renewed.Organization, renewed.Role));
-        OperatingSystemCertificateIssuer.Instance.Verify(renewed.Pair.CertificatePem, directory.Ca.CertificatePem, now);
+        CertificateIssuer.Default.Verify(renewed.Pair.CertificatePem, directory.Ca.CertificatePem, now);
         Assert.Equal(isLocked, directory.Certificates.IsKeyEncrypted);
     }
 

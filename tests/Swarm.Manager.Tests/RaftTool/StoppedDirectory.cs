@@ -19,7 +19,7 @@ internal sealed class StoppedDirectory : IDisposable
     public const ulong Committed = 8;
 
     private static readonly DateTimeOffset Now = TimeProvider.System.GetUtcNow();
-    private readonly OperatingSystemCertificateIssuer _issuer = OperatingSystemCertificateIssuer.Instance;
+    private readonly CertificateIssuer _issuer = CertificateIssuer.Default;
 
     public StoppedDirectory(UnlockKey? unlockKey = null, bool isEncrypted = true, DateTimeOffset? issued = null)
     {

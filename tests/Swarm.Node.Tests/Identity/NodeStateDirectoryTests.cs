@@ -15,7 +15,7 @@ public sealed class NodeStateDirectoryTests : IDisposable
     [Needs(TestMachine.Linux)]
     public void Directory_OfANewNode_AllowsOthersToTraverseButNotToList()
     {
-        using var state = new NodeStateDirectory(Path.Combine(_parent, "node"), new OperatingSystemCertificateIssuer());
+        using var state = new NodeStateDirectory(Path.Combine(_parent, "node"), CertificateIssuer.Default);
 
         // Tasks that run as another user have their own subdirectories.
         Assert.Equal(
@@ -33,7 +33,7 @@ public sealed class NodeStateDirectoryTests : IDisposable
     public void Directory_MadeForAStartThatWasRejected_IsGoneAgain()
     {
         string path = Path.Combine(_parent, "refused");
-        var state = new NodeStateDirectory(path, new OperatingSystemCertificateIssuer());
+        var state = new NodeStateDirectory(path, CertificateIssuer.Default);
         Directory.CreateDirectory(state.File("process/tasks"));
         File.WriteAllBytes(state.File("process/lock"), []);
 
@@ -46,7 +46,7 @@ public sealed class NodeStateDirectoryTests : IDisposable
     [Fact]
     public void Addresses_AreKeptUntilTheNodeLeaves()
     {
-        using var state = new NodeStateDirectory(Path.Combine(_parent, "node"), new OperatingSystemCertificateIssuer());
+        using var state = new NodeStateDirectory(Path.Combine(_parent, "node"), CertificateIssuer.Default);
         Assert.Null(state.LoadAddresses());
         var addresses = new EffectiveAddresses("0.0.0.0:2377", "", "eth1");
 
@@ -64,13 +64,13 @@ public sealed class NodeStateDirectoryTests : IDisposable
     public void Directory_InWhichSomethingIsKept_OrThatWasThereBefore_Stays()
     {
         string kept = Path.Combine(_parent, "kept");
-        using (var state = new NodeStateDirectory(kept, new OperatingSystemCertificateIssuer()))
+        using (var state = new NodeStateDirectory(kept, CertificateIssuer.Default))
         {
             state.SaveManagers(["127.0.0.1:4242"]);
         }
 
         string before = Directory.CreateDirectory(Path.Combine(_parent, "before")).FullName;
-        new NodeStateDirectory(before, new OperatingSystemCertificateIssuer()).Dispose();
+        new NodeStateDirectory(before, CertificateIssuer.Default).Dispose();
 
         Assert.True(File.Exists(Path.Combine(kept, "managers")));
         Assert.True(Directory.Exists(before));

@@ -20,10 +20,10 @@ public sealed class StateDirectoryLockTests : IDisposable
     public void Node_ItsLockFileIsDeleted_ASecondNodeIsRejected()
     {
         string path = _temporary.At("node");
-        using var first = new NodeStateDirectory(path, new OperatingSystemCertificateIssuer());
+        using var first = new NodeStateDirectory(path, CertificateIssuer.Default);
         File.Delete(Path.Combine(path, "lock"));
 
-        SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(path, new OperatingSystemCertificateIssuer()));
+        SwarmException e = Assert.Throws<SwarmException>(() => new NodeStateDirectory(path, CertificateIssuer.Default));
 
         Assert.Contains("is in use by another node", e.Message, StringComparison.Ordinal);
     }
@@ -32,9 +32,9 @@ public sealed class StateDirectoryLockTests : IDisposable
     public void Log_ItsLockFileIsDeleted_ASecondUserIsRejected()
     {
         string path = Path.Combine(Directory.CreateDirectory(_temporary.At("raft")).FullName, "lock");
-        using IDisposable first = SystemBlockFileSystem.Instance.Lock(path);
+        using IDisposable first = IBlockFileSystem.Default.Lock(path);
         File.Delete(path);
 
-        Assert.Throws<LogIOException>(() => SystemBlockFileSystem.Instance.Lock(path));
+        Assert.Throws<LogIOException>(() => IBlockFileSystem.Default.Lock(path));
     }
 }

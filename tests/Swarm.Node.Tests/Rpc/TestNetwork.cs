@@ -64,8 +64,8 @@ internal sealed class TestNetwork
 
     public NodeCredentials Issue(string id, NodeRole role) => Ca.IssueCredentials(id, role, "c1", TimeSpan.FromDays(1), Clock.GetUtcNow());
 
-    public IAsyncDisposable Listen(InMemoryListenOptions? options = null, string address = Address) =>
-        ServerHost.Listen(address, [Service()], Credentials, ServerMailbox, WithRoles(options ?? new InMemoryListenOptions()));
+    public IAsyncDisposable Listen(CallerRules? options = null, string address = Address, bool isLocal = false) =>
+        ServerHost.Listen(address, [Service()], Credentials, ServerMailbox, WithRoles(options ?? new CallerRules()), isLocal);
 
     public IRpcConnection Connect(RpcTrust? trust = null, string address = Address, string name = SwarmRoleNames.Manager) =>
         ClientHost
@@ -104,7 +104,7 @@ internal sealed class TestNetwork
         Drain();
     }
 
-    private static InMemoryListenOptions WithRoles(InMemoryListenOptions options)
+    private static CallerRules WithRoles(CallerRules options)
     {
         options.Roles = static _ => AllowedCallers.Manager;
         return options;

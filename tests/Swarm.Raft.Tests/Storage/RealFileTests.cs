@@ -22,7 +22,7 @@ public sealed class RealFileTests : IDisposable
         RaftDiskOptions options = Options();
         using (
             RaftDisk disk = RaftDisk.Open(
-                options.With(SystemBlockFileSystem.Instance, new AesTestCipher(1)),
+                options.With(IBlockFileSystem.Default, new AesTestCipher(1)),
                 DiskTestBase.Me,
                 out RaftRecovery found
             )
@@ -38,13 +38,13 @@ public sealed class RealFileTests : IDisposable
 
             Assert.Equal(DiskTestBase.Data(1, 250, 500_000), DiskTestBase.ReadAll(held));
             Assert.Throws<LogIOException>(() =>
-                RaftDisk.Open(options.With(SystemBlockFileSystem.Instance, new AesTestCipher(1)), DiskTestBase.Me, out _)
+                RaftDisk.Open(options.With(IBlockFileSystem.Default, new AesTestCipher(1)), DiskTestBase.Me, out _)
             );
             Assert.Equal(disk.BytesOnDisk, Directory.GetFiles(options.Directory).Sum(f => new FileInfo(f).Length));
         }
 
         using RaftDisk again = RaftDisk.Open(
-            options.With(SystemBlockFileSystem.Instance, new AesTestCipher(1)),
+            options.With(IBlockFileSystem.Default, new AesTestCipher(1)),
             DiskTestBase.Me,
             out RaftRecovery recovered
         );
@@ -61,7 +61,7 @@ public sealed class RealFileTests : IDisposable
     [Needs(TestMachine.Linux)]
     public void Errors_CarryTheSystemsNumberAndWords()
     {
-        SystemBlockFileSystem files = SystemBlockFileSystem.Instance;
+        IBlockFileSystem files = IBlockFileSystem.Default;
         using IBlockFile full = files.Open("/dev/full", writable: true);
 
         LogIOException write = Assert.Throws<LogIOException>(() => full.WriteAt(0, new byte[512]));

@@ -255,7 +255,7 @@ internal sealed class ReplicatedStores
                 ],
                 credentials,
                 rpc,
-                new InMemoryListenOptions { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).Of }
+                new CallerRules { Roles = new FeatureRoles([.. SwarmManager.DefaultFeatures, new JobsFeature()]).Of }
             );
             leases.Start();
             claims.Start();

@@ -15,7 +15,7 @@ namespace Swarm.Agent;
 /// disk, and the file is compacted once it has doubled in size. Blocking I/O runs in a separate mailbox. The file is locked, so a second
 /// process cannot open it. A corrupt file is renamed with a <c>.corrupt</c> suffix and replaced with a new one.
 /// </summary>
-public sealed partial class FileTaskStateStore : TaskStateStore
+internal sealed partial class FileTaskStateStore : TaskStateStore
 {
     // Prevents a small file from being compacted every few writes.
     private const int MinGrowth = 1024 * 1024;
@@ -33,12 +33,6 @@ public sealed partial class FileTaskStateStore : TaskStateStore
     private long? _end;
     private long _maxLength;
 
-    /// <summary>Creates a store for the given file, which <see cref="LoadAsync"/> opens.</summary>
-    /// <param name="path">
-    /// The file path. The file and its directory are created if needed. A new file is accessible only to its owner.
-    /// </param>
-    /// <param name="mailboxes">The mailbox factory for blocking I/O, or null to use the thread pool.</param>
-    /// <param name="logger">The logger for corruption warnings, or null to disable logging.</param>
     public FileTaskStateStore(string path, IMailboxFactory? mailboxes = null, ILogger? logger = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);

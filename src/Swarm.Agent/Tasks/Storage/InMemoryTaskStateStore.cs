@@ -3,11 +3,8 @@ using Swarm.Agent.Tasks;
 
 namespace Swarm.Agent;
 
-/// <summary>
-/// Stores tasks in memory, for tests, simulations and hosts whose tasks do not outlive the process. To simulate a disk that survives a
-/// crash, pass the same instance to a second agent. This class is not thread-safe.
-/// </summary>
-public sealed class InMemoryTaskStateStore : TaskStateStore
+/// <summary>Stores tasks in memory. Not thread-safe.</summary>
+internal sealed class InMemoryTaskStateStore : TaskStateStore
 {
     private readonly SortedDictionary<string, StoredTask> _tasks = new(StringComparer.Ordinal);
 

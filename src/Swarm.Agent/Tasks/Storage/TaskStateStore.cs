@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
 using Swarm.Core;
 
 namespace Swarm.Agent;
 
-/// <summary>
-/// Persists the agent's tasks so that a node can resume them after a crash, even if no manager is reachable. Use
-/// <see cref="FileTaskStateStore"/> or <see cref="InMemoryTaskStateStore"/>.
-/// </summary>
+/// <summary>Persists the agent's tasks so that a node can resume them after a crash, even if no manager is reachable.</summary>
 /// <remarks>The agent calls one method at a time from its mailbox, so blocking I/O must run elsewhere.</remarks>
 public abstract class TaskStateStore : IAsyncDisposable
 {
@@ -14,6 +12,22 @@ public abstract class TaskStateStore : IAsyncDisposable
 
     /// <summary>Gets the store for the tasks' input and captured output. The agent uses it only after <see cref="LoadAsync"/>.</summary>
     internal abstract ITaskBlobStore Blobs { get; }
+
+    /// <summary>Creates a store in a single file that survives <c>kill -9</c> and power loss. The agent opens and locks the file.</summary>
+    /// <param name="path">
+    /// The file path. The file and its directory are created if needed. A new file is accessible only to its owner. A corrupt file is
+    /// renamed with a <c>.corrupt</c> suffix and replaced.
+    /// </param>
+    /// <param name="mailboxes">The mailbox factory for blocking I/O, or null to use the thread pool.</param>
+    /// <param name="logger">The logger for corruption warnings, or null to disable logging.</param>
+    public static TaskStateStore InFile(string path, IMailboxFactory? mailboxes = null, ILogger? logger = null) =>
+        new FileTaskStateStore(path, mailboxes, logger);
+
+    /// <summary>
+    /// Creates a store in memory, for tests and for hosts whose tasks don't outlive the process. To simulate a disk that survives a crash,
+    /// pass the same store to a second agent.
+    /// </summary>
+    public static TaskStateStore InMemory() => new InMemoryTaskStateStore();
 
     /// <summary>Opens the store and reads all tasks.</summary>
     /// <param name="cancellationToken">Cancels the wait.</param>

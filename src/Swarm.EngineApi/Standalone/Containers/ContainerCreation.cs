@@ -20,7 +20,7 @@ internal static class ContainerCreation
         (string engine, string name) = StandaloneRequests.SplitReference(request.Query("name").TrimStart('/'));
         List<EngineCondition> conditions = await cluster.FindConditionsAsync(request, body, engine);
         using NameReservation nameReservation = await cluster.ReserveNameAsync(name, request.Aborted);
-        ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), body.Json, body.Json["HostConfig"]);
+        ClusterTask task = ContainerTasks.Create(IIdGenerator.Default.NewId(), body.Json, body.Json["HostConfig"]);
         AddPlatform(task, request.Query("platform"));
         (string address, IReadOnlyList<GenericResource> reservations) = cluster.Use(state =>
             state.Place(task, conditions, cluster.Time.GetUtcNow())

@@ -58,7 +58,7 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
     private EngineMember Select(JsonObject json, string driverType, List<EngineCondition> conditions)
     {
         JsonObject host = driverType == "Volume" ? new JsonObject { ["VolumeDriver"] = json.GetText("Driver") } : new JsonObject();
-        ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), json, host);
+        ClusterTask task = ContainerTasks.Create(IIdGenerator.Default.NewId(), json, host);
         return cluster.GetMember(
             cluster.Use(state =>
             {

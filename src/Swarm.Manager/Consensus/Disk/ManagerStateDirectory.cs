@@ -33,7 +33,7 @@ public sealed partial class ManagerStateDirectory
     public ManagerStateDirectory(string path, IBlockFileSystem? files = null, Action<Span<byte>>? random = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        _files = files ?? SystemBlockFileSystem.Instance;
+        _files = files ?? IBlockFileSystem.Default;
         _random = random;
         Path = path;
         LogPath = System.IO.Path.Combine(path, LogName);

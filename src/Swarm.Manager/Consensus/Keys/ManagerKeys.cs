@@ -98,7 +98,7 @@ public sealed class ManagerKeys : IDisposable
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
-        files ??= SystemBlockFileSystem.Instance;
+        files ??= IBlockFileSystem.Default;
         random ??= SystemRandom;
         files.CreateDirectory(directory);
         string path = System.IO.Path.Combine(directory, FileName);
@@ -128,7 +128,7 @@ public sealed class ManagerKeys : IDisposable
     public static ManagerKeys? Inspect(string directory, UnlockKey? unlockKey = null, IBlockFileSystem? files = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
-        files ??= SystemBlockFileSystem.Instance;
+        files ??= IBlockFileSystem.Default;
         string path = System.IO.Path.Combine(directory, FileName);
         return Read(path, unlockKey, files) is { } found ? new ManagerKeys(path, found, files, SystemRandom, readOnly: true) : null;
     }
@@ -144,7 +144,7 @@ public sealed class ManagerKeys : IDisposable
     public static void Remove(string directory, IBlockFileSystem? files = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(directory);
-        files ??= SystemBlockFileSystem.Instance;
+        files ??= IBlockFileSystem.Default;
         string path = System.IO.Path.Combine(directory, FileName);
         if (files.Exists(path) || files.Exists(path + TemporarySuffix))
         {

@@ -51,7 +51,7 @@ internal sealed class LocalControl : IAsyncDisposable
             manager.LocalServices,
             credentials,
             createMailbox("in-process/control"),
-            new InMemoryListenOptions { IsLocal = true }
+            isLocal: true
         );
         return (listener, host.CreateConnector(RpcTrust.Unverified));
     }

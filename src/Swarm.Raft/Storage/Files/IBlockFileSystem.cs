@@ -2,12 +2,14 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// A synchronous file system abstraction for the log. Changes are not durable until flushed. <see cref="SystemBlockFileSystem"/> uses the
-/// real file system, while <see cref="SimulatedDisk"/> simulates power failures, torn writes and I/O errors. Implementations must be
-/// thread-safe and report all failures as <see cref="LogIOException"/>.
+/// A synchronous file system abstraction for the log. Changes are not durable until flushed. <see cref="SimulatedDisk"/> simulates power
+/// failures, torn writes and I/O errors. Implementations must be thread-safe and report all failures as <see cref="LogIOException"/>.
 /// </summary>
 public interface IBlockFileSystem
 {
+    /// <summary>Gets the real file system.</summary>
+    static IBlockFileSystem Default { get; } = new SystemBlockFileSystem();
+
     /// <summary>
     /// Durably creates a directory and any missing parents, with owner-only access. Has no effect if the directory exists.
     /// </summary>

@@ -4,13 +4,8 @@ using Swarm.Unix.Internal;
 namespace Swarm.Raft.Storage;
 
 /// <summary>The operating system's file system. New files and directories have owner-only access, including on Windows.</summary>
-public sealed class SystemBlockFileSystem : IBlockFileSystem
+internal sealed class SystemBlockFileSystem : IBlockFileSystem
 {
-    /// <summary>The singleton instance.</summary>
-    public static readonly SystemBlockFileSystem Instance = new();
-
-    private SystemBlockFileSystem() { }
-
     /// <inheritdoc/>
     public void CreateDirectory(string path)
     {

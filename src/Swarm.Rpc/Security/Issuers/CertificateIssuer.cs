@@ -11,12 +11,15 @@ namespace Swarm.Rpc;
 /// Creates and reads keys, certificate requests, certificates and token secrets. Implementations are thread-safe unless their documentation
 /// says otherwise.
 /// </summary>
-/// <remarks>
-/// <see cref="OperatingSystemCertificateIssuer"/> uses real cryptography. <see cref="SimulatedCertificateIssuer"/> is for simulations. All
-/// other code treats the results as opaque PEM text.
-/// </remarks>
+/// <remarks>All other code treats the results as opaque PEM text, so that simulations can replace the cryptography.</remarks>
 public abstract class CertificateIssuer
 {
+    /// <summary>
+    /// Gets the issuer that uses ECDSA P-256, SHA-256 and the operating system's random number generator. Its certificates are
+    /// interoperable with SwarmKit nodes.
+    /// </summary>
+    public static CertificateIssuer Default { get; } = new OperatingSystemCertificateIssuer();
+
     /// <summary>Creates a root certificate, valid for 20 years, and its key.</summary>
     /// <returns>The root certificate and its key.</returns>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>

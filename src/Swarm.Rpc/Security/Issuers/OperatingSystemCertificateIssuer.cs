@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.ComponentModel;
 using System.Formats.Asn1;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
@@ -13,11 +12,8 @@ using Swarm.Unix;
 
 namespace Swarm.Rpc;
 
-/// <summary>
-/// Creates real keys and certificates using ECDSA P-256, SHA-256 and the operating system's random number generator. The certificates are
-/// interoperable with SwarmKit nodes. Thread-safe.
-/// </summary>
-public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
+/// <summary>Creates real keys and certificates. See <see cref="CertificateIssuer.Default"/>.</summary>
+internal sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 {
     private const string AuthorityKeyIdentifier = "2.5.29.35";
     private const string EllipticKey = "1.2.840.10045.2.1";
@@ -30,9 +26,6 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     // With OpenSSL 3.0, loading a key or certificate is much slower than signing, so parse each root and request only once.
     private static readonly ConditionalWeakTable<CertificateKeyPair, OpenedRoot> OpenedRoots = [];
     private static readonly ConditionalWeakTable<ByteString, PublicKey> CheckedRequests = [];
-
-    /// <summary>Gets the shared instance.</summary>
-    public static OperatingSystemCertificateIssuer Instance { get; } = new();
 
     // The DER encoding of OID 1.2.840.10045.3.1.7.
     private static ReadOnlySpan<byte> CurveP256 => [0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
@@ -163,7 +156,6 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     }
 
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public override string? FindCorruption(ByteString rootPem, ByteString? certificatePem)
     {
         IReadOnlyList<X509Certificate2> roots = [];
@@ -200,11 +192,9 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         Rfc2898DeriveBytes.Pbkdf2(secret, purpose, iterations: 100_000, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes);
 
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public override byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
 
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public override CertificateAuthorityInfo ReadCaCertificate(ByteString caPem)
     {
         using X509Certificate2 ca = OpenCaCertificate(caPem);

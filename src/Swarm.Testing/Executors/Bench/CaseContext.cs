@@ -37,7 +37,7 @@ internal sealed class CaseContext
 
     public TaskUnderTest NewTask(ConformanceWork? work = null, ITaskDependencies? dependencies = null)
     {
-        string id = SystemIdGenerator.Instance.NewId();
+        string id = IIdGenerator.Default.NewId();
         work ??= ConformanceWork.UntilStopped;
         var task = new ClusterTask
         {

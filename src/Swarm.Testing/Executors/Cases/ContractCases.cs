@@ -57,7 +57,7 @@ internal static class ContractCases
     {
         var foreign = new ClusterTask
         {
-            Id = SystemIdGenerator.Instance.NewId(),
+            Id = IIdGenerator.Default.NewId(),
             Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "no-such-runtime" } },
         };
         CaseContext.Require(!bench.Executor.CanRun(foreign), "CanRun is true for a task of kind 'no-such-runtime'");

@@ -336,7 +336,7 @@ internal static class StreamCases
         var start = new ExecStart { TaskId = subject.Task.Id, Command = { bench.Target.BuildCommand(work) } };
         var command = new CommandStart
         {
-            Id = SystemIdGenerator.Instance.NewId(),
+            Id = IIdGenerator.Default.NewId(),
             Program = start,
             MaxOutputBytes = MaxOutput,
         };

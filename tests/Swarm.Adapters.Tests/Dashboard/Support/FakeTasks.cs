@@ -35,7 +35,7 @@ internal sealed class FakeTasks : TaskStreams.TaskStreamsBase, IAsyncDisposable
             [TaskStreams.BindService(this), Api.Ext.Clients.BindService(Clients)],
             new NodeCredentialsSource(credentials),
             new ThreadPoolMailboxFactory(TimeProvider.System).Create("manager"),
-            new InMemoryListenOptions { IsLocal = true }
+            isLocal: true
         );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);
         Client = new SwarmClient(_connection.Invoker);

@@ -37,7 +37,7 @@ internal sealed class MemoryManager : IAsyncDisposable
             [Control.BindService(new ControlService(_writer, issuer)), Watch.BindService(_watch)],
             source,
             mailbox,
-            new InMemoryListenOptions { IsLocal = true }
+            isLocal: true
         );
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Socket, SwarmRoleNames.Manager);
         Client = new SwarmClient(_connection.Invoker);

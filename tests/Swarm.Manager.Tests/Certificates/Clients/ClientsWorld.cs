@@ -46,7 +46,7 @@ internal sealed class ClientsWorld
                 Manager.Manager.RemoteServices,
                 new NodeCredentialsSource(Manager.Bootstrap.Node),
                 Manager.Mailbox,
-                new InMemoryListenOptions { Roles = Manager.Manager.GetAllowedCallers, WorkerClientRole = static _ => CallerRole.Client }
+                new CallerRules { Roles = Manager.Manager.GetAllowedCallers, WorkerClientRole = static _ => CallerRole.Client }
             );
         return Address;
     }

@@ -128,9 +128,9 @@ internal sealed class ForwardingWorld
                     method == TalkService.GetWord.FullName ? new(AllowedCallers.Manager) { IsRead = true } : MethodPolicy.Of(method),
             };
             ServerServiceDefinition service = Forwarding.Wrap(bind?.Invoke(number) ?? Service.Bind());
-            var remote = new InMemoryListenOptions { Roles = _ => Allowed, IsBlacklisted = RemovedNodes.Contains };
+            var remote = new CallerRules { Roles = _ => Allowed, IsBlacklisted = RemovedNodes.Contains };
             on.Listen($"host{number}:4242", [service], credentials, rpc, remote);
-            on.Listen("local", [service], credentials, rpc, new InMemoryListenOptions { IsLocal = true, Roles = static _ => Everyone });
+            on.Listen("local", [service], credentials, rpc, new CallerRules { Roles = static _ => Everyone }, isLocal: true);
             Local = on.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager).Invoker;
         }
 

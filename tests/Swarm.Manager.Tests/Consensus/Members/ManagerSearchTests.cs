@@ -65,7 +65,7 @@ public sealed class ManagerSearchTests
             ca.IssueCredentials(member.NodeId, NodeRole.Manager, ClusterId, TimeSpan.FromDays(1), loop.Now)
         );
         Mailbox mailbox = loop.AddHost(member.NodeId).Create("rpc");
-        var options = new InMemoryListenOptions { Roles = static _ => AllowedCallers.Anyone };
+        var options = new CallerRules { Roles = static _ => AllowedCallers.Anyone };
         caller
             .Network.AddHost(member.NodeId, mailbox)
             .Listen(member.Addr, [ManagerLocator.BindService(new Locator(response))], credentials, mailbox, options);

@@ -32,9 +32,8 @@ public sealed class NetworkStateWatcherTests
         var credentials = new NodeCredentialsSource(
             ClusterCa.Create(issuer, _loop.Now).IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(90), _loop.Now)
         );
-        var local = new InMemoryListenOptions { IsLocal = true };
-        _host.Listen("manager", [Networks.BindService(_manager)], credentials, rpc, local);
-        _host.Listen("other-software", [], credentials, rpc, local);
+        _host.Listen("manager", [Networks.BindService(_manager)], credentials, rpc, isLocal: true);
+        _host.Listen("other-software", [], credentials, rpc, isLocal: true);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public sealed class JoinFuzzTests
         {
             get
             {
-                ByteString csr = OperatingSystemCertificateIssuer.Instance.CreateRequest().CertificatePem;
+                ByteString csr = CertificateIssuer.Default.CreateRequest().CertificatePem;
                 string pem = csr.ToStringUtf8();
                 return
                 [
@@ -68,7 +68,7 @@ public sealed class JoinFuzzTests
         {
             var mailboxes = new ThreadPoolMailboxFactory();
             InMemoryHost host = new InMemoryNetwork().AddHost("manager", mailboxes.Create("network"));
-            var formation = new FormationCalls(PeersTests.Secret, host, OperatingSystemCertificateIssuer.Instance, TimeProvider.System);
+            var formation = new FormationCalls(PeersTests.Secret, host, CertificateIssuer.Default, TimeProvider.System);
             var manager = new SwarmNode(
                 new SwarmNodeOptions { Addresses = { Listen = Address }, StartTimeout = TestLimits.Hang },
                 new SwarmNodeDependencies
@@ -142,7 +142,7 @@ public sealed class JoinFuzzTests
 
         private static NodeCredentials CreateCredentials() =>
             ClusterCa
-                .Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UnixEpoch.AddYears(50))
+                .Create(CertificateIssuer.Default, DateTimeOffset.UnixEpoch.AddYears(50))
                 .IssueCredentials("peer", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), DateTimeOffset.UnixEpoch.AddYears(50));
     }
 }

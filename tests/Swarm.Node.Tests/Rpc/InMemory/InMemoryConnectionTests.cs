@@ -64,7 +64,7 @@ public sealed class InMemoryConnectionTests
     public void Local_Listener_IsReachedFromItsHostOnlyAndIsTheNodeItself()
     {
         var net = new TestNetwork();
-        net.Listen(new InMemoryListenOptions { IsLocal = true }, "unix:///run/s");
+        net.Listen(address: "unix:///run/s", isLocal: true);
         IRpcConnection local = net.ServerHost.CreateConnector(RpcTrust.Unverified).Connect("unix:///run/s", SwarmRoleNames.Manager);
         Done(net.Run(() => Call(local, "x")));
         Assert.Equal(["x from Manager m1 True"], net.Seen);

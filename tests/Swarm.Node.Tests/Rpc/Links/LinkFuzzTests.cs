@@ -52,7 +52,7 @@ public sealed class LinkFuzzTests
                 .AddMethod(ForManagers, Forbidden)
                 .AddMethod(NotVital, Forbidden)
                 .Build();
-            var authorizer = new CallerAuthorizer(new InMemoryListenOptions(), new NodeCredentialsSource(own), time);
+            var authorizer = new CallerAuthorizer(new CallerRules(), new NodeCredentialsSource(own), time);
             _methods.AddAll([service], authorizer, NullLogger.Instance);
         }
 

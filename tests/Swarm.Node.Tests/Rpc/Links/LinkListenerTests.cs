@@ -18,7 +18,7 @@ public sealed class LinkListenerTests
         port.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         port.Listen();
         var host = new FailingHost();
-        var authorizer = new CallerAuthorizer(new InMemoryListenOptions(), new NodeCredentialsSource(null), TimeProvider.System);
+        var authorizer = new CallerAuthorizer(new CallerRules(), new NodeCredentialsSource(null), TimeProvider.System);
         var listener = new LinkListener(port, host, [], authorizer, new ThreadPoolMailboxFactory(), NullLogger.Instance);
 
         int moreThanTheSlots = (2 * Environment.ProcessorCount) + 1;

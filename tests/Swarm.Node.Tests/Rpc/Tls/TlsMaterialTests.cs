@@ -14,7 +14,7 @@ namespace Swarm.Rpc.Tests.Tls;
 
 public sealed class TlsMaterialTests
 {
-    private readonly ClusterCa _ca = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow);
+    private readonly ClusterCa _ca = ClusterCa.Create(CertificateIssuer.Default, DateTimeOffset.UtcNow);
 
     [Fact]
     public async Task Context_OfBothSides_ConnectsWithMutualTls()
@@ -37,7 +37,7 @@ public sealed class TlsMaterialTests
         NodeCredentials plain = Issue("worker1", NodeRole.Worker);
         using X509Certificate2 cross = CrossSign();
         var credentials = NodeCredentials.Create(
-            OperatingSystemCertificateIssuer.Instance,
+            CertificateIssuer.Default,
             new CertificateKeyPair(
                 ByteString.CopyFromUtf8(plain.Pair.CertificatePem.ToStringUtf8() + cross.ExportCertificatePem() + "\n"),
                 plain.Pair.KeyPem
@@ -59,7 +59,7 @@ public sealed class TlsMaterialTests
     [InlineData(CertificatePurpose.Client)]
     public void Validate_PeerSendsNoChainAfterTwoRotations_IsTrustedWithEachFormerRootOnly(CertificatePurpose purpose)
     {
-        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = CertificateIssuer.Default;
         DateTimeOffset now = DateTimeOffset.UtcNow;
         CertificateKeyPair[] roots = [issuer.CreateRoot(now), issuer.CreateRoot(now), issuer.CreateRoot(now)];
         ByteString crosses = ByteString.CopyFrom([

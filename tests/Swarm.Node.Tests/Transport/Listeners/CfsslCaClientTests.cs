@@ -11,7 +11,7 @@ namespace Swarm.Hosting.Tests.Transport;
 /// <summary>Tests requests to a real server that implements the CFSSL API.</summary>
 public sealed class CfsslCaClientTests
 {
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = CertificateIssuer.Default;
     private readonly CertificateKeyPair _root = Issuer.CreateRoot(DateTimeOffset.UtcNow);
     private readonly TlsCluster _cluster = new();
 

@@ -89,7 +89,7 @@ public sealed class ConnectionTests
 
         NodeCredentials stale = _cluster
             .Foreign(_cluster.Ca, "w", NodeRole.Worker)
-            .WithRoot(OperatingSystemCertificateIssuer.Instance, next.Ca.CertificatePem);
+            .WithRoot(CertificateIssuer.Default, next.Ca.CertificatePem);
         await using IRpcConnection rejected = TlsCluster.Connect(server, RpcTrust.Mutual(new NodeCredentialsSource(stale)));
         await FailsAsync(rejected, SwarmErrorCode.Unauthenticated, "rejected this node's certificate", WorkerMethod);
         await using IRpcConnection taken = TlsCluster.Connect(
@@ -103,14 +103,14 @@ public sealed class ConnectionTests
     public async Task RootRotation_CrossSignedChain_IsSentAndAcceptedByBothSides()
     {
         // The new root has the same name as the old root, which signed it. The peers know only the old root.
-        ClusterCa renewed = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow);
+        ClusterCa renewed = ClusterCa.Create(CertificateIssuer.Default, DateTimeOffset.UtcNow);
         ByteString cross = CrossSign(_cluster.Ca, renewed);
         NodeCredentials Rotated(string id, NodeRole role)
         {
             NodeCredentials plain = renewed.IssueCredentials(id, role, TlsCluster.Id, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
             ByteString chain = ByteString.CopyFrom([.. plain.Pair.CertificatePem, .. cross]);
             return NodeCredentials.Create(
-                OperatingSystemCertificateIssuer.Instance,
+                CertificateIssuer.Default,
                 new CertificateKeyPair(chain, plain.Pair.KeyPem),
                 _cluster.Ca.CertificatePem
             );

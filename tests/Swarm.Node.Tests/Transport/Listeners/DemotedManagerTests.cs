@@ -24,7 +24,7 @@ public sealed class DemotedManagerTests
     {
         DateTimeOffset now = DateTimeOffset.UtcNow;
         NodeCredentials leader = ClusterCa
-            .Create(OperatingSystemCertificateIssuer.Instance, now)
+            .Create(CertificateIssuer.Default, now)
             .IssueCredentials("leader", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), now);
         _authorizer = new(_rules, new NodeCredentialsSource(leader), TimeProvider.System);
     }

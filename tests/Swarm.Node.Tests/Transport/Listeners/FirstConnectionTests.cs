@@ -103,7 +103,7 @@ public sealed class FirstConnectionTests
             CallTimeout = TestLimits.Hang,
         };
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
-            new NodeEnroller(transport, OperatingSystemCertificateIssuer.Instance, TimeProvider.System).JoinAsync(
+            new NodeEnroller(transport, CertificateIssuer.Default, TimeProvider.System).JoinAsync(
                 () => server.RemoteEndPoint!.ToString(),
                 join,
                 Cancellation

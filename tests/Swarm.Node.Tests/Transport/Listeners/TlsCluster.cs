@@ -21,7 +21,7 @@ internal sealed class TlsCluster
 
     private static readonly Marshaller<byte[]> Raw = Marshallers.Create(static (byte[] b) => b, static b => b);
 
-    public TlsCluster() => Ca = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow.AddDays(-10));
+    public TlsCluster() => Ca = ClusterCa.Create(CertificateIssuer.Default, DateTimeOffset.UtcNow.AddDays(-10));
 
     public ClusterCa Ca { get; }
 
@@ -40,7 +40,7 @@ internal sealed class TlsCluster
     public NodeCredentials Foreign(ClusterCa other, string id, NodeRole role)
     {
         NodeCredentials theirs = other.IssueCredentials(id, role, Id, TimeSpan.FromDays(1), DateTimeOffset.UtcNow);
-        return theirs.WithRoot(OperatingSystemCertificateIssuer.Instance, Ca.CertificatePem);
+        return theirs.WithRoot(CertificateIssuer.Default, Ca.CertificatePem);
     }
 
     /// <summary>Creates a CA whose root has the same subject and dates, but a different key.</summary>
@@ -55,7 +55,7 @@ internal sealed class TlsCluster
         request.CertificateExtensions.Add(real.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Single());
         using X509Certificate2 root = request.CreateSelfSigned(real.NotBefore, real.NotAfter);
         return new ClusterCa(
-            OperatingSystemCertificateIssuer.Instance,
+            CertificateIssuer.Default,
             new CertificateKeyPair(
                 ByteString.CopyFromUtf8(root.ExportCertificatePem() + "\n"),
                 ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem() + "\n")

@@ -143,7 +143,7 @@ public class CertificatePathValidatorTests
     public void HasName_ManagerCertificate_NamesManagerNodeAndCa()
     {
         NodeCredentials manager = ClusterCa
-            .Create(OperatingSystemCertificateIssuer.Instance, Now)
+            .Create(CertificateIssuer.Default, Now)
             .IssueCredentials("n1", NodeRole.Manager, "c", TimeSpan.FromDays(1), Now);
         using X509Certificate2 certificate = PemCertificates.Read(manager.Pair.CertificatePem)[0];
         Assert.All(["swarm-manager", "SWARM-CA", "n1"], name => Assert.True(CertificatePathValidator.HasName(certificate, name)));

@@ -40,7 +40,7 @@ public sealed class CrossCertificateTests
     [Fact]
     public void NewRoot_FormerRootHasANameInUtf8_NodesOfTheClusterAcceptIt()
     {
-        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = CertificateIssuer.Default;
         CertificateKeyPair former = CreateRootWithUtf8Name();
         CertificateKeyPair root = issuer.CreateRoot(TestTime.Now);
         Assert.NotEqual(issuer.ReadCaCertificate(former.CertificatePem).Subject, issuer.ReadCaCertificate(root.CertificatePem).Subject);
@@ -89,7 +89,7 @@ public sealed class CrossCertificateTests
     [Fact]
     public void Normalize_DifferentSpacesAndLineEnds_GivesTheSameText()
     {
-        ByteString pem = OperatingSystemCertificateIssuer.Instance.CreateRoot(TestTime.Now).CertificatePem;
+        ByteString pem = CertificateIssuer.Default.CreateRoot(TestTime.Now).CertificatePem;
         var other = ByteString.CopyFromUtf8("\r\n  " + pem.ToStringUtf8().Replace("\n", "  \r\n\r\n", StringComparison.Ordinal));
 
         Assert.Equal(pem, PemCertificates.Normalize(other));
@@ -98,7 +98,7 @@ public sealed class CrossCertificateTests
     }
 
     private static CertificateIssuer CreateIssuer(bool isSimulated) =>
-        isSimulated ? new SimulatedCertificateIssuer(new SeededRandom(1)) : OperatingSystemCertificateIssuer.Instance;
+        isSimulated ? new SimulatedCertificateIssuer(new SeededRandom(1)) : CertificateIssuer.Default;
 
     private static CertificateKeyPair CreateRootWithUtf8Name()
     {

@@ -58,7 +58,7 @@ public sealed class ClientCredentialsTests
     [Fact]
     public void ClientCertificate_CannotBeUsedByAServer()
     {
-        ClusterCa ca = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, TestTime.Now);
+        ClusterCa ca = ClusterCa.Create(CertificateIssuer.Default, TestTime.Now);
         ClientCredentials client = ca.IssueClientCredentials("swarm-manager", false, "cluster1", TimeSpan.FromDays(1), TestTime.Now);
         using X509Certificate2 certificate = PemCertificates.Read(client.Pair.CertificatePem)[0];
         using X509Certificate2 root = PemCertificates.Read(ca.CertificatePem)[0];
@@ -82,7 +82,7 @@ public sealed class ClientCredentialsTests
     [Fact]
     public void ToString_DoesNotContainTheKey()
     {
-        ClusterCa ca = ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, TestTime.Now);
+        ClusterCa ca = ClusterCa.Create(CertificateIssuer.Default, TestTime.Now);
         ClientCredentials client = ca.IssueClientCredentials("alice", true, "cluster1", TimeSpan.FromDays(1), TestTime.Now);
 
         Assert.StartsWith("swarm-client-read-only alice of cluster cluster1, valid until ", client.ToString(), StringComparison.Ordinal);
@@ -90,5 +90,5 @@ public sealed class ClientCredentialsTests
     }
 
     private static CertificateIssuer Issuer(bool real) =>
-        real ? OperatingSystemCertificateIssuer.Instance : new SimulatedCertificateIssuer(new SeededRandom(1));
+        real ? CertificateIssuer.Default : new SimulatedCertificateIssuer(new SeededRandom(1));
 }

@@ -12,7 +12,7 @@ namespace Swarm.Rpc.Tests;
 
 public class ClusterCaTests
 {
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = CertificateIssuer.Default;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, TestTime.Now);
 
     [Fact]

@@ -13,7 +13,7 @@ namespace Swarm.Rpc.Tests;
 /// </summary>
 public class RootRotationTests
 {
-    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = CertificateIssuer.Default;
     private readonly ClusterCa _old = ClusterCa.Create(Issuer, TestTime.Now);
     private readonly ClusterCa _new = ClusterCa.Create(Issuer, TestTime.Now);
 

@@ -22,7 +22,7 @@ public sealed class UnlockKeyTests
     [Fact]
     public void Create_IsAnotherEachTime()
     {
-        UnlockKey[] keys = [.. Enumerable.Range(0, 20).Select(static _ => UnlockKey.Create(OperatingSystemCertificateIssuer.Instance))];
+        UnlockKey[] keys = [.. Enumerable.Range(0, 20).Select(static _ => UnlockKey.Create(CertificateIssuer.Default))];
         Assert.Equal(20, keys.Distinct().Count());
         Assert.All(keys, static k => Assert.Equal(52, k.Text.Length));
         Assert.All(keys, static k => Assert.Equal(k, UnlockKey.Parse(k.Text)));
