@@ -35,13 +35,16 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
                 case (Node old, Node node):
                     OnNode(old, node);
                     WarnIfDockerWorker(node);
+                    WarnIfDataMayBeLeft(old, node, state);
+                    break;
+                case (Node old, null):
+                    WarnIfDataMayBeLeft(old, null, state);
                     break;
                 case (Service old, Service service) when old.UpdateStatus?.State != service.UpdateStatus?.State && IsReplacing(service):
                     UpdateStarted(logger, service.Spec.Annotations.Name, StatusText.WithoutTags(service.UpdateStatus!.Message));
                     break;
                 case (ClusterTask old, ClusterTask task) when old.DesiredState <= TaskState.Complete && !old.ObservedState().IsTerminal():
                     OnTask(task, state);
-                    WarnIfDataMayBeLeft(old, task, state);
                     break;
             }
         }
@@ -152,21 +155,26 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
     }
 
     // A volume's location is recorded when its task reports a start. A node can start the task and fail before that report arrives.
-    private void WarnIfDataMayBeLeft(ClusterTask old, ClusterTask task, StoreView state)
+    private void WarnIfDataMayBeLeft(Node old, Node? node, StoreView state)
     {
-        bool wasStopped = old.DesiredState >= TaskState.Running && task.DesiredState == TaskState.Shutdown;
-        if (!wasStopped || task.ObservedState() >= TaskState.Starting)
+        if (node is not null && Equals(old.Status, node.Status))
         {
             return;
         }
 
-        Node? node = state.Get<Node>(task.NodeId);
-        Service? service = state.Get<Service>(task.ServiceId);
-        if (node is null || service is null || !node.HasLost(task) || !task.HasSlotNumber(service))
+        foreach (ClusterTask task in state.TasksByNode(old.Id))
         {
-            return;
+            bool isNewlyLost = !old.HasLost(task) && (node is null || node.HasLost(task));
+            bool isUnreported = task.ObservedState() is < TaskState.Starting or TaskState.Orphaned;
+            if (isNewlyLost && isUnreported && state.Get<Service>(task.ServiceId) is { } service && task.HasSlotNumber(service))
+            {
+                WarnAboutUnrecordedVolumes(old, task, service, state);
+            }
         }
+    }
 
+    private void WarnAboutUnrecordedVolumes(Node node, ClusterTask task, Service service, StoreView state)
+    {
         foreach (string source in LocalVolumes.GetSources(task.Spec))
         {
             string volume = LocalVolumes.GetName(source, task, node);
@@ -213,8 +221,8 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
     [LoggerMessage(
         EventId = 237,
         Level = LogLevel.Warning,
-        Message = "Node {Node} failed before reporting whether task {Task} had started, so its replacement may start elsewhere with an "
-            + "empty volume. When the node is back, check whether its volume {Volume} holds data that you need"
+        Message = "Node {Node} was lost before reporting whether task {Task} had started, so its replacement may start elsewhere with an "
+            + "empty volume. On that machine, check whether its volume {Volume} holds data that you need"
     )]
     private static partial void DataMayBeLeft(ILogger logger, string node, string task, string volume);
 }

@@ -58,6 +58,38 @@ public sealed class RestartLogTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Node_FailsAfterAnUpdateStoppedTheUnreportedTask_ItsVolumeIsReported()
+    {
+        _world.AddNode("n1");
+        string id = _world.CreateService(Replicated("db", 1, static s => s.MountVolume("rows")));
+        string first = _world.MustRunIn(id, 1).Id;
+        _world.Edit(id, static spec => spec.Task.ForceUpdate++);
+        Assert.Equal(TaskState.Shutdown, _world.Get(first).DesiredState);
+        Assert.Empty(await GetVolumeWarningsAsync());
+
+        _world.TakeDown("n1");
+
+        Assert.Contains(await GetVolumeWarningsAsync(), line => line.Contains(first, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Node_IsRemovedByForce_ItsVolumeIsReportedUnlessItsStartWas(bool hasReportedStart)
+    {
+        _world.AddNode("n1");
+        _world.CreateService(Replicated("db", 1, static s => s.MountVolume("rows")));
+        if (hasReportedStart)
+        {
+            _world.RunAgents();
+        }
+
+        _world.RemoveNode("n1");
+
+        Assert.Equal(hasReportedStart ? 0 : 1, (await GetVolumeWarningsAsync()).Count);
+    }
+
+    [Fact]
     public async Task Node_FailsBeforeReportingALaterStart_NoVolumeIsReported()
     {
         _world.AddNode("n1");
