@@ -136,6 +136,9 @@ internal sealed class EngineCluster : IAsyncDisposable
         await InAsync(0, "ip link add lan0 type bridge");
         await InAsync(0, $"ip addr add {AddressOf(0)}/24 dev lan0");
         await InAsync(0, "ip link set lan0 up");
+
+        // The first engine's firewall would otherwise drop the bridged traffic of the others.
+        await InAsync(0, "iptables -I FORWARD -i lan0 -o lan0 -j ACCEPT");
         await RunAsync("ip", "link", "add", _link, "type", "veth", "peer", "name", "host", "netns", PidOf(0));
         await InAsync(0, "ip link set host master lan0 up");
         await RunAsync("ip", "addr", "add", $"{ManagerAddress}/24", "dev", _link);
