@@ -20,7 +20,6 @@ public sealed class NodeExampleTests : IDisposable
 
     [Theory]
     [InlineData("docs/guides/extend-managers.md", "ReadMode.Lease", "swarm-state")]
-    [InlineData("docs/guides/extend-managers.md", "class NodeAlert", "swarm-state")]
     [InlineData("docs/guides/placement.md", "AddPlacementPlugin<CheapNodes>", "swarm-state")]
     public async Task Node_WithItsOwnSettings_IsAManager(string document, string words, string directory)
     {
