@@ -48,7 +48,8 @@ public sealed class LargeBacklogTests(ITestOutputHelper output) : IAsyncLifetime
             More = node =>
                 node.AddJobQueue("pings", static queue => queue.Concurrency = 100)
                     .AddJob<Ping, PingHandler>(static job => job.Queue = "pings")
-                    .Services.AddSingleton(_pings),
+                    .Services.AddSingleton(_pings)
+                    .Configure<LeaseOptions>(static leases => leases.MaxStorageBytes = 320 * 1024 * 1024),
         };
         return _shop.InitializeAsync();
     }

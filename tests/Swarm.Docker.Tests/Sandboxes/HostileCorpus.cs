@@ -311,10 +311,11 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
 
     private async Task FilesAsync()
     {
+        // The sparse file is in memory, because the engine would count its full size toward the disk limit.
         const string tree = """
             mkdir out && cd out && echo ok >file && echo ok >"$(printf '\303\251\nb')" && echo >"$(printf 'x\377')" && mkfifo fifo &&
             ln -s /root secret && ln -s /proc/1/fd/1 stream && ln -s /proc/1 guest && ln -s loop loop && echo >private && chmod 0 private &&
-            mkdir -p $(printf 'd/%.0s' $(seq 300)) && truncate -s 100G ../sparse
+            mkdir -p $(printf 'd/%.0s' $(seq 300)) && truncate -s 100G /dev/shm/sparse
             """;
         await using TemporarySandbox box = await swarm.Sandboxes.CreateAsync(Box().User("1000").Directory("/work"));
         (await ShellAsync(box, tree)).ExpectExit(0);
@@ -333,8 +334,8 @@ internal sealed class HostileCorpus(SandboxLab lab, SwarmClient swarm, string? r
         Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.WriteAsync("/etc/passwd", "x")));
         Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.ReadBytesAsync("out/private")));
         Assert.Equal(SwarmErrorCode.PermissionDenied, await FailsAsync(box.Files.DeleteAsync("/bin/sh")));
-        Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.ReadAsync("sparse", Stream.Null)));
-        Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.DownloadAsync("/work", $"{local}-all")));
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.ReadAsync("/dev/shm/sparse", Stream.Null)));
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, await FailsAsync(box.Files.DownloadAsync("/dev/shm", $"{local}-all")));
         Assert.Equal(SwarmErrorCode.InvalidArgument, await FailsAsync(box.Files.MoveAsync("out", "out/new/x")));
         (await ShellAsync(box, "chmod 700 out/file")).ExpectExit(0);
         await box.Files.WriteAsync("out/file", "x");

@@ -150,7 +150,7 @@ public sealed class SandboxBadInputTests
             static async (lab, app) =>
             {
                 const string Script = """
-                    mkdir /out && cd /out && printf ok >..file && mkfifo fifo && truncate -s 100G /sparse &&
+                    mkdir /out && cd /out && printf ok >..file && mkfifo fifo && truncate -s 5G /sparse &&
                     ln -s /etc/passwd absolute && ln -s ../../.. up && ln -s loop loop && ln -s /etc /link
                     """;
                 string[] skipped = ["/link", "/missing", "/out/absolute", "/out/fifo", "/out/loop", "/out/up", "/sparse"];

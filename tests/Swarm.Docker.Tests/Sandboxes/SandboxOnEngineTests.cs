@@ -144,7 +144,11 @@ public sealed class SandboxOnEngineTests
             await app.StartAsync();
 
             RunResult result = await app.Client.RunAsync(program, new RunOptions { Id = "run" });
-            result.Expect(static r => r is { Outcome: RunOutcome.NodeLost, StandardOutput.Text: "before" });
+            result.Expect(static r => r.Outcome == RunOutcome.NodeLost);
+
+            // Output that the node hadn't stored yet ended with the guest, and the result must say so.
+            Assert.StartsWith(result.StandardOutput.Text, "before", StringComparison.Ordinal);
+            Assert.True(result.StandardOutput.IsTruncated);
             Assert.Equal(1, lab.CountMarks("run"));
         });
 
