@@ -31,7 +31,7 @@ internal static class GroupErrors
         MemberReport[] group = [.. start.Reports.Values.Where(static r => r.Record.Id != 0)];
         if (group.Length > 0 && group.All(static r => r.Leader == 0))
         {
-            return "The group currently has no leader. This member will rejoin once a majority of the other members are running.";
+            return "The group currently has no leader. This member will join once a majority of the others have elected one.";
         }
 
         if (options.Join)

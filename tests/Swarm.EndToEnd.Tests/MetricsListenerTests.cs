@@ -60,8 +60,11 @@ public sealed class MetricsListenerTests : IDisposable
         await using NodeProcess node = StartWith(options.Replace("127.0.0.1:9323", address, StringComparison.Ordinal).Split(' '));
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         string ready = "";
+
+        // If the tests run in a container, the node rightly reports that its state isn't on a volume.
+        string settled = Hosting.ContainerStorage.IsTemporary(_home) ? $"degraded: the state directory {_home}" : "healthy: session with";
         await Eventually.TrueAsync(
-            "the node is healthy",
+            "the node is ready",
             async () =>
             {
                 try
@@ -73,7 +76,7 @@ public sealed class MetricsListenerTests : IDisposable
                     ready = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
 
                     // On a slow machine, the node is degraded until its networks have started, and that also returns status 200.
-                    return response.IsSuccessStatusCode && ready.StartsWith("healthy", StringComparison.Ordinal);
+                    return response.IsSuccessStatusCode && ready.StartsWith(settled, StringComparison.Ordinal);
                 }
                 catch (Exception e) when (e is HttpRequestException or SocketException)
                 {
@@ -82,7 +85,6 @@ public sealed class MetricsListenerTests : IDisposable
             },
             () => Task.FromResult($"{ready}\n{node.Output}")
         );
-        Assert.StartsWith("healthy: session with the manager at ", ready, StringComparison.Ordinal);
         Assert.Equal("ok\n", await http.GetStringAsync($"http://{address}/healthz", TestContext.Current.CancellationToken));
 
         // A node does not call its own manager over gRPC.
