@@ -43,4 +43,7 @@ internal static partial class ManagerLog
             + "or with --join-addr and the manager --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken)"
     )]
     public static partial void SecondCluster(ILogger logger, string clusterId);
+
+    [LoggerMessage(EventId = 298, Level = LogLevel.Warning, Message = "Now leading without a feature: {Problem}")]
+    public static partial void FeatureMissing(ILogger logger, string problem);
 }

@@ -38,6 +38,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly ExtensionFaults _faults;
     private readonly PluginRetries _pluginRetries;
     private readonly CertificateIssuer _issuer;
+    private readonly SwarmManagerOptions _options;
     private readonly bool _hasPeers;
     private readonly Mailbox _mailbox;
     private readonly HealthService _health = new();
@@ -84,6 +85,7 @@ public sealed class SwarmManager : IAsyncDisposable
         bootstrap?.Validate();
         _mailbox = mailboxes.Create("manager");
         _issuer = issuer;
+        _options = options;
         _hasPeers = options.HasPeers;
         Consensus = consensus;
         loggers ??= NullLoggerFactory.Instance;
@@ -98,6 +100,7 @@ public sealed class SwarmManager : IAsyncDisposable
         Kinds = context.Admission.Kinds;
         _roles = new FeatureRoles(Kinds.Features);
         Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
+        Writer.LeadershipChanged += (_, _) => _mailbox.Post(() => WarnAboutMissingFeatures(loggers.CreateLogger<SwarmManager>()));
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context, _roles.GetPolicy);
         _secondCluster = new SecondClusterWarning(Writer, mailboxes.Time, loggers.CreateLogger<SwarmManager>());
@@ -195,22 +198,8 @@ public sealed class SwarmManager : IAsyncDisposable
     public string ClockProblem => _clock.Problem;
 
     /// <summary>Gets one line for each extension that is failing on this manager, and one for missing features. Empty if all is well.</summary>
-    public IReadOnlyList<string> ExtensionProblems
-    {
-        get
-        {
-            List<string> problems = [.. _faults.Problems, .. _features.Values.Select(static f => f.RecentFailure).OfType<string>()];
-            if (Kinds.DescribeMissing(Writer.Committed) is { Length: > 0 } missing)
-            {
-                problems.Add(
-                    $"this manager is missing {missing}, which the cluster uses. "
-                        + "Register it on every manager, with its package's Add method or AddManagerFeature"
-                );
-            }
-
-            return problems;
-        }
-    }
+    public IReadOnlyList<string> ExtensionProblems =>
+        [.. _faults.Problems, .. _features.Values.Select(static f => f.RecentFailure).OfType<string>(), .. FindMissingFeatures()];
 
     /// <summary>Gets whether a backup has been fully restored into this cluster.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
@@ -571,6 +560,39 @@ public sealed class SwarmManager : IAsyncDisposable
         Enumerable
             .Range(0, feature.Declared.Controllers.Count)
             .Select(Func<IController> (i) => () => _features[feature.Name].CreateController(i));
+
+    private IEnumerable<string> FindMissingFeatures()
+    {
+        StoreView state = Writer.Committed;
+        if (Kinds.DescribeMissing(state) is { Length: > 0 } missing)
+        {
+            yield return $"this manager is missing {missing}, which the cluster uses. "
+                + "Register it on every manager, with its package's Add method or AddManagerFeature";
+        }
+
+        if (!_options.HasVolumePlugins && state.Count<Volume>() > 0)
+        {
+            yield return "this manager has no volume plugins, but the cluster has volumes. "
+                + "Add them to every manager with --volume-plugin (in C#: AddVolumePlugin)";
+        }
+
+        if (_options.OrderCertificate is null && GatewayFeature.HasAutomaticCertificates(state))
+        {
+            yield return "this manager can't renew the cluster's HTTPS certificates. Call AddAutomaticHttps() on every manager";
+        }
+    }
+
+    // Only the leader runs a feature's controllers, so this is when the lack starts to matter.
+    private void WarnAboutMissingFeatures(ILogger logger)
+    {
+        if (Writer.IsLeading)
+        {
+            foreach (string problem in FindMissingFeatures())
+            {
+                ManagerLog.FeatureMissing(logger, problem);
+            }
+        }
+    }
 
     private List<string> CollectSuspects(IControllerContext context, SuspectNodes nodes)
     {

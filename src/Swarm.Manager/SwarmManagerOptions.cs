@@ -45,6 +45,8 @@ public sealed class SwarmManagerOptions
     /// <summary>Gets the function that finds a storage plugin by name. See <see cref="UseVolumePlugins"/>.</summary>
     internal Func<string, ControllerPlugin?> FindVolumePlugin { get; private set; } = static _ => null;
 
+    internal bool HasVolumePlugins { get; private set; }
+
     /// <summary>
     /// Gets or sets whether this manager's node has peers. If so, they can use the control API even while they are workers. The default is
     /// false.
@@ -166,6 +168,7 @@ public sealed class SwarmManagerOptions
     public void UseVolumePlugins(IVolumePlugins plugins)
     {
         ArgumentNullException.ThrowIfNull(plugins);
+        HasVolumePlugins = true;
         FindVolumePlugin = name => plugins.Find(name) is { } invoker ? new ControllerPlugin(invoker) : null;
     }
 

@@ -14,6 +14,13 @@ internal sealed class GatewayFeature : BuiltInFeature
 {
     public override IReadOnlyList<string> ResourceKinds => [ManagerRecords.HostKind];
 
+    /// <summary>Checks whether any host name is served with a certificate that the cluster must renew.</summary>
+    public static bool HasAutomaticCertificates(IStoreReader state) =>
+        state
+            .ResourcesByKind(ManagerRecords.HostKind)
+            .Select(ManagerRecords.ReadHost)
+            .Any(static host => host?.Source == Api.Ext.HostStatus.Types.Source.Automatic && host.SecretId.Length > 0);
+
     // Keep the current gateway labels if another service has claimed an address that the failed update released. The rest of the spec still
     // rolls back.
     public override SpecRequest AdjustSpec(IStoreReader state, SpecRequest change)
@@ -53,7 +60,7 @@ internal sealed class GatewayFeature : BuiltInFeature
 
     public override void AddTo(BuiltInContext manager)
     {
-        var service = new GatewayService(manager.Writer);
+        var service = new GatewayService(manager.Writer, canOrder: manager.Options.OrderCertificate is not null);
         manager.LeaderServices.Add("swarm.ext.v1.Gateways", () => Api.Ext.Gateways.BindService(service));
 
         Mailbox mailbox = manager.CreateMailbox("hosts");

@@ -167,8 +167,10 @@ public sealed class FeatureApiTests
         AssertDegraded(bare, "is missing feature 'notes'");
 
         world.HandOver(bare);
+        world.RunFor(1);
 
         AssertDegraded(bare, "is missing feature 'notes'");
+        Assert.Equal(1, world.Logged("leading without a feature"));
         Fails(StatusCode.Unimplemented, "Add its feature to every manager", () => world.Add("x", full.Node.Client.Invoker));
         Fails(StatusCode.Unimplemented, "/test.Notes/Add", () => world.Add("x"));
         IsReserved(() =>
