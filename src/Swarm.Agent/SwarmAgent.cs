@@ -198,6 +198,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             }
 
             _session.ManagersAdded(addresses);
+            _streams.ManagersChanged();
         });
     }
 
@@ -515,6 +516,7 @@ public sealed class SwarmAgent : IAsyncDisposable
                     break;
                 case SessionOutput.ManagersChanged changed:
                     agent._managers.Replace(changed.Managers);
+                    agent._streams.ManagersChanged();
                     agent._networks.ManagersChanged(changed.Managers);
                     agent._observer.OnManagersChanged(changed.Managers);
                     break;

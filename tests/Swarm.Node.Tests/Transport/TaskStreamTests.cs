@@ -40,6 +40,25 @@ public sealed class TaskStreamTests : IDisposable
     }
 
     [Fact]
+    public void Tunnel_ToANodeThatWasPromoted_DependsOnNoOtherManager()
+    {
+        Start(hosts: 4);
+        SwarmNode promoted = _world.Machines[3].Node;
+        _world.Call(0, c => c.Node.Client.Nodes.UpdateAsync(promoted.NodeId, static spec => spec.DesiredRole = NodeRole.Manager));
+        _world.Until(() => promoted.Manager is not null);
+        _world.RunFor(5);
+        TaskConnection tunnel = Connect(3);
+
+        foreach (SimulatedMachine earlier in _world.Machines.Take(3))
+        {
+            _world.Kill(earlier);
+        }
+
+        _world.RunFor(5);
+        AssertEchoes(3, tunnel);
+    }
+
+    [Fact]
     public void Node_IsPartitioned_BreaksOpenAndNewStreamsInBoundedTime()
     {
         Start(hosts: 4);

@@ -37,6 +37,7 @@ internal sealed partial class TaskStreamListener
     private readonly CancellationToken _stopping;
     private CancellationTokenSource? _loop;
     private string _preferred = "";
+    private string _current = "";
 
     // Null until the first attempt to open a session has succeeded or failed.
     private bool? _hasSession;
@@ -109,6 +110,16 @@ internal sealed partial class TaskStreamListener
         }
     }
 
+    /// <summary>Moves to the node's own manager after a promotion, which doesn't end the session.</summary>
+    internal void ManagersChanged()
+    {
+        string local = LocalManagerAddress;
+        if (local.Length > 0 && local != _current)
+        {
+            Restart();
+        }
+    }
+
     private void Update()
     {
         if (_loop is null || !ShouldListen)
@@ -145,6 +156,7 @@ internal sealed partial class TaskStreamListener
             }
 
             string manager = candidates[failures++ % candidates.Length];
+            _current = manager;
             try
             {
                 await ListenAsync(manager, () => failures = 0, stop);
