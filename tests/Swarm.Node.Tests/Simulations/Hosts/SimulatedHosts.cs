@@ -251,7 +251,9 @@ internal sealed partial class SimulatedHosts : SimulatedWorld<HostMachine>
             }
         );
         node.Services.AddSingleton<INodeNetworks>(machine.Networks);
-        node.Services.AddSingleton(Storage.CreatePlugins(machine.Name));
+        Rpc.IVolumePlugins plugins = Storage.CreatePlugins(machine.Name);
+        node.Services.Configure<Agent.SwarmAgentOptions>(agent => agent.UseVolumePlugins(plugins));
+        node.Services.AddSingleton(new ManagerSetup((manager, _) => manager.UseVolumePlugins(plugins)));
         Application.AddTo(node, machine.Name);
         Shop.AddTo(node);
         Shop.AddOutboxTo(node);
