@@ -118,7 +118,8 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
             if (starts == 0 && running == 1 && task.ServiceId.Length == 0)
             {
                 ContainerProcessesResponse top = await others.Containers.ListProcessesAsync(there[0].ID, new(), cancellationToken);
-                running = top.Processes.Count > 1 ? 1 : 0;
+                bool hasOnlyGuest = top.Processes.All(static row => row[^1].StartsWith("/.swarm/guest", StringComparison.Ordinal));
+                running = hasOnlyGuest ? 0 : 1;
             }
 
             // A program that has just started takes a moment to write to the file, and isn't ready until it has.
