@@ -11,6 +11,9 @@ namespace Swarm.Jobs;
 internal sealed partial class ClaimRunner
 {
     private const int UnsupportedLimit = 8;
+    private const string UnsupportedProblem =
+        "a manager responded, but does not support jobs. Unless it is still joining, upgrade it, "
+        + "or call AddJobs if it uses AddSwarmNodeCore";
 
     private static readonly TimeSpan MaxApplicationStartTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxWaitForManagers = TimeSpan.FromSeconds(20);
@@ -73,7 +76,7 @@ internal sealed partial class ClaimRunner
 
     // _problem alone is only the error of whichever attempt failed last.
     private string DescribeProblem() =>
-        _lease.Failures > 0 && _connection.SilentManagers is { Length: > 0 } silent
+        _lease.Failures > 0 && _unsupportedCount == 0 && _connection.SilentManagers is { Length: > 0 } silent
             ? $"{_problem.TrimEnd('.')}. No response through {string.Join(", ", silent)}. "
                 + "If the managers are running, check the firewall and the MTU on these paths"
             : _problem;
@@ -365,7 +368,7 @@ internal sealed partial class ClaimRunner
             ClaimLog.LeasesUnsupported(Logger);
         }
 
-        _problem = error.Message;
+        _problem = _unsupportedCount > 0 ? UnsupportedProblem : error.Message;
         _problemReason = error.Reason;
     }
 

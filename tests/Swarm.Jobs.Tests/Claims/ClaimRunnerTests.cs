@@ -2,6 +2,7 @@
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
@@ -18,6 +19,31 @@ public sealed class ClaimRunnerTests
         using LogRecorder log = Run();
 
         Assert.Single(log.Lines, static l => l.Contains("does not support this version's leases", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void ManagerWithoutLeases_CallsNameTheCause()
+    {
+        using var log = new LogRecorder();
+        var loop = new SimulationLoop(1);
+        ClaimRunner runner = Start(loop, log);
+
+        Task call = runner.Mailbox.RunAsync(() => runner.CallAsync(new ClaimCommand(), CancellationToken.None));
+
+        Assert.True(loop.RunUntil(() => call.IsCompleted, TimeSpan.FromMinutes(1)));
+        SwarmException error = Assert.IsType<SwarmException>(call.Exception?.InnerException);
+        Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
+        MessageAssert.Mentions(error.Message, "AddJobs");
+    }
+
+    [Fact]
+    public void Leader_StopsSupportingLeases_TheLostLeaseIsNotBlamedOnTheNetwork()
+    {
+        using LogRecorder log = Run(Api.Ext.Claims.BindService(new DowngradedCluster()));
+
+        string lost = Assert.Single(log.Lines, static l => l.Contains("no manager renewed", StringComparison.Ordinal));
+        MessageAssert.Mentions(lost, "AddJobs");
+        Assert.DoesNotContain("firewall", lost, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -105,6 +131,14 @@ public sealed class ClaimRunnerTests
                 ? new RenewLeaseResponse { IsValid = !request.Release }
                 : throw new RpcException(new Status(code, ""));
         }
+    }
+
+    private sealed class DowngradedCluster : Api.Ext.Claims.ClaimsBase
+    {
+        private int _renewals;
+
+        public override Task<RenewLeaseResponse> Renew(RenewLeaseRequest request, ServerCallContext context) =>
+            _renewals++ < 3 ? Task.FromResult(new RenewLeaseResponse { IsValid = true }) : base.Renew(request, context);
     }
 
     private sealed class FullCluster : Api.Ext.Claims.ClaimsBase

@@ -60,7 +60,7 @@ public static class ManagerCalls
             return new SwarmException(cause.Code, cause.Message, cause) { Reason = cause.Reason };
         }
 
-        string message = $"no leader has responded for {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). {advice}";
+        string message = $"no leader has completed the call in {MaxOutage.TotalSeconds:0} s ({cause.Message.TrimEnd('.')}). {advice}";
         return new SwarmException(SwarmErrorCode.Unavailable, message, cause);
     }
 
