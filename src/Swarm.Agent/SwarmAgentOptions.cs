@@ -185,6 +185,8 @@ public sealed class SwarmAgentOptions
 
     /// <summary>Lets the node run tasks that use cluster volumes.</summary>
     /// <param name="plugins">The machine's storage plugins. Dispose them after the agent.</param>
+    /// <exception cref="ArgumentNullException"><paramref name="plugins"/> is null.</exception>
+    /// <remarks>For an agent that you create yourself. In a hosted node, call <c>AddVolumePlugin</c> instead.</remarks>
     public void UseVolumePlugins(IVolumePlugins plugins)
     {
         ArgumentNullException.ThrowIfNull(plugins);

@@ -570,7 +570,7 @@ public sealed class SwarmManager : IAsyncDisposable
                 + "Register it on every manager, with its package's Add method or AddManagerFeature";
         }
 
-        if (!_options.HasVolumePlugins && state.Count<Volume>() > 0)
+        if (_options.FindVolumePlugin is null && state.Count<Volume>() > 0)
         {
             yield return "this manager has no volume plugins, but the cluster has volumes. "
                 + "Add them to every manager with --volume-plugin (in C#: AddVolumePlugin)";

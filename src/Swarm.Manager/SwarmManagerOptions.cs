@@ -42,10 +42,8 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
 
-    /// <summary>Gets the function that finds a storage plugin by name. See <see cref="UseVolumePlugins"/>.</summary>
-    internal Func<string, ControllerPlugin?> FindVolumePlugin { get; private set; } = static _ => null;
-
-    internal bool HasVolumePlugins { get; private set; }
+    /// <summary>Gets the function that finds a storage plugin by name, or null without <see cref="UseVolumePlugins"/>.</summary>
+    internal Func<string, ControllerPlugin?>? FindVolumePlugin { get; private set; }
 
     /// <summary>
     /// Gets or sets whether this manager's node has peers. If so, they can use the control API even while they are workers. The default is
@@ -159,16 +157,18 @@ public sealed class SwarmManagerOptions
     public void UseExternalCas(Func<NodeCredentials?> credentials) => ExternalCaClient ??= new CfsslCaClient(credentials);
 
     /// <summary>Lets the manager order certificates for published host names from an ACME CA, such as Let's Encrypt.</summary>
+    /// <remarks>For a manager that you create yourself. In a hosted node, call <c>AddAutomaticHttps</c> instead.</remarks>
     public void UseAutomaticHttps() => OrderCertificate ??= AcmeClient.OrderAsync;
 
     /// <summary>Lets the manager create, attach and delete cluster volumes.</summary>
     /// <param name="plugins">
     /// This machine's storage plugins. Every manager needs the same ones, since any can become the leader. Dispose them after the manager.
     /// </param>
+    /// <exception cref="ArgumentNullException"><paramref name="plugins"/> is null.</exception>
+    /// <remarks>For a manager that you create yourself. In a hosted node, call <c>AddVolumePlugin</c> instead.</remarks>
     public void UseVolumePlugins(IVolumePlugins plugins)
     {
         ArgumentNullException.ThrowIfNull(plugins);
-        HasVolumePlugins = true;
         FindVolumePlugin = name => plugins.Find(name) is { } invoker ? new ControllerPlugin(invoker) : null;
     }
 

@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs gateways in swarmd, with certificates from Pebble.</summary>
+/// <summary>Runs gateways in swarmd and in an application, with certificates from Pebble.</summary>
 [Needs("pebble")]
 public sealed class HttpsTests
 {
@@ -154,30 +154,37 @@ public sealed class HttpsTests
     }
 
     [Fact]
-    public async Task Example_OfThePage_ServesWorkOfTheProgram()
+    public async Task Example_OfThePage_GetsACertificate_AndServesWorkOfTheProgram()
     {
         DirectoryInfo home = Directory.CreateTempSubdirectory("swarm-https-");
         try
         {
-            // Let's Encrypt doesn't issue certificates for this name, so the cluster doesn't request one and the gateway serves HTTP.
+            await using var pebble = new Pebble(home.FullName, First, _http, validSeconds: 86_400);
+            await pebble.WaitAsync();
+            int port = ProcessCluster.FreePort();
+
             string printed = await DocumentedCode.RunAsync(
                 "docs/guides/https.md",
                 "AddSwarmGateway()",
-                (
-                    "AddSwarmNode()",
-                    $"AddSwarmNode(n => (n.StateDirectory, n.Addresses.Listen) = (\"{home}\", \"127.0.0.1:{ProcessCluster.FreePort()}\"))"
-                ),
-                ("AddSwarmGateway()", $"AddSwarmGateway(g => (g.Http, g.Https) = (\"127.0.0.1:{_http}\", \"127.0.0.1:{_https}\"))"),
+                ("AddSwarmNode()", $"AddSwarmNode(n => (n.StateDirectory, n.Addresses.Listen) = (\"{home}/node\", \"127.0.0.1:{port}\"))"),
+                ("AddSwarmGateway()", $"AddSwarmGateway(g => (g.Http, g.Https) = (\"{First}:{_http}\", \"{First}:{_https}\"))"),
                 (
                     "await builder.Build().RunAsync();",
                     $$"""
                     using IHost host = builder.Build();
                     await host.StartAsync();
-                    using var http = new HttpClient { DefaultRequestHeaders = { Host = "{{Host}}" } };
-                    using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}_000);
-                    using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-                    while (!(await http.GetAsync("http://127.0.0.1:{{_http}}/")).IsSuccessStatusCode && await timer.WaitForNextTickAsync(limit.Token)) { }
-                    Console.WriteLine(await http.GetStringAsync("http://127.0.0.1:{{_http}}/"));
+                    var clusters = host.Services.GetRequiredService<Swarm.Client.SwarmClient>().Clusters;
+                    await clusters.UpdateAsync((await clusters.ListAsync())[0].Id, spec =>
+                    {
+                        spec.Annotations.Labels["swarm.acme.url"] = "{{pebble.Url}}";
+                        spec.Annotations.Labels["swarm.acme.root"] = System.IO.File.ReadAllText("{{pebble.TlsRoot}}");
+                    });
+                    var curl = new System.Diagnostics.ProcessStartInfo("curl",
+                        "-sf --noproxy * --retry {{TestLimits.HangSeconds}} --retry-delay 1 --retry-all-errors "
+                        + "--cacert {{pebble.IssuingRoot}} --resolve {{Host}}:{{_https}}:{{First}} https://{{Host}}:{{_https}}/");
+                    curl.RedirectStandardOutput = true;
+                    using var request = System.Diagnostics.Process.Start(curl)!;
+                    Console.WriteLine(await request.StandardOutput.ReadToEndAsync());
                     await host.StopAsync();
                     """
                 )

@@ -14,7 +14,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service that streams certificates and private keys to gateways. Runs only on the leader. Thread-safe.</summary>
-internal sealed class GatewayService(StoreWriter writer, bool canOrder = true) : Api.Ext.Gateways.GatewaysBase
+internal sealed class GatewayService(StoreWriter writer, bool canOrder) : Api.Ext.Gateways.GatewaysBase
 {
     private const int MaxMessageBytes = 1024 * 1024;
 

@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// new leader can resume from the store.
 /// </summary>
 /// <param name="canOrder">Whether this manager has an ACME client.</param>
-internal sealed class HostCertificatePlanner(bool canOrder = true)
+internal sealed class HostCertificatePlanner(bool canOrder)
 {
     /// <summary>The problem reported when a host name needs a certificate but no gateway is connected.</summary>
     public const string NoGateway =

@@ -181,7 +181,7 @@ internal sealed class HostCertificateReactor(
             HostStatus attempt = due.Clone();
             attempt.Failure = HostCertificatePlanner.Fail(due.Failure, settings.Url, new AcmeResult("", due.Problem), now);
             await WriteAsync(tx => Put(tx, attempt));
-            _ordering = OrderAsync(settings, key, due.Host, due.Failure);
+            _ordering = OrderAsync(order, settings, key, due.Host, due.Failure);
         }
 
         // The extra millisecond below compensates for timers rounding down.
@@ -198,11 +198,11 @@ internal sealed class HostCertificateReactor(
         return MaxWait;
     }
 
-    private async Task OrderAsync(AcmeSettings settings, string accountKey, string host, FailedOrder? before)
+    private async Task OrderAsync(OrderCertificate place, AcmeSettings settings, string accountKey, string host, FailedOrder? before)
     {
         try
         {
-            _outcome = (host, settings.Url, before, await order!(settings, accountKey, host, mailbox.Time, _stop.Token));
+            _outcome = (host, settings.Url, before, await place(settings, accountKey, host, mailbox.Time, _stop.Token));
             mailbox.Post(Request);
         }
         catch (OperationCanceledException)

@@ -201,7 +201,8 @@ public static partial class SwarmBuilderExtensions
 
     /// <summary>
     /// Orders and renews certificates for the host names that gateways publish, from Let's Encrypt or the cluster's ACME CA. Add it on all
-    /// nodes that can become managers. A manager without it keeps the existing certificates, but reports Degraded.
+    /// nodes that can become managers. A leader without it orders nothing and logs a warning. Existing certificates are kept, and once
+    /// there are any, a manager without it reports Degraded.
     /// </summary>
     [Experimental("SWARM001")]
     public static ISwarmBuilder AddAutomaticHttps(this ISwarmBuilder builder)

@@ -18,7 +18,7 @@ public sealed class HostCertificatePlannerTests
     private static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly TestState _state = new();
-    private readonly HostCertificatePlanner _planner = new();
+    private readonly HostCertificatePlanner _planner = new(canOrder: true);
 
     public HostCertificatePlannerTests() => Publish(Host);
 
@@ -87,7 +87,7 @@ public sealed class HostCertificatePlannerTests
 
         Assert.Equal(
             Start.AddHours(hours).ToTimestamp(),
-            new HostCertificatePlanner().Plan(_state.View, Start.AddMinutes(1), true).Single().NextAttemptAt
+            new HostCertificatePlanner(canOrder: true).Plan(_state.View, Start.AddMinutes(1), true).Single().NextAttemptAt
         );
     }
 

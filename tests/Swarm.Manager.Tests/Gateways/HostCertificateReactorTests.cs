@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Manager.Tests.ControlApi;
+using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -18,6 +18,7 @@ public sealed class HostCertificateReactorTests
     private const string Host = "shop.public";
     private const string Name = HostCertificateSecrets.Prefix + Host;
 
+    private readonly ListLogger _log = new();
     private int _orders;
 
     [Theory]
@@ -50,6 +51,7 @@ public sealed class HostCertificateReactorTests
         await LeadAsync(harness, result: null, () => Find(harness)?.Problem == HostCertificatePlanner.NoAcmeClient);
         Assert.Equal(due, Stored());
         Assert.Null(Find(harness)!.Failure);
+        MessageAssert.Mentions(Assert.Single(_log.Lines), "Warning", Host, "AddAutomaticHttps");
 
         await LeadAsync(harness, Task.FromResult(new AcmeResult(issued)), () => Stored() == issued);
         Assert.Equal(1, _orders);
@@ -83,7 +85,7 @@ public sealed class HostCertificateReactorTests
         Task<AcmeResult> result = Task.FromResult(new AcmeResult(issued));
         await LeadAsync(harness, result, () => Find(harness)?.NextAttemptAt.ToTime() > now.AddDays(1));
 
-        await new GatewayService(harness.Writer).Renew(new RenewHostRequest { Host = Host }, new TestCallContext(default));
+        await new GatewayService(harness.Writer, canOrder: true).Renew(new RenewHostRequest { Host = Host }, new TestCallContext(default));
 
         await LeadAsync(harness, result, () => harness.State.GetByName<Secret>(Name)!.Spec.Data.ToStringUtf8() == issued);
         Assert.Equal(1, _orders);
@@ -122,10 +124,10 @@ public sealed class HostCertificateReactorTests
         using var stop = new CancellationTokenSource();
         var call = new TestCallContext(stop.Token);
         call.SetCaller(new CallerIdentity(CallerRole.Worker, "gateway"));
-        var gateways = new GatewayService(harness.Writer);
+        var gateways = new GatewayService(harness.Writer, canOrder: result is not null);
         Task following = gateways.Follow(new(), new NoClient(), call);
         var mailbox = new ThreadPoolMailboxFactory(harness.Time).Create("hosts");
-        var keeper = new HostCertificateReactor(harness.Writer, gateways, result is null ? null : OrderAsync, mailbox, NullLogger.Instance);
+        var keeper = new HostCertificateReactor(harness.Writer, gateways, result is null ? null : OrderAsync, mailbox, _log);
         await mailbox.RunAsync(() => keeper.OnStateAsync(harness.State, default));
         await Eventually.TrueAsync(until, () => $"{Find(harness)}");
         await mailbox.RunAsync(() => keeper.DisposeAsync().AsTask());

@@ -20,6 +20,7 @@ public abstract class TaskStateStore : IAsyncDisposable
     /// </param>
     /// <param name="mailboxes">The mailbox factory for blocking I/O, or null to use the thread pool.</param>
     /// <param name="logger">The logger for corruption warnings, or null to disable logging.</param>
+    /// <exception cref="ArgumentException"><paramref name="path"/> is null or empty.</exception>
     public static TaskStateStore InFile(string path, IMailboxFactory? mailboxes = null, ILogger? logger = null) =>
         new FileTaskStateStore(path, mailboxes, logger);
 
