@@ -570,10 +570,11 @@ public sealed class SwarmManager : IAsyncDisposable
                 + "Register it on every manager, with its package's Add method or AddManagerFeature";
         }
 
-        if (_options.FindVolumePlugin is null && state.Count<Volume>() > 0)
+        IEnumerable<string> plugins = state.All<Volume>().Select(static volume => volume.Spec?.Driver?.Name ?? "").Distinct();
+        if (plugins.Where(name => _options.FindVolumePlugin(name) is null).Min(StringComparer.Ordinal) is { } absent)
         {
-            yield return "this manager has no volume plugins, but the cluster has volumes. "
-                + "Add them to every manager with --volume-plugin (in C#: AddVolumePlugin)";
+            yield return $"this manager has no volume plugin '{UntrustedText.Sanitize(absent)}', which the cluster's volumes use. "
+                + "Add it to every manager with --volume-plugin (in C#: AddVolumePlugin)";
         }
 
         if (_options.OrderCertificate is null && GatewayFeature.HasAutomaticCertificates(state))

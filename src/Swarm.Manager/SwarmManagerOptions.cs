@@ -42,8 +42,8 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the log broker, which forwards task logs.</summary>
     internal LogBrokerOptions LogBroker { get; set; } = new();
 
-    /// <summary>Gets the function that finds a storage plugin by name, or null without <see cref="UseVolumePlugins"/>.</summary>
-    internal Func<string, ControllerPlugin?>? FindVolumePlugin { get; private set; }
+    /// <summary>Gets the function that finds a storage plugin by name. See <see cref="UseVolumePlugins"/>.</summary>
+    internal Func<string, ControllerPlugin?> FindVolumePlugin { get; private set; } = static _ => null;
 
     /// <summary>
     /// Gets or sets whether this manager's node has peers. If so, they can use the control API even while they are workers. The default is

@@ -121,7 +121,7 @@ public sealed class AddSwarmNodeTests : IDisposable
         SwarmManagerOptions manager = host.Services.GetRequiredService<IOptions<SwarmManagerOptions>>().Value;
         Agent.SwarmAgentOptions agent = host.Services.GetRequiredService<IOptions<Agent.SwarmAgentOptions>>().Value;
         Assert.Equal(isAdded, manager.OrderCertificate is not null);
-        Assert.Equal(isAdded, manager.FindVolumePlugin?.Invoke("disk") is not null);
+        Assert.Equal(isAdded, manager.FindVolumePlugin("disk") is not null);
         Assert.Equal(isAdded, agent.FindVolumePlugin("disk") is not null);
         await host.StopAsync(TestContext.Current.CancellationToken);
     }

@@ -13,7 +13,7 @@ internal sealed class VolumeFeature : BuiltInFeature
         manager.Parts.Add(
             new VolumeManager(
                 manager.Writer,
-                options.FindVolumePlugin ?? (static _ => null),
+                options.FindVolumePlugin,
                 SwarmManagerOptions.VolumeCallTimeout,
                 manager.CreateMailbox("volumes"),
                 logger

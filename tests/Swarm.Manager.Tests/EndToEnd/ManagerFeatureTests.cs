@@ -10,10 +10,13 @@ namespace Swarm.Manager.Tests.EndToEnd;
 
 public sealed class ManagerFeatureTests
 {
-    [Fact]
-    public void Manager_WithoutVolumePlugins_ReportsThatOnceTheClusterHasAVolume()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Manager_WithoutAVolumesPlugin_ReportsThatOnceTheVolumeExists(bool hasAnotherPlugin)
     {
-        var world = new ManagerWorld();
+        using var others = new Rpc.Internal.VolumePluginSockets([KeyValuePair.Create("tape", "/tape.sock")]);
+        var world = new ManagerWorld(volumePlugins: hasAnotherPlugin ? others : null);
         Assert.Empty(world.Manager.ExtensionProblems);
         var spec = new VolumeSpec
         {
@@ -25,7 +28,7 @@ public sealed class ManagerFeatureTests
             world.Manager.Writer.SubmitAsync("test", tx => tx.Create(new Volume { Id = tx.Ids.NewId(), Spec = spec }))
         );
 
-        MessageAssert.Mentions(Assert.Single(world.Manager.ExtensionProblems), "AddVolumePlugin");
+        MessageAssert.Mentions(Assert.Single(world.Manager.ExtensionProblems), "disk", "AddVolumePlugin");
     }
 
     [Fact]

@@ -25,7 +25,13 @@ internal sealed class ManagerWorld
     private readonly List<FakeNode> _fakes = [];
     private int _nodes;
 
-    public ManagerWorld(ulong seed = 1, bool start = true, IReadOnlyList<ManagerFeature>? features = null, bool verifies = true)
+    public ManagerWorld(
+        ulong seed = 1,
+        bool start = true,
+        IReadOnlyList<ManagerFeature>? features = null,
+        bool verifies = true,
+        IVolumePlugins? volumePlugins = null
+    )
     {
         Loop = new SimulationLoop(seed);
         _random = Loop.ForkRandom();
@@ -39,14 +45,19 @@ internal sealed class ManagerWorld
         InMemoryHost host = Network.AddHost("10.0.0.1", Mailbox);
         var directory = new ManagerStateDirectory("/state", new SimulatedDisk(1));
         IRpcConnector connector = host.CreateConnector(RpcTrust.Mutual(credentials));
-        Manager = new SwarmManager(
-            new SwarmManagerOptions
-            {
-                AdvertiseAddress = Address,
-                EnabledFeatures = features,
+        var options = new SwarmManagerOptions
+        {
+            AdvertiseAddress = Address,
+            EnabledFeatures = features,
+            Store = new StoreWriterOptions { DetectMutation = verifies, VerifyEntries = verifies },
+        };
+        if (volumePlugins is not null)
+        {
+            options.UseVolumePlugins(volumePlugins);
+        }
 
-                Store = new StoreWriterOptions { DetectMutation = verifies, VerifyEntries = verifies },
-            },
+        Manager = new SwarmManager(
+            options,
             ManagerConsensus.CreateCluster(directory, Bootstrap, Address, connector, _managerHost, seed),
             Bootstrap.Node.NodeId,
             Bootstrap,
