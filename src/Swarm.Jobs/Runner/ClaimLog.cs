@@ -58,8 +58,8 @@ internal static partial class ClaimLog
     [LoggerMessage(
         EventId = 45,
         Level = LogLevel.Error,
-        Message = "keys, jobs, locks and leader-only work cannot run, because the cluster leader does not support this version's "
-            + "leases. Upgrade all managers, and call AddJobs on any that use AddSwarmNodeCore. SwarmKit managers do not support them"
+        Message = "keys, jobs, locks and leader-only work cannot run, because the cluster leader does not support jobs. "
+            + "Call AddJobs on every manager that uses AddSwarmNodeCore, and upgrade any that run SwarmKit or an older version"
     )]
     public static partial void LeasesUnsupported(ILogger logger);
 

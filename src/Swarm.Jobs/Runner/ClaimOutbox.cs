@@ -101,14 +101,11 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         }
     }
 
+    private static bool IsRead(ClaimCommand command) => command.ActionCase is ClaimAction.Get or ClaimAction.GetBatch or ClaimAction.Watch;
+
     // Reads need a fresh result, and the other two carry a fencing token.
     private static bool IsIdempotent(ClaimCommand command) =>
-        command.ActionCase
-            is ClaimAction.Get
-                or ClaimAction.GetBatch
-                or ClaimAction.Watch
-                or ClaimAction.Checkpoint
-                or ClaimAction.Progress;
+        IsRead(command) || command.ActionCase is ClaimAction.Checkpoint or ClaimAction.Progress;
 
     private static void Complete(Pending pending, ClaimResult result)
     {
@@ -307,7 +304,7 @@ internal sealed class ClaimOutbox(string name, Mailbox mailbox, Func<ClaimRoute>
         );
         foreach (Pending old in expired)
         {
-            old.Response?.TrySetException(ManagerCalls.CreateOutageError(cause, UnknownOutcome));
+            old.Response?.TrySetException(ManagerCalls.CreateOutageError(cause, IsRead(old.Command) ? "Try again later" : UnknownOutcome));
         }
     }
 

@@ -372,26 +372,31 @@ internal sealed partial class ClaimRunner
         _problemReason = error.Reason;
     }
 
-    private string FindProblem()
+    private string? DescribeStuckWork()
     {
         if (_runs.Overdue.ToList() is { Count: > 0 } overdue)
         {
-            return $"{Describe(overdue)} "
-                + (
-                    Host?.Load is { } load && load.Cause != Overload.None
-                        ? "is still running after being canceled"
-                        : "is ignoring cancellation"
-                );
+            bool isOverloaded = Host?.Load is { } load && load.Cause != Overload.None;
+            return $"{Describe(overdue)} {(isOverloaded ? "is still running after being canceled" : "is ignoring cancellation")}";
         }
 
-        if (_runs.SlowStarts.Count > 0)
-        {
-            return $"{Describe(_runs.SlowStarts)} is still in StartAsync after {ClaimRunsMachine.MaxStartTime.TotalSeconds:0} s";
-        }
+        return _runs.SlowStarts.Count > 0
+            ? $"{Describe(_runs.SlowStarts)} is still in StartAsync after {ClaimRunsMachine.MaxStartTime.TotalSeconds:0} s"
+            : null;
+    }
 
+    private string FindProblem()
+    {
+        string? stuck = DescribeStuckWork();
         if (!_lease.IsHeld)
         {
-            return $"this host has no lease, so it cannot start keys, jobs or leader-only work: {DescribeProblem()}";
+            string noLease = $"this host has no lease, so it cannot start keys, jobs or leader-only work: {DescribeProblem()}";
+            return stuck is null ? noLease : $"{stuck}; {noLease}";
+        }
+
+        if (stuck is not null)
+        {
+            return stuck;
         }
 
         List<(string Key, string Text)> problems =

@@ -18,7 +18,7 @@ public sealed class ClaimRunnerTests
     {
         using LogRecorder log = Run();
 
-        Assert.Single(log.Lines, static l => l.Contains("does not support this version's leases", StringComparison.Ordinal));
+        Assert.Single(log.Lines, static l => l.Contains("the cluster leader does not support", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class ClaimRunnerTests
         using LogRecorder log = Run(Api.Ext.Claims.BindService(manager));
 
         Assert.True(manager.Requests.Count > 1);
-        Assert.DoesNotContain(log.Lines, static l => l.Contains("does not support this version's leases", StringComparison.Ordinal));
+        Assert.DoesNotContain(log.Lines, static l => l.Contains("the cluster leader does not support", StringComparison.Ordinal));
     }
 
     // The leader may already have assigned work to this lease.

@@ -233,6 +233,17 @@ public sealed class JobQueueTests : IDisposable
     }
 
     [Fact]
+    public void HandlerThatHangs_DoesNotHideALostLease()
+    {
+        MailRun run = StartOnWorker(static run => run.HangAsync(1_000));
+
+        _world.Network.Isolate(run.Host.Name);
+        _world.RunFor(60);
+
+        MessageAssert.Mentions(run.Host.Health.Description, "'mail:a'", "no lease");
+    }
+
+    [Fact]
     public void HandlerThatHangs_KeepsItsClaim_UntilAnOperatorRevokesIt()
     {
         MailRun run = StartOnWorker(static run => run.HangAsync(1_000));
