@@ -19,8 +19,12 @@ internal static class TransactionExtensions
     {
         if (tx.Get<ClusterTask>(taskId) is { } task && task.DesiredState < desired)
         {
-            bool isLost = desired == TaskState.Shutdown && tx.Get<Node>(task.NodeId) is { } node && node.HasLost(task);
-            tx.Update((isLost ? NodeReturn.Mark(task) : task).WithDesiredState(desired));
+            if (desired == TaskState.Shutdown && tx.Get<Node>(task.NodeId) is { } node && node.HasLost(task))
+            {
+                task = NodeReturn.Mark(task, node);
+            }
+
+            tx.Update(task.WithDesiredState(desired));
         }
     }
 

@@ -42,4 +42,40 @@ public sealed class EndedProgramTests
 
         Assert.Equal(expectedNode, Assert.Single(world.Running(id)).NodeId);
     }
+
+    [Theory]
+    [InlineData(RuntimeNames.InProcess, "first", TaskState.Running)]
+    [InlineData(RuntimeNames.InProcess, "second", TaskState.Shutdown)]
+    [InlineData(RuntimeNames.Process, "second", TaskState.Running)]
+    public async Task Node_Returns_ATaskIsReinstatedOnlyIfItCanHaveSurvived(string runtime, string instance, TaskState expected)
+    {
+        await using var world = new World();
+        EngineDescription Describe(string process) =>
+            new()
+            {
+                EngineVersion = "1",
+                Labels = { [NodeProcesses.InstanceLabel] = process },
+                Plugins =
+                {
+                    new PluginDescription { Type = RuntimeNames.PluginType, Name = runtime },
+                },
+            };
+        ServiceSpec spec = TestSpecs.Replicated("web", 1);
+        spec.Task = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = runtime } };
+        world.AddNode("n1", node => node.Description.Engine = Describe("first"));
+        string id = world.CreateService(spec);
+        world.RunAgents();
+        string lost = Assert.Single(world.Running(id)).Id;
+
+        world.TakeDown("n1");
+        world.ChangeNode("n1", node =>
+        {
+            Api.Objects.Node returned = node.Clone();
+            returned.Description.Engine = Describe(instance);
+            returned.Status.State = NodeState.Ready;
+            return returned;
+        });
+
+        Assert.Equal(expected, world.Get(lost).DesiredState);
+    }
 }

@@ -20,8 +20,16 @@ internal static class NodeReturn
     private const string Continued = "continued";
     private const string Replaced = "replaced";
 
+    // The node process that an in-process task was lost with. The node chooses the value, so its length is bounded.
+    private const string InstanceLabel = "swarm.ext.v1.stopped-instance";
+    private const int MaxInstanceLength = 63;
+
     /// <summary>Records that a task was told to stop while its node was DOWN.</summary>
-    public static ClusterTask Mark(ClusterTask task) => WithMark(task, "");
+    public static ClusterTask Mark(ClusterTask task, Node node)
+    {
+        ClusterTask marked = WithLabel(task, Label, "");
+        return RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess ? WithLabel(marked, InstanceLabel, GetInstance(node)) : marked;
+    }
 
     /// <summary>
     /// Determines whether a task was reinstated after its node was DOWN. If such a task has exited, the machine was probably powered off,
@@ -60,11 +68,22 @@ internal static class NodeReturn
 
     private static bool CanContinue(ClusterTask task, Service service, SlotTasks slot, IStoreReader head) =>
         task.ObservedState() == TaskState.Running
+        && !HasProcessRestarted(task, head.Get<Node>(task.NodeId))
         && !NodeDrain.MustLeave(task, head)
         && !HasOldData(task, service.Spec, head)
         && !TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
         && task.GetVolumes().All(v => head.Get<Volume>(v.Id) is not { Spec.Availability: VolumeSpec.Types.VolumeAvailability.Drain })
         && !Array.Exists(slot.Runnable, static t => t.ObservedState() is >= TaskState.Starting and <= TaskState.Running);
+
+    // Reinstating such a task would report its crash a second time, and blame it for the new process's next crash.
+    private static bool HasProcessRestarted(ClusterTask task, Node? node) =>
+        task.Annotations.Labels.TryGetValue(InstanceLabel, out string? instance) && instance != GetInstance(node);
+
+    private static string GetInstance(Node? node)
+    {
+        string instance = node?.Description?.Engine?.Labels.GetValueOrDefault(NodeProcesses.InstanceLabel) ?? "";
+        return instance.Length <= MaxInstanceLength ? instance : "";
+    }
 
     // True if a newer task has since run on another node, which now holds the latest data.
     private static bool HasOldData(ClusterTask task, ServiceSpec service, IStoreReader head) =>
@@ -80,11 +99,11 @@ internal static class NodeReturn
         {
             if (!continues)
             {
-                tx.Update(WithMark(task, Replaced));
+                tx.Update(WithLabel(task, Label, Replaced));
                 return;
             }
 
-            tx.Update(WithMark(task, Continued).WithDesiredState(slot.Goal));
+            tx.Update(WithLabel(task, Label, Continued).WithDesiredState(slot.Goal));
             foreach (ClusterTask replacement in slot.Runnable)
             {
                 tx.SetDesiredState(replacement.Id, TaskState.Shutdown);
@@ -94,10 +113,10 @@ internal static class NodeReturn
     private static string? GetMark(ClusterTask task) =>
         task.Annotations is { } annotations && annotations.Labels.TryGetValue(Label, out string? mark) ? mark : null;
 
-    private static ClusterTask WithMark(ClusterTask task, string mark)
+    private static ClusterTask WithLabel(ClusterTask task, string key, string value)
     {
         Annotations before = task.Annotations ?? new Annotations();
-        IEnumerable<KeyValuePair<string, string>> others = before.Labels.Where(static l => l.Key != Label);
-        return task.WithAnnotations(before.WithLabels([.. others, new(Label, mark)]));
+        IEnumerable<KeyValuePair<string, string>> others = before.Labels.Where(l => l.Key != key);
+        return task.WithAnnotations(before.WithLabels([.. others, new(key, value)]));
     }
 }
