@@ -46,7 +46,10 @@ internal sealed class InMemoryLink
         Listener = listener;
         _toServer = new TransmissionQueue(server, _gate);
         _toClient = new TransmissionQueue(client, _gate);
-        _node = network.Register(this);
+        _node = new LinkedListNode<InMemoryLink>(this);
+
+        // This comes last, because another thread can break the link as soon as it is registered.
+        network.Register(_node);
     }
 
     public LinkEnd Client { get; }

@@ -141,11 +141,11 @@ public sealed class InMemoryNetwork
                 : null;
     }
 
-    internal LinkedListNode<InMemoryLink> Register(InMemoryLink link)
+    internal void Register(LinkedListNode<InMemoryLink> node)
     {
         lock (_gate)
         {
-            return _links.AddLast(link);
+            _links.AddLast(node);
         }
     }
 
