@@ -100,7 +100,8 @@ public sealed class SwarmManager : IAsyncDisposable
         Kinds = context.Admission.Kinds;
         _roles = new FeatureRoles(Kinds.Features);
         Writer.LeadershipChanged += (_, _) => _pluginRetries.Reset();
-        Writer.LeadershipChanged += (_, _) => _mailbox.Post(() => WarnAboutMissingFeatures(loggers.CreateLogger<SwarmManager>()));
+        ILogger logger = loggers.CreateLogger<SwarmManager>();
+        Writer.LeadershipChanged += (_, _) => _mailbox.Post(() => WarnAboutMissingFeatures(logger));
         _dispatcher = CreateDispatcher(context);
         _group = new ManagerGroup(consensus, context, _roles.GetPolicy);
         _secondCluster = new SecondClusterWarning(Writer, mailboxes.Time, loggers.CreateLogger<SwarmManager>());
