@@ -23,16 +23,19 @@ internal sealed class BroadcastRunner : HostFeature
     private static readonly TimeSpan LocalRelayDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxTimeWithoutRelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan MaxStartTime = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan MaxStopTime = TimeSpan.FromSeconds(3);
 
     private readonly SwarmNode _node;
     private readonly long _started;
     private readonly List<RelayLink> _links = [];
+    private readonly TaskCompletionSource _announced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Action _flush;
     private RelayLink? _publisher;
     private ITimer? _timer;
     private TimeSpan _lastConnected;
+    private TimeSpan _startBy;
     private TimeSpan _stopBy;
     private TimeSpan _awakeUntil;
     private bool _isAsleep;
@@ -117,6 +120,7 @@ internal sealed class BroadcastRunner : HostFeature
         return pause > TimeSpan.Zero ? Task.Delay(pause, Mailbox.Time, cancellationToken) : Task.CompletedTask;
     }
 
+    // No one could notice the crash of a sender that no relay knows, so the host's startup waits until one does.
     public override Task OnNodeStartedAsync(CancellationToken cancellationToken)
     {
         Mailbox.Post(() =>
@@ -124,11 +128,12 @@ internal sealed class BroadcastRunner : HostFeature
             if (!_isStopping)
             {
                 _lastConnected = Now;
+                _startBy = Now + MaxStartTime;
                 _timer = Mailbox.Time.CreateTimer(_ => Mailbox.Post(Tick), null, BroadcastLimits.Tick, BroadcastLimits.Tick);
                 Tick();
             }
         });
-        return Task.CompletedTask;
+        return _announced.Task;
     }
 
     public override async Task StopAsync(CancellationToken cancellationToken)
@@ -187,6 +192,15 @@ internal sealed class BroadcastRunner : HostFeature
         Receiver.OnRelayOpened(relay, isResumed, Now);
         SelectPublisher();
         _links.ForEach(static link => link.Send());
+    }
+
+    /// <summary>Called when a relay has this host's status. A local relay would crash with the host, so another one is preferred.</summary>
+    public void OnAnnounced(RelayLink link)
+    {
+        if (!link.IsLocal || _links.Count == 1)
+        {
+            _announced.TrySetResult();
+        }
     }
 
     /// <param name="link">The link whose stream has closed.</param>
@@ -261,6 +275,11 @@ internal sealed class BroadcastRunner : HostFeature
         SelectPublisher();
         _links.ForEach(static link => link.Tick());
         Receiver.Tick(Now);
+        if (Now >= _startBy && _announced.TrySetResult())
+        {
+            BroadcastLog.BroadcastDegraded(Logger, "other hosts haven't discovered this one yet, and would not notice lost broadcasts");
+        }
+
         _lastConnected = IsConnected ? Now : _lastConnected;
         _problem = FindProblem();
         if (_problem.Length == 0)
@@ -331,9 +350,9 @@ internal sealed class BroadcastRunner : HostFeature
             return $"broadcasts are taking a detour: {DescribeUnreachable(down)}";
         }
 
-        // The node's health check already reports managers that are unreachable cluster-wide.
+        // The node's health check already reports managers that are unreachable cluster-wide. When one returns, its link needs a moment.
         down.RemoveAll(link =>
-            _node.Lifecycle.Managers.Missing.Contains(link.Address) || !_node.Lifecycle.Managers.Addresses.Values.Contains(link.Address)
+            Now - link.LastMissing < BroadcastLimits.MaxSilence || !_node.Lifecycle.Managers.Addresses.Values.Contains(link.Address)
         );
         return down.Count > 0 ? $"broadcasts may be missing: {DescribeUnreachable(down)}" : "";
     }
@@ -351,6 +370,10 @@ internal sealed class BroadcastRunner : HostFeature
         }
 
         _links.AddRange([.. wanted.Except(_links.Select(static link => link.Address)).Select(address => new RelayLink(this, address))]);
+        foreach (RelayLink link in _links.Where(link => _node.Lifecycle.Managers.Missing.Contains(link.Address)))
+        {
+            link.LastMissing = Now;
+        }
     }
 
     // Prefer the local relay, which saves a hop. Otherwise keep the current one, because switching resends recent messages.
@@ -367,6 +390,7 @@ internal sealed class BroadcastRunner : HostFeature
         if (!_isStopping)
         {
             _isStopping = true;
+            _announced.TrySetResult();
             _stopBy = Now + MaxStopTime;
             Subscriptions.DisposeAll();
             _links.ForEach(static link => link.Tick());

@@ -35,6 +35,9 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
     /// <summary>Gets the time when the relay last responded, or when this link was created.</summary>
     public TimeSpan LastResponse { get; private set; } = runner.Now;
 
+    /// <summary>Gets or sets the last time that the cluster reported the manager as missing, or null if it never has.</summary>
+    public TimeSpan? LastMissing { get; set; }
+
     /// <summary>Gets whether the manager has no relay, like a SwarmKit manager.</summary>
     public bool IsUnsupported { get; private set; }
 
@@ -169,6 +172,11 @@ internal sealed class RelayLink(BroadcastRunner runner, string address)
                 call.Relay = response.Position.Relay;
                 Failures = 0;
                 runner.OnOpened(call.Relay, isResumed: call.Relay == _position?.Relay);
+            }
+            else
+            {
+                // The first response prompted a status, and the relay responds to each status.
+                runner.OnAnnounced(this);
             }
 
             _position = response.Position;

@@ -53,6 +53,21 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
         Assert.Equal(["old", "new", "first"], _received[0]);
     }
 
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public void NewHost_PublishesAndCrashesAsSoonAsItHasStarted_TheOthersGetANotice(int others)
+    {
+        Start(others);
+
+        SimulatedMachine host = _world.AddHost();
+        Publish(others, "lost");
+        _world.Kill(host, silently: true);
+        _world.RunFor(20);
+
+        Assert.All(_received.Values, static received => Assert.Equal([Gap], received));
+    }
+
     [Fact]
     public void WithoutAQuorum_TheHostsContinue()
     {
@@ -322,6 +337,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     {
         _world.Start(hosts: 4).RunFor(15);
 
+        Assert.Equal(1, _world.Logged("haven't discovered this one"));
         Assert.Contains("broadcasts are not reaching any other host", _world.Machines[3].Health.Description, StringComparison.Ordinal);
         Assert.Contains("--worker-clients full", _world.Machines[3].Health.Description, StringComparison.Ordinal);
         _world.TrustWorkers().RunFor(5);
@@ -333,7 +349,7 @@ public sealed class BroadcastTests(ITestOutputHelper output) : IDisposable
     {
         _world.Start(hosts: 3).RunFor(10);
         Subscribe(0);
-        Publish(_world.Machines.IndexOf(_world.AddHost()), "a");
+        Publish(_world.Machines.IndexOf(_world.AddHost(waits: false)), "a");
         _world.RunFor(1.2);
         Assert.Empty(_received[0]);
 
