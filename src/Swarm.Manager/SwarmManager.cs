@@ -480,7 +480,8 @@ public sealed class SwarmManager : IAsyncDisposable
             );
         }
 
-        manager.AddReactor(manager.CreateMailbox("restart-log"), () => new RestartLog(manager.CreateLogger<RestartLog>()));
+        ILogger restartLogger = manager.CreateLogger<RestartLog>();
+        manager.AddReactor(manager.CreateMailbox("restart-log"), () => new RestartLog(restartLogger));
         if (bootstrap is not null)
         {
             var writer = new BootstrapWriter(bootstrap, manager.Writer, manager.CreateMailbox("bootstrap"), logger);
@@ -572,10 +573,12 @@ public sealed class SwarmManager : IAsyncDisposable
         }
 
         IEnumerable<string> plugins = state.All<Volume>().Select(static volume => volume.Spec?.Driver?.Name ?? "").Distinct();
-        if (plugins.Where(name => _options.FindVolumePlugin(name) is null).Min(StringComparer.Ordinal) is { } absent)
+        string[] absent = [.. plugins.Where(name => _options.FindVolumePlugin(name) is null).Order(StringComparer.Ordinal)];
+        if (absent.Length > 0)
         {
-            yield return $"this manager has no volume plugin '{UntrustedText.Sanitize(absent)}', which the cluster's volumes use. "
-                + "Add it to every manager with --volume-plugin (in C#: AddVolumePlugin)";
+            string names = UntrustedText.Sanitize(string.Join("' or '", absent.Take(5)));
+            yield return $"this manager has no volume plugin '{names}', which the cluster's volumes use. Add it to every manager with "
+                + "--volume-plugin (in C#: AddVolumePlugin). If a volume's driver is misspelled, remove that volume";
         }
 
         if (_options.OrderCertificate is null && GatewayFeature.HasAutomaticCertificates(state))

@@ -35,7 +35,7 @@ internal sealed partial class ClaimRunner
     private string _problem = "the node has not started";
     private string? _problemReason;
     private string _rejection = "";
-    private bool _isUnsupported;
+    private bool _hasLoggedUnsupported;
     private int _unsupportedCount;
 
     /// <summary>Gets or sets whether this host declines work until the cluster reports that a backup has been restored.</summary>
@@ -302,7 +302,7 @@ internal sealed partial class ClaimRunner
             return;
         }
 
-        _isUnsupported = false;
+        _hasLoggedUnsupported = false;
         _unsupportedCount = 0;
         _problem = response.IsValid ? "no manager responded in time" : "the leader terminated the lease";
         _problemReason = null;
@@ -362,9 +362,9 @@ internal sealed partial class ClaimRunner
     {
         // A manager that is still joining also returns Unimplemented, so retry through other managers before reporting it.
         _unsupportedCount = error.Code == SwarmErrorCode.Unimplemented ? Math.Min(_unsupportedCount, UnsupportedLimit) + 1 : 0;
-        if (_unsupportedCount == UnsupportedLimit && !_isUnsupported)
+        if (_unsupportedCount == UnsupportedLimit && !_hasLoggedUnsupported)
         {
-            _isUnsupported = true;
+            _hasLoggedUnsupported = true;
             ClaimLog.LeasesUnsupported(Logger);
         }
 

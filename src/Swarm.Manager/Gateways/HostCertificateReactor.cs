@@ -198,11 +198,11 @@ internal sealed class HostCertificateReactor(
         return MaxWait;
     }
 
-    private async Task OrderAsync(OrderCertificate place, AcmeSettings settings, string accountKey, string host, FailedOrder? before)
+    private async Task OrderAsync(OrderCertificate order, AcmeSettings settings, string accountKey, string host, FailedOrder? before)
     {
         try
         {
-            _outcome = (host, settings.Url, before, await place(settings, accountKey, host, mailbox.Time, _stop.Token));
+            _outcome = (host, settings.Url, before, await order(settings, accountKey, host, mailbox.Time, _stop.Token));
             mailbox.Post(Request);
         }
         catch (OperationCanceledException)

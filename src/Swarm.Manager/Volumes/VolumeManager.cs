@@ -70,7 +70,8 @@ internal sealed partial class VolumeManager : IStartable
             string reason = limit.IsCancellationRequested
                 ? $"plugin {plugin} did not respond within {_timeout.TotalSeconds:0.###} s"
                 : (e is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : e.Message).ReplaceLineEndings(" ");
-            LogFailed(_logger, call.Action.Kind, call.Volume.Spec?.Annotations?.Name ?? call.Volume.Id, call.Action.NodeId, reason);
+            string location = call.Action.NodeId.Length > 0 ? $" for node {call.Action.NodeId}" : "";
+            LogFailed(_logger, call.Action.Kind, call.Volume.Spec?.Annotations?.Name ?? call.Volume.Id, location, reason);
             isDone = call is { Action.Kind: VolumeActionKind.Create, Volume.PendingDelete: true } && IsFinal(e);
             write = isDone ? tx => VolumeWrites.Remove(tx, call.Volume.Id) : tx => VolumeWrites.SetProblem(tx, call.Action, reason);
         }
@@ -123,7 +124,7 @@ internal sealed partial class VolumeManager : IStartable
         EventId = 290,
         EventName = "VolumeCallFailed",
         Level = LogLevel.Warning,
-        Message = "Failed to {Action} volume {Volume} (node {NodeId}): {Reason}"
+        Message = "Failed to {Action} volume {Volume}{Location}: {Reason}"
     )]
-    private static partial void LogFailed(ILogger logger, VolumeActionKind action, string volume, string nodeId, string reason);
+    private static partial void LogFailed(ILogger logger, VolumeActionKind action, string volume, string location, string reason);
 }

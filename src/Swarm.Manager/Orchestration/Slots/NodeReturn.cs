@@ -21,14 +21,14 @@ internal static class NodeReturn
     private const string Replaced = "replaced";
 
     // The node process that an in-process task was lost with. The node chooses the value, so its length is bounded.
-    private const string InstanceLabel = "swarm.ext.v1.stopped-instance";
+    private const string StoppedInstanceLabel = "swarm.ext.v1.stopped-instance";
     private const int MaxInstanceLength = 63;
 
     /// <summary>Records that a task was told to stop while its node was DOWN.</summary>
     public static ClusterTask Mark(ClusterTask task, Node node)
     {
         ClusterTask marked = WithLabel(task, Label, "");
-        return RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess ? WithLabel(marked, InstanceLabel, GetInstance(node)) : marked;
+        return RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess ? WithLabel(marked, StoppedInstanceLabel, GetInstance(node)) : marked;
     }
 
     /// <summary>
@@ -77,7 +77,7 @@ internal static class NodeReturn
 
     // Reinstating such a task would report its crash a second time, and blame it for the new process's next crash.
     private static bool HasProcessRestarted(ClusterTask task, Node? node) =>
-        task.Annotations.Labels.TryGetValue(InstanceLabel, out string? instance) && instance != GetInstance(node);
+        task.Annotations.Labels.TryGetValue(StoppedInstanceLabel, out string? instance) && instance != GetInstance(node);
 
     private static string GetInstance(Node? node)
     {
