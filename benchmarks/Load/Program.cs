@@ -65,7 +65,7 @@ switch (args)
     case ["inproc", .. string[] rest]:
         return await InProcessScenario.RunAsync(rest);
     case ["failover", string program, string kills]:
-        return await ProcessRun.RunAsync((state, stop) => new FailoverScenario(program, state, stop).RunAsync(int.Parse(kills, null)));
+        return await ProcessRun.RunAsync((state, stop) => FailoverScenario.RunAsync(program, state, int.Parse(kills, null), stop));
     case ["shop", string program, string mode]:
         return await ProcessRun.RunAsync((state, stop) => new ShopScenario(program, state, stop).RunAsync(stays: mode == "stay"));
     case ["docker", .. string[] rest]:

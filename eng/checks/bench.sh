@@ -40,7 +40,7 @@
 #                             time for an in-process cluster to start all of a service's tasks (default: 20 runs, 3 nodes, 300 tasks)
 #   inproc [TASKS] [ROUNDS]   in-process tasks: time until all are running, and memory per task (default: 10000 tasks, 5 rounds)
 #   failover [KILLS]          kill -9 in a three-process cluster under load: recovery time for replicas and leader-only work, and failed
-#                             calls (default: 100 leader kills and 100 follower kills)
+#                             calls (default: 20 leader kills and 20 follower kills)
 #   docker [--runs N] [--replicas N] [--rounds N]
 #                             container startup: Engine API, docker run, our executor, our service and a Docker Swarm mode service
 #   runs process|container|sandbox|pool [ROUNDS]
@@ -101,7 +101,7 @@ bench_runs() {
 bench_failover() {
   build_with_dotnet samples/EmbeddedHost
   calibrate 1
-  exec "$load" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"
+  exec "$load" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-20}"
 }
 
 bench_embedded() {

@@ -35,14 +35,35 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private TimeSpan _lastStart;
 
     /// <summary>Kills the leader and a follower, each the given number of times.</summary>
-    public async Task RunAsync(int kills)
+    /// <remarks>Each pair of kills gets a new cluster, because a third crash could quarantine the replicas.</remarks>
+    public static async Task RunAsync(string program, string directory, int kills, CancellationToken stop)
+    {
+        var all = new List<Round>();
+        for (int pair = 0; pair < kills; pair++)
+        {
+            all.AddRange(await new FailoverScenario(program, Path.Combine(directory, $"{pair}"), stop).KillTwiceAsync());
+        }
+
+        foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
+        {
+            Console.WriteLine(
+                $"{rounds.Key}, {rounds.Count()} kills, median (max) in s: replicas {Summarize(rounds, r => r.Replicas)}, "
+                    + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
+                    + $"last failed call {Summarize(rounds, r => r.LastFailure)}"
+            );
+        }
+    }
+
+    private async Task<Round[]> KillTwiceAsync()
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task[] calls = [.. Enumerable.Range(0, Hosts).Select(host => CallAsync(host, end.Token))];
         try
         {
             Enumerable.Range(0, Hosts).ToList().ForEach(Start);
-            await MeasureAsync(kills);
+            Round follower = await RunRoundAsync("follower");
+            Start(Array.IndexOf(_processes, null));
+            return [follower, await RunRoundAsync("leader")];
         }
         finally
         {
@@ -57,33 +78,11 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         return sorted.Length == 0 ? "-" : string.Create(CultureInfo.InvariantCulture, $"{sorted.Median():0.00} ({sorted[^1]:0.00})");
     }
 
-    private async Task MeasureAsync(int kills)
+    private async Task<Round> RunRoundAsync(string role)
     {
-        var all = new List<Round>();
-        for (int round = 0; round < 2 * kills; round++)
-        {
-            string role = round % 2 == 0 ? "leader" : "follower";
-            all.Add(
-                await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountReplicas))
-            );
-        }
-
-        foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
-        {
-            Console.WriteLine(
-                $"{rounds.Key}, {rounds.Count()} kills, median (max) in s: replicas {Summarize(rounds, r => r.Replicas)}, "
-                    + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
-                    + $"last failed call {Summarize(rounds, r => r.LastFailure)}"
-            );
-        }
-    }
-
-    private async Task<Round> RunRoundAsync(Func<int> select)
-    {
-        await WaitForQuietAsync(() => CountReplicas(select()) is > 0 and < Replicas);
-        int killed = select();
+        await WaitForQuietAsync(() => CountReplicas(SelectHost(role)) is > 0 and < Replicas);
+        int killed = SelectHost(role);
         int lost = CountReplicas(killed);
-        string role = _roles[killed];
         bool wasHolder = _holder == killed;
         TimeSpan start = _clock.Elapsed;
         _failures = 0;
@@ -103,9 +102,12 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
             )
         );
         _roles[killed] = "";
-        Start(killed);
         return round;
     }
+
+    // Prefers the host that runs the leader-only work, so that its failover is measured too.
+    private int SelectHost(string role) =>
+        Enumerable.Range(0, Hosts).Where(host => _roles[host] == role).DefaultIfEmpty(-1).MaxBy(host => host == _holder);
 
     private int CountReplicas(int host) => _replicas.Values.Count(h => h == host);
 
