@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # Builds and runs the tests. The last line is 'N passed, N failed, N skipped', and the exit code is 0 only if tests ran and none failed.
-# usage: ./test.sh [--smoke | --all] [--net11] [--fail-skips] [NAME...]
+# usage: ./test.sh [--smoke | --all] [--fail-skips] [NAME...]
 #
 #   (default)       the quick run: the fast suite with fewer seeds and without its [Slow] tests, then a walkthrough with real processes.
 #                   It skips analyzers, and needs no root
 #   --smoke         what CI runs: the whole solution with analyzers, the full fast suite, and the smoke suite, which uses a real
 #                   Docker Engine, kernel and browser
-#   --all           adds random seeds, the long suite, .NET 11 and Wine. This takes hours
-#   --net11         runs the full fast suite, then reruns it on .NET 11, which it downloads to artifacts/tools
+#   --all           adds random seeds, the long suite and Wine. This takes hours
 #   --fail-skips    fails a test whose prerequisites are missing, instead of skipping it
 #   NAME...         only the projects (Store), or else classes (Tree), or else methods whose name contains NAME, including [Slow] tests
 #
@@ -38,14 +37,13 @@ kind_of() {
   fi
 }
 
-levels=() names=() options=(--no-ansi --progress off --output Detailed --ignore-exit-code 8) precompile=false net11=false
+levels=() names=() options=(--no-ansi --progress off --output Detailed --ignore-exit-code 8) precompile=false
 for argument in "$@"; do
   help_if_requested "$argument"
   [[ $argument == -* ]] || argument=$(basename "${argument%.csproj}" .cs)
   case "$argument" in
     --smoke) levels=(Smoke) ;;
-    --all) levels=(Smoke Long) net11=true ;;
-    --net11) net11=true ;;
+    --all) levels=(Smoke Long) ;;
     --fail-skips) options+=(--fail-skips on) ;;
     *[!A-Za-z0-9._]* | "") echo "Error: unknown argument '$argument'. See ./test.sh --help." >&2; exit 2 ;;
     *)
@@ -55,7 +53,7 @@ for argument in "$@"; do
   esac
 done
 quick=false
-[ $((${#levels[@]} + ${#names[@]})) -gt 0 ] || $net11 || quick=true
+[ $((${#levels[@]} + ${#names[@]})) -gt 0 ] || quick=true
 passed=0 failed=0 skipped=0 logs=() phases='' phase_start=0
 declare -A running=() started=()
 
@@ -151,13 +149,6 @@ run_under_wine() {
   passed=$((passed + ${good:-0})) failed=$((failed + ${bad:-0}))
 }
 
-# run_on_net11 PROJECT ARGUMENT...: reruns the project's fast suite. The folder has no other runtime to fall back to.
-run_on_net11() {
-  local root=$PWD/artifacts/tools/net11
-  run "Net11-$1" env "DOTNET_ROOT=$root" "DOTNET_ROOT_${architecture_here^^}=$root" DOTNET_ROLL_FORWARD=Major SWARM_SEEDS= \
-    "artifacts/bin/$1/release/$1" "${@:2}"
-}
-
 # projects_for NAME: prints the test projects that NAME selects. The slowest start first, so that all cores stay busy until the end.
 projects_for() {
   local folder kind
@@ -207,10 +198,6 @@ run_levels() {
   done
   wait_for_tests
   end_phase "fast suite"
-  if $net11; then
-    for project in "${projects[@]}"; do run_on_net11 "$project" "${filter[@]}"; done
-    end_phase ".NET 11"
-  fi
 
   # Smoke and long tests start many short-lived .NET programs, which these settings make cheaper.
   local -x DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x2000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
@@ -257,11 +244,6 @@ if ! need_dotnet || ! build; then
   finish
 fi
 end_phase build
-
-if $net11 && ! need_net11; then
-  fail "failed to download .NET 11."
-  finish
-fi
 
 # W^X slows down JIT compilation, which is much of the work in a test run.
 export DOTNET_EnableWriteXorExecute=0

@@ -46,13 +46,6 @@ jobs:
           dotnet test -c Release --project tests/Swarm.Node.Tests --fail-skips on
           --filter-trait Level=Smoke --filter-class Swarm.Hosting.Tests.PlatformTests
 
-  net11:
-    uses: ./.github/workflows/debian.yml
-    with:
-      name: net11
-      command: ./test.sh --net11
-      results: artifacts/test-logs
-
   smoke:
     uses: ./.github/workflows/debian.yml
     with:

@@ -232,7 +232,7 @@ need_sandbox_programs() {
   mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Label: Debian' | head -n 1)
   (
     rm -rf "$folder" && mkdir -p "$folder" && cd "$folder" || exit 1
-    micromamba create --yes --prefix "$folder/conda" --override-channels --channel conda-forge jupyterlab nodejs openjdk || exit 1
+    micromamba create --yes --prefix "$folder/conda" --override-channels --channel conda-forge jupyterlab nodejs=26 openjdk || exit 1
     debootstrap --variant=minbase --include=gcc,make,libc6-dev bookworm root "$mirror" && rm root/var/cache/apt/archives/*.deb || exit 1
     (cd root/opt && apt-get download -qq hello) && tar -C root -cf new.tar . && rm -rf root && mv new.tar debian.tar
   ) >/dev/null 2>&1 && return 0
@@ -242,7 +242,7 @@ need_sandbox_programs() {
 
 # need_mcp_client: downloads the official TypeScript MCP client from npm to artifacts/tools/mcp. It runs on the sandbox tests' Node.js.
 need_mcp_client() {
-  local folder=$PWD/artifacts/tools/mcp version=1.32.2
+  local folder=$PWD/artifacts/tools/mcp version=1.32.3
   [ -e "$folder/version-$version" ] && return 0
   need_sandbox_programs || return 1
   echo "Downloading the MCP client"
@@ -286,21 +286,6 @@ download_packages() (
   dotnet restore -v:q -p:ArtifactsPath="$PWD" --packages packages >&2 && rm download.csproj
 )
 
-# need_net11: downloads the .NET 11 runtime from NuGet to artifacts/tools/net11, without installing it.
-need_net11() {
-  local folder=$PWD/artifacts/tools/net11 version=11.0.0 platform=linux-$architecture_here framework
-  [ ! -e "$folder/host/fxr/$version/libhostfxr.so" ] || return 0
-  echo "Downloading the .NET 11 runtime"
-  rm -rf "$folder"
-  download_packages "$folder/new" $version Microsoft.{NETCore,AspNetCore}.App.Runtime."$platform" || return 1
-  for framework in Microsoft.NETCore.App Microsoft.AspNetCore.App; do
-    mkdir -p "$folder/shared/$framework/$version" || return 1
-    find "$folder/new/packages/${framework,,}.runtime.$platform/$version/runtimes" -type f -exec mv -t "$folder/shared/$framework/$version" {} + ||
-      return 1
-  done
-  rm -rf "$folder/new" && mkdir -p "$folder/host/fxr/$version" && mv "$folder"/shared/*/*/libhostfxr.so "$folder/host/fxr/$version"
-}
-
 # need_for_smoke_tests: installs the smoke suite's prerequisites. Continues on error, so that unaffected tests can still run.
 need_for_smoke_tests() {
   need curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
@@ -335,7 +320,7 @@ need_for_long_tests() {
 # need_dotnet: checks that the .NET SDK specified in global.json is installed.
 need_dotnet() {
   if ! command -v dotnet >/dev/null 2>&1 || ! dotnet --version >/dev/null 2>&1; then
-    echo "Error: the .NET 10 SDK was not found. Install it, and check that 'dotnet --version' works in this folder (see global.json)." >&2
+    echo "Error: the .NET 11 SDK was not found. Install it, and check that 'dotnet --version' works in this folder (see global.json)." >&2
     return 1
   fi
 }

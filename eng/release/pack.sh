@@ -40,12 +40,12 @@ precompile() {
   rm -rf "$1"
   for platform in "${platforms[@]}"; do
     system=${platform%-*}
-    mkdir -p "$1/$platform/lib/net10.0"
+    mkdir -p "$1/$platform/lib/net11.0"
     for name in Agent Api Client Core Hosting Jobs Jobs.Abstractions Jobs.Client Manager Node Raft Rpc Runtime Scheduler Store; do
       "$tools/packages/$compiler/$version/tools/crossgen2" --optimize --targetos "${system/win/windows}" --targetarch "${platform#*-}" \
-        -r "$tools/packages/microsoft.netcore.app.runtime.$platform/$version/runtimes/$platform/lib/net10.0/*.dll" \
-        -r "$tools/packages/microsoft.aspnetcore.app.runtime.$platform/$version/runtimes/$platform/lib/net10.0/*.dll" \
-        -r "artifacts/bin/swarmd/release/*.dll" --out "$1/$platform/lib/net10.0/Swarm.$name.dll" \
+        -r "$tools/packages/microsoft.netcore.app.runtime.$platform/$version/runtimes/$platform/lib/net11.0/*.dll" \
+        -r "$tools/packages/microsoft.aspnetcore.app.runtime.$platform/$version/runtimes/$platform/lib/net11.0/*.dll" \
+        -r "artifacts/bin/swarmd/release/*.dll" --out "$1/$platform/lib/net11.0/Swarm.$name.dll" \
         "artifacts/bin/Swarm.$name/release/Swarm.$name.dll" >/dev/null
     done
   done
@@ -109,7 +109,7 @@ check_guests() {
   local architecture
   for architecture in x64 arm64; do
     # Resource names are stored as UTF-8, whereas the same string literals in the code are stored as UTF-16.
-    grep -qaF "swarm-guest-$architecture" < <(unzip -p "$1" lib/net10.0/Swarm.Runtime.Docker.dll) ||
+    grep -qaF "swarm-guest-$architecture" < <(unzip -p "$1" lib/net11.0/Swarm.Runtime.Docker.dll) ||
       complain "Swarm.Runtime.Docker: the sandbox guest for $architecture is missing"
   done
 }
@@ -123,8 +123,8 @@ for package in $expected; do
   file=$(find "$out" -name "$id.[0-9]*.nupkg" | head -n 1)
   [ -n "$file" ] || continue
   spec=$(unzip -p "$file" "$id.nuspec")
-  content=("lib/net10.0/$package.dll" "lib/net10.0/$package.xml")
-  [ "$package" != Swarm.Ctl ] || content=(tools/net10.0/any/swarmctl.dll tools/net10.0/any/DotnetToolSettings.xml)
+  content=("lib/net11.0/$package.dll" "lib/net11.0/$package.xml")
+  [ "$package" != Swarm.Ctl ] || content=(tools/net11.0/any/swarmctl.dll tools/net11.0/any/DotnetToolSettings.xml)
   [ "$package" != Swarm.Templates ] || content=(content/swarm-app/.template.config/template.json content/swarm-app/Directory.Packages.props)
   names=$(unzip -Z1 "$file")
   for required in README.md icon.png "${content[@]}"; do

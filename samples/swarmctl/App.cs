@@ -29,13 +29,13 @@ internal static class App
         if (FindError(result) is { } mistake && result.Action is not HelpAction)
         {
             string command = CommandPath(result);
-            await cli.Error.WriteLineAsync($"Error: {mistake}");
+            await cli.Error.WriteLineAsync($"Error: {mistake}", CancellationToken.None);
             if (CommandSuggestion.Find(result, command) is { } suggestion)
             {
-                await cli.Error.WriteLineAsync($"Did you mean '{suggestion}'?");
+                await cli.Error.WriteLineAsync($"Did you mean '{suggestion}'?", CancellationToken.None);
             }
 
-            await cli.Error.WriteLineAsync($"Run '{command} --help' to list its arguments and flags.");
+            await cli.Error.WriteLineAsync($"Run '{command} --help' to list its arguments and flags.", CancellationToken.None);
             return Failure;
         }
 
@@ -60,18 +60,18 @@ internal static class App
         }
         catch (RpcException e)
         {
-            await cli.Error.WriteLineAsync("Error: " + RpcErrors.ToSwarmException(e).Explain());
+            await cli.Error.WriteLineAsync("Error: " + RpcErrors.ToSwarmException(e).Explain(), CancellationToken.None);
             return Failure;
         }
         catch (Exception e) when (e is SwarmException or IOException or UnauthorizedAccessException)
         {
-            await cli.Error.WriteLineAsync("Error: " + (e is SwarmException error ? error.Explain() : e.Message));
+            await cli.Error.WriteLineAsync("Error: " + (e is SwarmException error ? error.Explain() : e.Message), CancellationToken.None);
             return Failure;
         }
         catch (Exception e)
         {
             // Anything else is a bug in swarmctl, but still print one line rather than a stack trace.
-            await cli.Error.WriteLineAsync($"Error: internal error: {e.GetType().Name}: {e.Message}");
+            await cli.Error.WriteLineAsync($"Error: internal error: {e.GetType().Name}: {e.Message}", CancellationToken.None);
             return Failure;
         }
     }

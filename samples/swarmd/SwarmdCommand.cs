@@ -522,7 +522,7 @@ internal static partial class SwarmdCommand
 
         if (executors.Contains(RuntimePlugins.Docker) && EngineHint.GetWarning(engine) is { } hint)
         {
-            await Console.Error.WriteLineAsync($"Warning: {hint}");
+            await Console.Error.WriteLineAsync($"Warning: {hint}", CancellationToken.None);
         }
 
         await built.WaitForShutdownAsync(stop);

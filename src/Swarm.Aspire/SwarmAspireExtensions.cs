@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api.Objects;
@@ -72,41 +73,42 @@ public static partial class SwarmAspireExtensions
     /// <c>AddSwarmNode(configuration.GetSection("Swarm"))</c>. Each run creates a new cluster, but a host restarted from the dashboard
     /// keeps its state.
     /// </summary>
-    /// <typeparam name="TProject">The project.</typeparam>
     /// <param name="name">The name prefix. Hosts are named NAME-1, NAME-2 and so on.</param>
+    /// <param name="projectPath">The project file or its directory, relative to the AppHost's directory.</param>
     /// <param name="count">The number of hosts, which must be at least 2.</param>
     /// <param name="configure">Configures each host, for example with <c>WithReference</c>.</param>
     /// <returns>The hosts, each with an <c>http</c> endpoint on a free port. The project's launch profiles are ignored.</returns>
     /// <exception cref="ArgumentOutOfRangeException">There are fewer than two hosts.</exception>
     /// <exception cref="InvalidOperationException">The application is being published or deployed.</exception>
-    public static IReadOnlyList<IResourceBuilder<ProjectResource>> AddSwarmPeers<TProject>(
+    public static IReadOnlyList<IResourceBuilder<DotnetProjectResource>> AddSwarmPeers(
         this IDistributedApplicationBuilder builder,
         [ResourceName] string name,
+        string projectPath,
         int count = 3,
-        Action<IResourceBuilder<ProjectResource>>? configure = null
+        Action<IResourceBuilder<DotnetProjectResource>>? configure = null
     )
-        where TProject : IProjectMetadata, new()
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentException.ThrowIfNullOrEmpty(projectPath);
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 2);
         if (!builder.ExecutionContext.IsRunMode)
         {
             throw new InvalidOperationException(
                 "AddSwarmPeers works only during development. For a deployment, check builder.ExecutionContext.IsPublishMode, add the "
-                    + "project with AddProject, and set the Swarm__Peers and Swarm__Secret environment variables."
+                    + "project with AddDotnetProject, and set the Swarm__Peers and Swarm__Secret environment variables."
             );
         }
 
         string[] addresses = FindFreeAddresses(count);
         string secret = new GenerateParameterDefault { MinLength = 64, Special = false }.GetDefaultValue();
-        var hosts = new List<IResourceBuilder<ProjectResource>>();
+        var hosts = new List<IResourceBuilder<DotnetProjectResource>>();
         foreach (string address in addresses)
         {
             string host = $"{name}-{hosts.Count + 1}";
             hosts.Add(
                 builder
-                    .AddProject<TProject>(host, launchProfileName: null)
+                    .AddDotnetProject(host, projectPath, static options => options.ExcludeLaunchProfile = true)
                     .WithHttpEndpoint()
                     .WithEnvironment("DOTNET_ENVIRONMENT", builder.Environment.EnvironmentName)
                     .WithEnvironment("Swarm__Peers", string.Join(',', addresses))

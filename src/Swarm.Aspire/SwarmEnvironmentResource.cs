@@ -109,7 +109,7 @@ public sealed class SwarmEnvironmentResource : Resource, IComputeEnvironmentReso
 
             // The .NET SDK writes image archives itself. A local container runtime is needed only to copy files from other images.
             if (
-                resource is ProjectResource
+                resource.HasAnnotationOfType<IProjectMetadata>()
                 && FindRegistry(resource, context.Model) is null
                 && !resource.Annotations.OfType<ContainerFilesDestinationAnnotation>().Any()
             )

@@ -41,7 +41,7 @@ public class JobResult
 
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    internal static JsonTypeInfo<T> GetTypeInfo<T>() => (JsonTypeInfo<T>)(_options ??= CreateOptions()).GetTypeInfo(typeof(T));
+    internal static JsonTypeInfo<T> GetTypeInfo<T>() => (_options ??= CreateOptions()).GetTypeInfo<T>();
 
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]

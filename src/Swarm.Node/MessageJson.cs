@@ -25,7 +25,7 @@ public static class MessageJson
     /// </summary>
     [RequiresUnreferencedCode(NeedsReflection)]
     [RequiresDynamicCode(NeedsReflection)]
-    public static JsonTypeInfo<T> Create<T>() => (JsonTypeInfo<T>)(_options ??= CreateOptions()).GetTypeInfo(typeof(T));
+    public static JsonTypeInfo<T> Create<T>() => (_options ??= CreateOptions()).GetTypeInfo<T>();
 
     /// <summary>Serializes a value to UTF-8, escaping only what JSON requires. The output is not safe to embed in HTML.</summary>
     /// <exception cref="ArgumentException">The value has a derived type that is not declared with <c>JsonDerivedType</c>.</exception>

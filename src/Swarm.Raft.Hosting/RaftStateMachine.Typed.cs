@@ -36,8 +36,8 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
     {
         ArgumentNullException.ThrowIfNull(options);
         JsonSerializerOptions strict = CommandJson.CreateReflectionOptions(options);
-        _commands = (JsonTypeInfo<TCommand>)strict.GetTypeInfo(typeof(TCommand));
-        _results = (JsonTypeInfo<TResult>)strict.GetTypeInfo(typeof(TResult));
+        _commands = strict.GetTypeInfo<TCommand>();
+        _results = strict.GetTypeInfo<TResult>();
     }
 
     /// <summary>Uses source-generated serialization, for trimming and Native AOT.</summary>
@@ -48,8 +48,8 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
         ArgumentNullException.ThrowIfNull(context);
         JsonSerializerOptions strict = CommandJson.CreateOptions(context.Options, context);
         strict.MakeReadOnly();
-        _commands = (JsonTypeInfo<TCommand>)strict.GetTypeInfo(typeof(TCommand));
-        _results = (JsonTypeInfo<TResult>)strict.GetTypeInfo(typeof(TResult));
+        _commands = strict.GetTypeInfo<TCommand>();
+        _results = strict.GetTypeInfo<TResult>();
     }
 
     // Marks commands that passed the proposer's round-trip check. Every version rejects unmarked data, so members cannot disagree on it.
@@ -72,7 +72,7 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
     protected void WriteJson<TState>(Stream output, TState state)
     {
         ArgumentNullException.ThrowIfNull(output);
-        var type = (JsonTypeInfo<TState>)_commands.Options.GetTypeInfo(typeof(TState));
+        var type = _commands.Options.GetTypeInfo<TState>();
         CommandJson.RejectPrivateSetters(typeof(TState), type.Options, []);
         byte[] json = JsonSerializer.SerializeToUtf8Bytes(state, type);
         _ = CommandJson.ReadLossless(json, type);
@@ -88,7 +88,7 @@ public abstract class RaftStateMachine<TCommand, TResult> : RaftStateMachine, IT
     protected TState ReadJson<TState>(Stream input)
     {
         ArgumentNullException.ThrowIfNull(input);
-        return JsonSerializer.Deserialize(input, (JsonTypeInfo<TState>)_commands.Options.GetTypeInfo(typeof(TState)))!;
+        return JsonSerializer.Deserialize(input, _commands.Options.GetTypeInfo<TState>())!;
     }
 
     /// <inheritdoc/>

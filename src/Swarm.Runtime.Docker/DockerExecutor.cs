@@ -402,7 +402,8 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         foreach (ContainerListResponse container in found)
         {
             if (
-                container.Labels.TryGetValue(ContainerLabels.Owner, out string? owner)
+                container.Labels is not null
+                && container.Labels.TryGetValue(ContainerLabels.Owner, out string? owner)
                 && owner == nodeId
                 && container.Labels.TryGetValue(ContainerLabels.TaskId, out string? taskId)
             )

@@ -213,7 +213,7 @@ internal sealed record DockerServices(
         else if (kept.Count > 0)
         {
             kept.ForEach(mount => DockerLog.VolumeKept(Logger, taskId, mount.Destination, mount.Name!));
-            _emptyVolumes[container] = [.. found!.Mounts.Except(kept).Select(static m => m.Name!).Where(VolumeIdentities.IsAnonymous)];
+            _emptyVolumes[container] = [.. found!.Mounts!.Except(kept).Select(static m => m.Name!).Where(VolumeIdentities.IsAnonymous)];
         }
 
         await RemoveAsync(container, cancellationToken, keepVolumes: kept.Count > 0);

@@ -55,9 +55,9 @@ public sealed class ClusterResourceTests
     {
         IDistributedApplicationBuilder builder = CreateBuilder("--operation", "publish");
 
-        InvalidOperationException error = Assert.Throws<InvalidOperationException>(() => builder.AddSwarmPeers<Shop>("shop"));
+        InvalidOperationException error = Assert.Throws<InvalidOperationException>(() => builder.AddSwarmPeers("shop", "../Shop"));
 
-        Assert.Contains("add the project with AddProject", error.Message, StringComparison.Ordinal);
+        Assert.Contains("add the project with AddDotnetProject", error.Message, StringComparison.Ordinal);
     }
 
     private static IDistributedApplicationBuilder CreateBuilder(params string[] arguments) =>
@@ -76,10 +76,5 @@ public sealed class ClusterResourceTests
         }
 
         return [.. arguments.Select(static a => (string)a)];
-    }
-
-    private sealed class Shop : IProjectMetadata
-    {
-        public string ProjectPath => Path.Combine(Tool.Root, "samples", "Shop", "Shop.csproj");
     }
 }

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Text;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 using Swarm.Api;
 using Swarm.Aspire.Tests.Support;
 using Swarm.Compose;
@@ -88,7 +89,8 @@ public sealed class ComposeTests : IDisposable
         await File.WriteAllTextAsync(file, "<Project Sdk=\"Microsoft.NET.Sdk.Web\" />", TestContext.Current.CancellationToken);
 
         Stack stack = await _application.PublishAsync(
-            builder => builder.AddProject("web", file).WithEndpoint("http", static http => http.Port = 8080).WithExternalHttpEndpoints(),
+            builder =>
+                builder.AddDotnetProject("web", file).WithEndpoint("http", static http => http.Port = 8080).WithExternalHttpEndpoints(),
             _webVariables
         );
 
@@ -143,7 +145,7 @@ public sealed class ComposeTests : IDisposable
         Stack stack = await _application.PublishAsync(
             static builder =>
             {
-                IResourceBuilder<ProjectResource> api = TestApplication.AddWeb(builder, "api").WithHttpEndpoint().WithHttpsEndpoint();
+                IResourceBuilder<DotnetProjectResource> api = TestApplication.AddWeb(builder, "api").WithHttpEndpoint().WithHttpsEndpoint();
                 TestApplication.AddWeb(builder).WithReference(api).WaitFor(api);
             },
             [.. _webVariables, ("API_IMAGE", "localhost/api:1")]

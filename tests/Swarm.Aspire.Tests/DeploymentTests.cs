@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Text.Json.Nodes;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 using Aspire.Hosting.Pipelines;
 using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Configuration;
@@ -108,7 +109,7 @@ public sealed class DeploymentTests : IAsyncLifetime
         {
             AddResources(builder);
             builder.AddContainerRegistry("registry", "127.0.0.1:1", "team");
-            ProjectResource web = builder.Resources.OfType<ProjectResource>().Single();
+            DotnetProjectResource web = builder.Resources.OfType<DotnetProjectResource>().Single();
             web.Annotations.Add(
                 new PipelineConfigurationAnnotation(context =>
                 {

@@ -69,14 +69,14 @@ public sealed class DocumentTests : IDisposable
         DocumentedCode.RunAsync(
             Document,
             "AddSwarmPeers",
-            ("samples/", Path.Combine(Tool.Root, "samples") + "/"),
+            ("../App", Path.Combine(Tool.Root, "samples", "Shop")),
             (
                 "builder.Build().Run();",
-                "Xunit.Assert.Equal([\"app-1\", \"app-2\", \"app-3\"], builder.Resources.OfType<Aspire.Hosting.ApplicationModel.ProjectResource>().Select(r => r.Name));"
+                "Xunit.Assert.Equal([\"app-1\", \"app-2\", \"app-3\"], builder.Resources.OfType<Aspire.Hosting.Dotnet.DotnetProjectResource>().Select(r => r.Name));"
             )
         );
 
-    private static (string From, string To) Projects => ("samples/Orders", Path.Combine(Tool.Root, "samples", "Orders"));
+    private static (string From, string To) Projects => ("../", Path.Combine(Tool.Root, "samples", "Orders", "Orders."));
 
     private (string From, string To) Arguments(string step) =>
         (

@@ -63,10 +63,10 @@ internal sealed class BehaviorView
                 .. _known.Select(t =>
                     $"task {t.Id} slot {t.Slot} desired {t.DesiredState} actual {t.Status.State} {t.Status.Err} node {t.NodeId}"
                 ),
-                .. _containers.Select(c => $"engine {c.Engine} {c.Container.State} {string.Join(' ', c.Container.Names)}"),
+                .. _containers.Select(c => $"engine {c.Engine} {c.Container.State} {string.Join(' ', c.Container.Names!)}"),
             ]
         );
 
     private static string TaskOf(ContainerListResponse container) =>
-        container.Labels.TryGetValue("com.docker.swarm.task.id", out string? id) ? id : "";
+        container.Labels!.TryGetValue("com.docker.swarm.task.id", out string? id) ? id : "";
 }

@@ -46,7 +46,7 @@ public sealed class DataOnEngineTests
             await (crashes ? controller.WaitAsync(Cancel) : on.Others.Containers.WaitContainerAsync($"web.1.{id}", Cancel));
             string? status = await ReadVolumesAsync(controller);
             await controller.RemoveAsync(Cancel);
-            return (status, (await on.Others.Volumes.ListAsync(Cancel)).Volumes.Count);
+            return (status, (await on.Others.Volumes.ListAsync(Cancel)).Volumes!.Count);
         }
     }
 

@@ -191,10 +191,10 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         {
             foreach (var container in await engine.Containers.ListContainersAsync(new() { All = true }, Cancel))
             {
-                string taskId = container.Labels["com.docker.swarm.task.id"];
+                string taskId = container.Labels!["com.docker.swarm.task.id"];
                 if (state.Get<ClusterTask>(taskId) is null)
                 {
-                    return $"container {container.Names[0]} belongs to no task";
+                    return $"container {container.Names![0]} belongs to no task";
                 }
 
                 // If a container exits while the disk is full, the engine keeps listing it as running. Inspecting it returns the correct

@@ -97,7 +97,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
             new ContainersListParameters { All = true },
             Cancel
         );
-        Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("one-container"));
+        Assert.DoesNotContain(all, static c => c.Labels!.Values.Contains("one-container"));
     }
 
     [Fact]
@@ -114,7 +114,7 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
             new ContainersListParameters { All = true },
             Cancel
         );
-        Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("my-node"));
+        Assert.DoesNotContain(all, static c => c.Labels!.Values.Contains("my-node"));
     }
 
     // Test engines contain only one image and cannot reach a registry.

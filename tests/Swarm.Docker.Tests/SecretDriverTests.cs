@@ -64,7 +64,7 @@ public sealed class SecretDriverTests : IDisposable
     // Task names are SERVICE.SLOT.ID. As in SwarmKit, slot 0 is replaced by the node ID.
     private static string GetSecret(string body)
     {
-        JsonElement request = JsonDocument.Parse(body).RootElement;
+        JsonElement request = JsonElement.Parse(body);
         bool isFirst = request.GetProperty("TaskName").GetString()!.Split('.')[1] != "1";
         string password = $"for task {(isFirst ? 0 : 1)} of {request.GetProperty("ServiceName").GetString()}";
         return $$"""{"Value":"{{Convert.ToBase64String(Encoding.UTF8.GetBytes(password))}}"}""";

@@ -165,7 +165,7 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
         {
             using DockerClient client = new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
             IList<ContainerListResponse> running = await client.Containers.ListContainersAsync(new ContainersListParameters(), Cancel);
-            found.AddRange(running.Where(c => tasks.Contains(c.Labels["com.docker.swarm.task.id"])).Select(_ => node));
+            found.AddRange(running.Where(c => tasks.Contains(c.Labels!["com.docker.swarm.task.id"])).Select(_ => node));
         }
 
         return found;

@@ -109,7 +109,7 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
 
         await Assert.ThrowsAsync<TaskControllerException>(() => StartRunAsync(task, []));
         string? volume = (await on.InspectAsync(Assert.Single(await on.ContainersAsync())))
-            .Mounts.Single(static m => m.Destination == "/etc")
+            .Mounts!.Single(static m => m.Destination == "/etc")
             .Name;
         await task.RemoveAsync(Cancel);
 

@@ -160,7 +160,7 @@ public sealed class DashboardTests : IDisposable
         {
             if (
                 line.StartsWith("data: ", StringComparison.Ordinal)
-                && JsonDocument.Parse(line[6..]).RootElement.TryGetProperty("nodes", out JsonElement nodes)
+                && JsonElement.Parse(line[6..]).TryGetProperty("nodes", out JsonElement nodes)
                 && nodes.GetArrayLength() > 0
             )
             {

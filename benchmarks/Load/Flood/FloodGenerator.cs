@@ -139,7 +139,7 @@ internal sealed class FloodGenerator(Func<CancellationToken, Task> request)
         }
         else if (Interlocked.Increment(ref _failed) == 1)
         {
-            await Console.Error.WriteLineAsync($"A request failed: {error?.Message}");
+            await Console.Error.WriteLineAsync($"A request failed: {error?.Message}", CancellationToken.None);
         }
 
         return false;

@@ -8,11 +8,11 @@ IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(ar
 builder.AddSwarmEnvironment("orders");
 
 IResourceBuilder<RedisResource> cache = builder.AddRedis("cache");
-builder.AddProject("worker", "../Orders.Worker/Orders.Worker.csproj").WithReference(cache).WaitFor(cache);
+builder.AddDotnetProject("worker", "../Orders.Worker/Orders.Worker.csproj").WithReference(cache).WaitFor(cache);
 
 // A new task receives no traffic until its probe succeeds, so requests don't fail during an update.
 builder
-    .AddProject("web", "../Orders.Web/Orders.Web.csproj")
+    .AddDotnetProject("web", "../Orders.Web/Orders.Web.csproj")
     .WithReference(cache)
     .WaitFor(cache)
     .WithHttpEndpoint(port: 8080)

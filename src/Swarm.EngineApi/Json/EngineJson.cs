@@ -86,7 +86,7 @@ internal static class EngineJson
         }
     }
 
-    private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
+    private static JsonTypeInfo<T> TypeOf<T>() => Options.GetTypeInfo<T>();
 
     // Clients may send null list elements. Drop them so that handlers never see one.
     private static void RemoveNullItems(JsonTypeInfo type)

@@ -75,7 +75,7 @@ internal sealed class DnsForwarder
             }
             else if (exchange.ResponseLength > maxLength)
             {
-                exchange.WriteResponse(DnsResponseCode.None, DnsFlags.Truncated);
+                exchange.WriteResponse(DnsResponseCode.NoError, DnsFlags.Truncated);
             }
 
             BinaryPrimitives.WriteUInt16BigEndian(exchange.ResponseBuffer.Span, id);

@@ -1,11 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.Net;
 
 namespace Swarm.Networking.Dns;
 
 /// <summary>Validates a query's format and writes its response. Name lookup is left to the caller.</summary>
 internal readonly ref struct DnsResponseWriter
 {
+    // BADVERS, from RFC 6891 §9.
+    private const DnsResponseCode BadVersion = (DnsResponseCode)16;
+
     /// <summary>The maximum query size in bytes, advertised through EDNS. In practice, queries are under 300 bytes.</summary>
     public const int MaxQueryBytes = 4096;
 
@@ -34,7 +38,7 @@ internal readonly ref struct DnsResponseWriter
         else
         {
             Query = message;
-            ErrorCode = message.EdnsVersion > 0 ? DnsResponseCode.BadVersion : DnsResponseCode.None;
+            ErrorCode = message.EdnsVersion > 0 ? BadVersion : DnsResponseCode.NoError;
         }
 
         _response = isStream ? response : response[..Math.Min(response.Length, Query.UdpBytes)];
@@ -43,7 +47,7 @@ internal readonly ref struct DnsResponseWriter
     /// <summary>The parsed query, or an empty message if it could not be parsed.</summary>
     public DnsMessage Query { get; }
 
-    /// <summary>The validation error, or <see cref="DnsResponseCode.None"/>. Does not reflect whether the name exists.</summary>
+    /// <summary>The validation error, or <see cref="DnsResponseCode.NoError"/>. Does not reflect whether the name exists.</summary>
     public DnsResponseCode ErrorCode { get; }
 
     /// <summary>The maximum length of the response in bytes.</summary>
@@ -93,7 +97,7 @@ internal readonly ref struct DnsResponseWriter
             isComplete &= writer.TryAddAnswer(DnsRecordType.DomainPointer, timeToLive, addresses.Target);
         }
 
-        return End(ref writer, isComplete, DnsResponseCode.None);
+        return End(ref writer, isComplete, DnsResponseCode.NoError);
     }
 
     private static bool TryAdd(

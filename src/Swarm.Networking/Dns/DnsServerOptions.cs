@@ -34,7 +34,7 @@ public sealed class DnsServerOptions
 
     /// <summary>
     /// Gets or sets the response code for names outside the zone when there are no <see cref="Upstreams"/>. The default is SERVFAIL, which
-    /// some resolvers, such as musl's, retry for several seconds. Use <see cref="DnsResponseCode.NameError"/> to avoid that delay.
+    /// some resolvers, such as musl's, retry for several seconds. Use <see cref="DnsResponseCode.NxDomain"/> to avoid that delay.
     /// </summary>
     internal DnsResponseCode NoUpstreamResponseCode { get; set; } = DnsResponseCode.ServerFailure;
 
@@ -73,7 +73,7 @@ public sealed class DnsServerOptions
         Check(UpstreamTimeout.TotalMilliseconds is >= 10 and <= 60_000, nameof(UpstreamTimeout), "must be from 10 ms to 60 s");
         Check(MaxForwardedQueries is >= 1 and <= 10_000, nameof(MaxForwardedQueries), "must be from 1 to 10000");
         Check(
-            NoUpstreamResponseCode is DnsResponseCode.ServerFailure or DnsResponseCode.NameError or DnsResponseCode.Refused,
+            NoUpstreamResponseCode is DnsResponseCode.ServerFailure or DnsResponseCode.NxDomain or DnsResponseCode.Refused,
             nameof(NoUpstreamResponseCode),
             "must be ServerFailure, NameError or Refused"
         );

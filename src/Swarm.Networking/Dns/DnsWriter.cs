@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
+using System.Net;
 using System.Runtime.CompilerServices;
 
 namespace Swarm.Networking.Dns;
@@ -26,7 +27,7 @@ internal ref struct DnsWriter
     /// <param name="id">The message ID. A response must echo the query's ID.</param>
     /// <param name="code">The response code. For values above 15, also call <see cref="TryAddEdns"/>.</param>
     /// <exception cref="ArgumentException">The buffer is too small for the header.</exception>
-    public DnsWriter(Span<byte> message, ushort id, DnsFlags flags, DnsResponseCode code = DnsResponseCode.None)
+    public DnsWriter(Span<byte> message, ushort id, DnsFlags flags, DnsResponseCode code = DnsResponseCode.NoError)
     {
         if (message.Length < DnsMessage.HeaderBytes)
         {
@@ -157,7 +158,7 @@ internal ref struct DnsWriter
     /// <param name="dnssecOk">Whether to request DNSSEC signatures. A response must echo the query's value (RFC 3225 §3).</param>
     /// <param name="code">The response code passed to the constructor. This record carries its upper bits.</param>
     /// <returns>False if the record does not fit.</returns>
-    public bool TryAddEdns(ushort udpBytes, bool dnssecOk = false, DnsResponseCode code = DnsResponseCode.None)
+    public bool TryAddEdns(ushort udpBytes, bool dnssecOk = false, DnsResponseCode code = DnsResponseCode.NoError)
     {
         if (_message.Length - Length < EdnsBytes)
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using System.Text;
 
 namespace Swarm.Networking.Dns;
@@ -78,7 +79,7 @@ public sealed class DnsZone
 
         DnsQuestion question = responseWriter.Query.Question;
         DnsResponseCode problem;
-        if (responseWriter.ErrorCode != DnsResponseCode.None)
+        if (responseWriter.ErrorCode != DnsResponseCode.NoError)
         {
             problem = responseWriter.ErrorCode;
         }
@@ -88,14 +89,14 @@ public sealed class DnsZone
         }
         else if (question.Class is DnsQuestion.Internet or DnsQuestion.AnyClass)
         {
-            problem = DnsResponseCode.None;
+            problem = DnsResponseCode.NoError;
         }
         else
         {
             problem = DnsResponseCode.Refused;
         }
 
-        if (problem != DnsResponseCode.None)
+        if (problem != DnsResponseCode.NoError)
         {
             length = responseWriter.Write(problem);
         }
@@ -105,7 +106,7 @@ public sealed class DnsZone
         }
         else if (isInDomain || IsClosed)
         {
-            length = responseWriter.Write(DnsResponseCode.NameError, DnsFlags.Authoritative);
+            length = responseWriter.Write(DnsResponseCode.NxDomain, DnsFlags.Authoritative);
         }
 
         return length > 0 ? DnsResult.Answered : DnsResult.NotInZone;

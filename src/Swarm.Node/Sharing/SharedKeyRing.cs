@@ -59,7 +59,7 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
 
         if (Interlocked.Increment(ref _waiters) <= MaxWaiters)
         {
-            Task.WhenAny(Loaded, Task.Delay(ClusterWaitTimeout, Time)).Wait();
+            Loaded.WaitAsync(ClusterWaitTimeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         }
 
         Interlocked.Decrement(ref _waiters);

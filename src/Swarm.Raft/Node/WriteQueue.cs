@@ -208,7 +208,7 @@ internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage stora
         }
     }
 
-    private void WriteRun(Span<Ready> batches)
+    private void WriteRun(ReadOnlySpan<Ready> batches)
     {
         foreach (ref readonly Ready ready in batches)
         {

@@ -39,7 +39,8 @@ internal sealed class ExpiredContainers
             foreach (ContainerListResponse listed in await services.Access.ListContainersAsync(filters, CancellationToken.None))
             {
                 if (
-                    listed.Labels.TryGetValue(ContainerLabels.Owner, out string? owner)
+                    listed.Labels is not null
+                    && listed.Labels.TryGetValue(ContainerLabels.Owner, out string? owner)
                     && !ownNodeIds.Contains(owner)
                     && listed.Labels.TryGetValue(ContainerLabels.Lease, out string? lease)
                     && uint.TryParse(lease, out uint seconds)

@@ -2,6 +2,7 @@
 using System.Text;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 using Aspire.Hosting.Pipelines;
 using Aspire.Hosting.Publishing;
 using Microsoft.Extensions.DependencyInjection;
@@ -29,8 +30,8 @@ internal sealed class TestApplication : IDisposable
     public string Output => Path.Combine(_directory, "output");
 
     /// <summary>Adds a project that really exists. Its image is not built.</summary>
-    public static IResourceBuilder<ProjectResource> AddWeb(IDistributedApplicationBuilder builder, string name = "web") =>
-        builder.AddProject(name, Path.Combine(Tool.Root, "samples", "Orders", "Orders.Web", "Orders.Web.csproj"));
+    public static IResourceBuilder<DotnetProjectResource> AddWeb(IDistributedApplicationBuilder builder, string name = "web") =>
+        builder.AddDotnetProject(name, Path.Combine(Tool.Root, "samples", "Orders", "Orders.Web", "Orders.Web.csproj"));
 
     /// <summary>Publishes an application and reads its Compose file.</summary>
     /// <param name="configure">Adds the resources.</param>

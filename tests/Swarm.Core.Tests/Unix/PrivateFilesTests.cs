@@ -121,8 +121,8 @@ public sealed class PrivateFilesTests : IDisposable
         Directory.CreateDirectory(At("two/obj"));
         string Of(string program) => ApplicationFolders.GetDefault(At("data"), "Shop", At(program), "swarm");
 
-        Assert.NotEqual(Of("one/bin/Debug/net10.0/"), Of("two/bin/Debug/net10.0/"));
-        Assert.Equal(Of("one/bin/Debug/net10.0/"), Of("one/bin/Release/net10.0/"));
+        Assert.NotEqual(Of("one/bin/Debug/net11.0/"), Of("two/bin/Debug/net11.0/"));
+        Assert.Equal(Of("one/bin/Debug/net11.0/"), Of("one/bin/Release/net11.0/"));
         Assert.Equal(At("data/Shop/swarm"), Of("releases/1/"));
         Assert.Equal(At("data/Shop/swarm"), Of("releases/2/bin/"));
     }

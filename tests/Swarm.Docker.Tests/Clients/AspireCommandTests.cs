@@ -17,14 +17,14 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
     private const string ServiceProject = """
         <Project Sdk="Microsoft.NET.Sdk.Web">
           <PropertyGroup>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <Nullable>enable</Nullable>
             <InvariantGlobalization>true</InvariantGlobalization>
             <SelfContained>true</SelfContained>
           </PropertyGroup>
           <ItemGroup>
-            <PackageReference Include="StackExchange.Redis" Version="3.4.35" />
+            <PackageReference Include="StackExchange.Redis" Version="3.6.0" />
           </ItemGroup>
         </Project>
         """;
@@ -139,14 +139,10 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
             {FirstLine().Match(_page).Value}
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <Nullable>enable</Nullable>
               </PropertyGroup>
-              <ItemGroup>
-                <ProjectReference Include="../Web/Web.csproj" />
-                <ProjectReference Include="../Worker/Worker.csproj" />
-              </ItemGroup>
             </Project>
             """
         );

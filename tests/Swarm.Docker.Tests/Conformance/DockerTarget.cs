@@ -118,7 +118,7 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
             if (starts == 0 && running == 1 && task.ServiceId.Length == 0)
             {
                 ContainerProcessesResponse top = await others.Containers.ListProcessesAsync(there[0].ID, new(), cancellationToken);
-                bool hasOnlyGuest = top.Processes.All(static row => row[^1].StartsWith("/.swarm/guest", StringComparison.Ordinal));
+                bool hasOnlyGuest = top.Processes!.All(static row => row[^1].StartsWith("/.swarm/guest", StringComparison.Ordinal));
                 running = hasOnlyGuest ? 0 : 1;
             }
 

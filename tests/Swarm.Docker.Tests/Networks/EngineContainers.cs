@@ -58,7 +58,7 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
 
     /// <summary>Gets a container's address on a network.</summary>
     public async Task<string> AddressOfAsync(string container, string network) =>
-        (await _client.Containers.InspectContainerAsync(container, Cancel)).NetworkSettings!.Networks[network].IPAddress;
+        (await _client.Containers.InspectContainerAsync(container, Cancel)).NetworkSettings!.Networks![network].IPAddress;
 
     /// <summary>Gets the only running container of a service.</summary>
     public async Task<string> FindAsync(string service) => (await FindAllAsync(service)).Single();
@@ -67,7 +67,7 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
     public async Task<IReadOnlyList<string>> FindAllAsync(string service) =>
         [
             .. (await _client.Containers.ListContainersAsync(new ContainersListParameters(), Cancel))
-                .Where(c => c.Labels.TryGetValue("com.docker.swarm.service.name", out string? name) && name == service)
+                .Where(c => c.Labels!.TryGetValue("com.docker.swarm.service.name", out string? name) && name == service)
                 .Select(static c => c.ID),
         ];
 

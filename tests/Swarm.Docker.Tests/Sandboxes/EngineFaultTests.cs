@@ -70,7 +70,7 @@ public sealed class EngineFaultTests
             foreach (ProxyFault fault in Enum.GetValues<ProxyFault>())
             {
                 await using var app = new ProxiedApplication(lab, engine);
-                foreach (VolumeResponse guest in (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes)
+                foreach (VolumeResponse guest in (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes!)
                 {
                     await app.Docker.Volumes.RemoveAsync(guest.Name);
                 }
@@ -201,7 +201,7 @@ public sealed class EngineFaultTests
 
             await lost;
             await Eventually.TrueAsync("one volume is left", async () =>
-                (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes.Count(static v =>
+                (await app.Docker.Volumes.ListAsync(CancellationToken.None)).Volumes!.Count(static v =>
                     !v.Name.StartsWith("swarm-guest-", StringComparison.Ordinal)
                 ) == 1
             );

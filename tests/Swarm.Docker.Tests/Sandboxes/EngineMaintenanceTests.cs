@@ -126,7 +126,7 @@ public sealed class EngineMaintenanceTests
             ClusterTask task = await WaitForTaskAsync(app, TaskState.Running);
             Assert.Equal(TaskState.Running, task.Status.State);
             ContainerInspectResponse container = await app.Docker.Containers.InspectContainerAsync(task.Status.Container.ContainerId);
-            Assert.Equal(2, container.NetworkSettings?.Networks.Count);
+            Assert.Equal(2, container.NetworkSettings?.Networks?.Count);
         });
 
     [Theory]

@@ -94,14 +94,14 @@ internal sealed class ProxiedApplication : LabApplication
         return
         [
             .. (await Client.Tasks.ListAsync()).Select(static task => $"task {task.Id}: {task.Status.State}"),
-            .. containers.Where(IsOwn).Select(static container => $"container {container.Names[0]}: {container.Status}"),
+            .. containers.Where(IsOwn).Select(static container => $"container {container.Names![0]}: {container.Status}"),
             .. networks.Where(n => n.Labels?.Values.Contains(node) == true).Select(static network => $"network {network.Name}"),
             .. rules.Split('\n').Where(rule => rule.Contains(EgressLink.GetPrefix(node), StringComparison.OrdinalIgnoreCase)),
         ];
 
         // Helper containers have the node's ID in their name.
         bool IsOwn(ContainerListResponse container) =>
-            container.Labels.Contains(new(ContainerLabels.Owner, node)) || container.Names[0].EndsWith(node, StringComparison.Ordinal);
+            container.Labels!.Contains(new(ContainerLabels.Owner, node)) || container.Names![0].EndsWith(node, StringComparison.Ordinal);
     }
 
     public Task WaitForNoLeftoversAsync() =>

@@ -29,7 +29,7 @@ public sealed class SuspensionTests
             await box.SuspendAsync();
             var container = Assert.Single(await docker.Containers.ListContainersAsync(new() { All = true }));
             Assert.Equal("exited", container.State);
-            Assert.Equal($"{TimeSpan.FromDays(61).TotalSeconds}", container.Labels["swarm.owner.lease"]);
+            Assert.Equal($"{TimeSpan.FromDays(61).TotalSeconds}", container.Labels!["swarm.owner.lease"]);
             Assert.Empty(await box.ReadLogsAsync().ToListAsync());
             Assert.Equal(RunOutcome.Canceled, (await server.WaitAsync()).Outcome);
             await ShellAsync(box, "echo 2 >>/notes; ! pidof sleep");

@@ -13,7 +13,7 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
     private const string Project = $"""
         <Project Sdk="Microsoft.NET.Sdk.Web">
           <PropertyGroup>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <ImplicitUsings>enable</ImplicitUsings>
             <NoWarn>$(NoWarn);SWARM001</NoWarn>
             <NuGetAudit>false</NuGetAudit>
@@ -75,7 +75,7 @@ public sealed partial class InspectionToolTests(PackedPackages packages)
         ).Succeeded();
         Assert.False(Directory.Exists(variables["Swarm__StateDirectory"]));
 
-        await using NodeProcess running = NodeProcess.StartProgram(Path.Combine(app, "bin", "Debug", "net10.0", "app"), variables);
+        await using NodeProcess running = NodeProcess.StartProgram(Path.Combine(app, "bin", "Debug", "net11.0", "app"), variables);
         await Eventually.TrueAsync(() => running.Output.Contains("Application started", StringComparison.Ordinal), () => running.Output);
 
         Assert.Contains("CREATE TABLE \"Orders\"", running.Output, StringComparison.Ordinal);

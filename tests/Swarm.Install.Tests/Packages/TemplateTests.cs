@@ -21,7 +21,7 @@ public sealed class TemplateTests(PackedPackages packages)
         Assert.Contains("succeeded: 3", tests.Output, StringComparison.Ordinal);
 
         string url = $"http://127.0.0.1:{TestPorts.Take()}/";
-        string program = Path.Combine(app, Name, "bin", "Debug", "net10.0", Name);
+        string program = Path.Combine(app, Name, "bin", "Debug", "net11.0", Name);
         await using NodeProcess node = NodeProcess.StartProgram(
             program,
             [],

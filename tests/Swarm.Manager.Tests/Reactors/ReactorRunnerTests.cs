@@ -64,9 +64,9 @@ public sealed class ReactorRunnerTests
 
         for (int failures = 1; failures <= 5; failures++)
         {
-            world.Until(() => reactors.Count == failures && !faults.Problems.Any());
+            world.Until(() => reactors.Count == failures && faults.Problems.Count == 0);
             world.CreateService($"web{failures}", 0);
-            world.Until(() => faults.Problems.Any());
+            world.Until(() => faults.Problems.Count > 0);
             Assert.Contains("is failing: IOException: boom", Assert.Single(faults.Problems), StringComparison.Ordinal);
             DateTimeOffset failed = world.Loop.Now;
             world.Until(() => reactors.Count > failures);

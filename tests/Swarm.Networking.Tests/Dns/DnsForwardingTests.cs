@@ -163,8 +163,8 @@ public sealed class DnsForwardingTests : IDisposable
 
     [Theory]
     [InlineData(DnsResponseCode.ServerFailure)]
-    [InlineData(DnsResponseCode.NameError)]
-    internal async Task WithoutOtherServers_TheAnswerComesAtOnce(DnsResponseCode code)
+    [InlineData(DnsResponseCode.NxDomain)]
+    public async Task WithoutOtherServers_TheAnswerComesAtOnce(DnsResponseCode code)
     {
         await using var host = new DnsHost(Zone, o => o.NoUpstreamResponseCode = code);
         Assert.Equal(code.ToString(), DnsText.Read(await host.AskAsync(DnsText.Query("example.com"))));

@@ -86,7 +86,7 @@ public sealed class DnsMessageTests
                 + "0000290200000000000000"
         );
         Assert.True(DnsMessage.TryRead(bytes, out DnsMessage message));
-        Assert.Equal((0xbeef, DnsResponseCode.None, 512), (message.Id, message.ResponseCode, message.UdpBytes));
+        Assert.Equal((0xbeef, DnsResponseCode.NoError, 512), (message.Id, message.ResponseCode, message.UdpBytes));
         Assert.Equal(DnsFlags.Response | DnsFlags.RecursionDesired | DnsFlags.RecursionAvailable, message.Flags);
         Assert.Equal(["www.example.com Cname web.example.com", "web.example.com A 93.184.216.34"], Texts(message));
     }

@@ -44,7 +44,7 @@ internal sealed class FakeUpstream : IDisposable
         ReadOnlySpan<byte> query,
         string address,
         DnsFlags flags = DnsFlags.None,
-        DnsResponseCode code = DnsResponseCode.None
+        DnsResponseCode code = DnsResponseCode.NoError
     )
     {
         Assert.True(DnsMessage.TryRead(query, out DnsMessage message));

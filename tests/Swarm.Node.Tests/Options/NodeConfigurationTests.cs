@@ -98,7 +98,7 @@ public sealed class NodeConfigurationTests
         services.AddSwarmNode(new ConfigurationBuilder().AddCommandLine(["Swarm:" + key]).Build().GetSection("Swarm"));
         services.Configure<SwarmNodeOptions>(static node => node.StateDirectory = "state");
         using ServiceProvider provider = services.BuildServiceProvider();
-        provider.GetRequiredService<IStartupValidator>().Validate();
+        provider.GetRequiredService<IAsyncStartupValidator>().ValidateAsync().GetAwaiter().GetResult();
         return provider.GetRequiredService<IOptions<LeaseOptions>>().Value;
     }
 

@@ -35,7 +35,7 @@ internal static class JobJson
             _options = options;
         }
 
-        return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+        return options.GetTypeInfo<T>();
     }
 
     /// <exception cref="ArgumentException">The contract has a stack or a numeric enum without an explicit converter.</exception>

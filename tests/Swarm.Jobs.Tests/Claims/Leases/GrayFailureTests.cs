@@ -28,7 +28,7 @@ public sealed class GrayFailureTests
 
             Check(world, healthy.All(static host => host.LostLeases == 0), "a healthy host lost its lease");
             Check(world, delays.Max() <= 2 * Lease, $"a job took {delays.Max()}");
-            Check(world, delays[^20..].Max() < Lease / 6, "jobs are still being delayed");
+            Check(world, delays.TakeLast(20).Max() < Lease / 6, "jobs are still being delayed");
             foreach (SimulatedMachine host in healthy)
             {
                 Check(world, world.Logged($"Node {host.Name} is DOWN") == 0, $"{host.Name} was marked DOWN");
