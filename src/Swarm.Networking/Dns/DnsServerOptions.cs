@@ -75,7 +75,7 @@ public sealed class DnsServerOptions
         Check(
             NoUpstreamResponseCode is DnsResponseCode.ServerFailure or DnsResponseCode.NxDomain or DnsResponseCode.Refused,
             nameof(NoUpstreamResponseCode),
-            "must be ServerFailure, NameError or Refused"
+            "must be ServerFailure, NxDomain or Refused"
         );
         Check(MaxUdpBytes is >= DnsMessage.MinUdpBytes and <= 16 * 1024, nameof(MaxUdpBytes), "must be from 512 to 16384");
         Check(MaxConnections is >= 1 and <= 10_000, nameof(MaxConnections), "must be from 1 to 10000");

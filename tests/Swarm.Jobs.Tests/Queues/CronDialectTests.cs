@@ -146,7 +146,7 @@ public sealed class CronDialectTests
     {
         if (library == CronDialect.Quartz)
         {
-            return new Quartz.CronExpression(rule.Expression, rule.TimeZone).GetNextValidTimeAfter;
+            return new Quartz.CronExpression(rule.Expression) { TimeZone = rule.TimeZone }.GetTimeAfter;
         }
 
         // Hangfire's parser and its embedded copy of Cronos are internal.

@@ -21,10 +21,10 @@ public sealed class DnsClientZoneTests
         {
             using Socket udp = Connect(server, ProtocolType.Udp, client);
             await udp.SendAsync(DnsText.Query("web"));
-            Assert.Equal($"None {address}", DnsText.Read(await DnsHost.ReceiveAsync(udp)));
+            Assert.Equal($"NoError {address}", DnsText.Read(await DnsHost.ReceiveAsync(udp)));
             using Socket tcp = Connect(server, ProtocolType.Tcp, client);
             await tcp.SendAsync(DnsHost.Framed(DnsText.Query("web")));
-            Assert.Equal($"None {address}", DnsText.Read(await DnsHost.ReadFramedAsync(tcp)));
+            Assert.Equal($"NoError {address}", DnsText.Read(await DnsHost.ReadFramedAsync(tcp)));
         }
     }
 
@@ -41,7 +41,7 @@ public sealed class DnsClientZoneTests
         await udp.SendAsync(DnsText.Query("example.com"));
         await current.SendAsync(FakeUpstream.Answer(await current.ReceiveAsync(), "1.2.3.4"));
 
-        Assert.Equal("None 1.2.3.4", DnsText.Read(await DnsHost.ReceiveAsync(udp)));
+        Assert.Equal("NoError 1.2.3.4", DnsText.Read(await DnsHost.ReceiveAsync(udp)));
         Assert.True(old.IsQuiet);
     }
 
@@ -50,9 +50,9 @@ public sealed class DnsClientZoneTests
     {
         var zone = new DnsZone([new DnsNetwork("back", [], [new DnsTask("box", [IPAddress.Parse("10.0.0.9")]) { Aliases = ["db"] }])]);
 
-        Assert.Equal("None 10.0.0.9", Ask(zone, "box"));
-        Assert.Equal("None 10.0.0.9", Ask(zone, "db.back"));
-        Assert.Equal("None box.back", Ask(zone, "9.0.0.10.in-addr.arpa", DnsRecordType.DomainPointer));
+        Assert.Equal("NoError 10.0.0.9", Ask(zone, "box"));
+        Assert.Equal("NoError 10.0.0.9", Ask(zone, "db.back"));
+        Assert.Equal("NoError box.back", Ask(zone, "9.0.0.10.in-addr.arpa", DnsRecordType.DomainPointer));
     }
 
     private static DnsServer StartServer(DnsZone zone, params IPEndPoint[] upstreams)

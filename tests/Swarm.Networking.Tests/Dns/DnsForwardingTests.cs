@@ -42,7 +42,7 @@ public sealed class DnsForwardingTests : IDisposable
         }
 
         byte[] got = await answer;
-        Assert.Equal("None 1.2.3.4", DnsText.Read(got));
+        Assert.Equal("NoError 1.2.3.4", DnsText.Read(got));
         Assert.Equal([0, 77], got[..2]);
         Assert.Equal(new DnsStatistics(0, 1, 0, 0, 0, 0), host.Server.Statistics);
     }
@@ -51,8 +51,8 @@ public sealed class DnsForwardingTests : IDisposable
     public async Task OwnNames_AreAnswered_WhateverTheOthersDo()
     {
         await using DnsHost host = Host();
-        Assert.Equal("None", DnsText.Read(await host.AskAsync(DnsText.Query("web", DnsRecordType.Aaaa))));
-        Assert.Equal("NameError", DnsText.Read(await host.AskAsync(DnsText.Query("nothing.swarm.internal", DnsRecordType.Aaaa))));
+        Assert.Equal("NoError", DnsText.Read(await host.AskAsync(DnsText.Query("web", DnsRecordType.Aaaa))));
+        Assert.Equal("NxDomain", DnsText.Read(await host.AskAsync(DnsText.Query("nothing.swarm.internal", DnsRecordType.Aaaa))));
         Assert.True(_first.IsQuiet);
     }
 
@@ -64,18 +64,18 @@ public sealed class DnsForwardingTests : IDisposable
         await _first.ReceiveAsync();
         _time.Advance(TimeSpan.FromSeconds(2));
         await _second.SendAsync(FakeUpstream.Answer(await _second.ReceiveAsync(), "1.1.1.1"));
-        Assert.Equal("None 1.1.1.1", DnsText.Read(await answer));
+        Assert.Equal("NoError 1.1.1.1", DnsText.Read(await answer));
         Assert.IsType<TimeoutException>(host.Server.LastError);
 
         answer = host.AskAsync(DnsText.Query("example.com"));
         await _second.SendAsync(FakeUpstream.Answer(await _second.ReceiveAsync(), "2.2.2.2"));
-        Assert.Equal("None 2.2.2.2", DnsText.Read(await answer));
+        Assert.Equal("NoError 2.2.2.2", DnsText.Read(await answer));
         Assert.True(_first.IsQuiet);
 
         _time.Advance(TimeSpan.FromSeconds(30));
         answer = host.AskAsync(DnsText.Query("example.com"));
         await _first.SendAsync(FakeUpstream.Answer(await _first.ReceiveAsync(), "3.3.3.3"));
-        Assert.Equal("None 3.3.3.3", DnsText.Read(await answer));
+        Assert.Equal("NoError 3.3.3.3", DnsText.Read(await answer));
     }
 
     [Fact]
@@ -120,11 +120,11 @@ public sealed class DnsForwardingTests : IDisposable
             await connection.SendAsync(DnsHost.Framed(FakeUpstream.Answer(again, "1.2.3.4")));
         }
 
-        Assert.Equal("None 1.2.3.4", DnsText.Read(await answer));
+        Assert.Equal("NoError 1.2.3.4", DnsText.Read(await answer));
 
         answer = host.AskAsync(DnsText.Query("example.com"));
         await _first.SendAsync(FakeUpstream.Answer(await _first.ReceiveAsync(), "1.2.3.4", DnsFlags.Truncated));
-        Assert.Equal("None cut 1.2.3.4", DnsText.Read(await answer));
+        Assert.Equal("NoError cut 1.2.3.4", DnsText.Read(await answer));
     }
 
     [Fact]
@@ -138,7 +138,7 @@ public sealed class DnsForwardingTests : IDisposable
         byte[] answer = [.. FakeUpstream.Answer(await DnsHost.ReadFramedAsync(connection), "1.2.3.4"), .. new byte[60_000]];
         await connection.SendAsync(DnsHost.Framed(answer));
         byte[] got = await DnsHost.ReadFramedAsync(client);
-        Assert.Equal((99, answer.Length, "None 1.2.3.4"), (got[1], got.Length, DnsText.Read(got)));
+        Assert.Equal((99, answer.Length, "NoError 1.2.3.4"), (got[1], got.Length, DnsText.Read(got)));
     }
 
     [Fact]
@@ -147,7 +147,7 @@ public sealed class DnsForwardingTests : IDisposable
         await using DnsHost host = Host();
         Task<byte[]> answer = host.AskAsync(DnsText.Query("example.com"));
         await _first.SendAsync([.. FakeUpstream.Answer(await _first.ReceiveAsync(), "1.2.3.4"), .. new byte[600]]);
-        Assert.Equal("None cut", DnsText.Read(await answer));
+        Assert.Equal("NoError cut", DnsText.Read(await answer));
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class DnsForwardingTests : IDisposable
         byte[] asked = await _first.ReceiveAsync();
         Assert.Equal("Refused", DnsText.Read(await host.AskAsync(DnsText.Query("two.example.com"))));
         await _first.SendAsync(FakeUpstream.Answer(asked, "1.2.3.4"));
-        Assert.Equal("None 1.2.3.4", DnsText.Read(await answer));
+        Assert.Equal("NoError 1.2.3.4", DnsText.Read(await answer));
     }
 
     [Theory]

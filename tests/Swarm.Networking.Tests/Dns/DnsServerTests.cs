@@ -70,10 +70,10 @@ public sealed class DnsServerTests
         ];
         await client.SendAsync(questions.AsMemory(0, 5));
         await client.SendAsync(questions.AsMemory(5));
-        Assert.Equal("None 10.0.1.2", DnsText.Read(await DnsHost.ReadFramedAsync(client)));
+        Assert.Equal("NoError 10.0.1.2", DnsText.Read(await DnsHost.ReadFramedAsync(client)));
         byte[] many = await DnsHost.ReadFramedAsync(client);
         Assert.Equal((2, 101), (many[1], DnsText.Read(many).Split(' ').Length));
-        Assert.Equal("None", DnsText.Read(await DnsHost.ReadFramedAsync(client)));
+        Assert.Equal("NoError", DnsText.Read(await DnsHost.ReadFramedAsync(client)));
     }
 
     [Fact]
@@ -90,12 +90,12 @@ public sealed class DnsServerTests
         byte[] question = DnsHost.Framed(DnsText.Query("web"));
         await first.SendAsync(question);
         await second.SendAsync(question);
-        Assert.Equal("None 10.0.1.2", DnsText.Read(await DnsHost.ReadFramedAsync(first)));
+        Assert.Equal("NoError 10.0.1.2", DnsText.Read(await DnsHost.ReadFramedAsync(first)));
         Assert.Equal(0, second.Available);
 
         time.Advance(TimeSpan.FromSeconds(11));
         Assert.Empty(await DnsHost.ReadFramedAsync(first));
-        Assert.Equal("None 10.0.1.2", DnsText.Read(await DnsHost.ReadFramedAsync(second)));
+        Assert.Equal("NoError 10.0.1.2", DnsText.Read(await DnsHost.ReadFramedAsync(second)));
     }
 
     [Theory]
@@ -120,7 +120,7 @@ public sealed class DnsServerTests
         await client.SendAsync(new byte[9000]);
         await client.SendAsync(DnsText.Query("web"));
         Assert.Equal("FormatError", DnsText.Read(await DnsHost.ReceiveAsync(client)));
-        Assert.Equal("None 10.0.1.2", DnsText.Read(await DnsHost.ReceiveAsync(client)));
+        Assert.Equal("NoError 10.0.1.2", DnsText.Read(await DnsHost.ReceiveAsync(client)));
         Assert.Equal(new DnsStatistics(2, 0, 0, 0, 1, 0), host.Server.Statistics);
         Assert.True(queries.Read(("result", "answered")).Count >= 2);
     }
@@ -189,13 +189,13 @@ public sealed class DnsServerTests
         using Socket client = host.Connect(ProtocolType.Udp);
 
         // There is no upstream server, so forwarding fails.
-        Assert.DoesNotContain("None", DnsText.Read(await host.AskAsync(DnsText.Query("web"))), StringComparison.Ordinal);
+        Assert.DoesNotContain("NoError", DnsText.Read(await host.AskAsync(DnsText.Query("web"))), StringComparison.Ordinal);
 
         await client.SendAsync(DnsText.Query("web", id: 1));
         await client.SendAsync(DnsText.Query("known", id: 2));
-        Assert.Equal("None 127.0.0.1", DnsText.Read(await DnsHost.ReceiveAsync(client)));
+        Assert.Equal("NoError 127.0.0.1", DnsText.Read(await DnsHost.ReceiveAsync(client)));
         host.Server.Zone = Zone;
-        Assert.Equal("None 10.0.1.2", DnsText.Read(await DnsHost.ReceiveAsync(client)));
+        Assert.Equal("NoError 10.0.1.2", DnsText.Read(await DnsHost.ReceiveAsync(client)));
     }
 
     [Fact]
@@ -217,7 +217,7 @@ public sealed class DnsServerTests
 
         await using (host)
         {
-            Assert.Equal("None 10.0.1.2", DnsText.Read(await host.AskAsync(DnsText.Query("web"))));
+            Assert.Equal("NoError 10.0.1.2", DnsText.Read(await host.AskAsync(DnsText.Query("web"))));
         }
     }
 

@@ -60,21 +60,21 @@ public sealed class DnsZoneTests
     [InlineData("six", "")]
     [InlineData("swarm.internal", "")]
     public void Name_LeadsToWhatItsServiceHas(string name, string addresses) =>
-        Assert.Equal(("None " + addresses).TrimEnd(), Answer(DnsText.Query(name)));
+        Assert.Equal(("NoError " + addresses).TrimEnd(), Answer(DnsText.Query(name)));
 
     [Theory]
     [InlineData("web", "")]
     [InlineData("tasks.cache", "fd00::21 fd00::22")]
     [InlineData("six", "fd00::6")]
     public void IPv6_IsAnsweredAtOnce_AlsoWhereThereIsNone(string name, string addresses) =>
-        Assert.Equal(("None " + addresses).TrimEnd(), Answer(DnsText.Query(name, DnsRecordType.Aaaa)));
+        Assert.Equal(("NoError " + addresses).TrimEnd(), Answer(DnsText.Query(name, DnsRecordType.Aaaa)));
 
     [Theory]
     [InlineData("11.1.0.10.in-addr.arpa", "web.1.x7.backend_net")]
     [InlineData("2.1.0.10.in-addr.arpa.", "web.backend_net")]
     [InlineData("1.2.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.0.D.F.IP6.ARPA", "cache.1.a.backend_net")]
     public void Address_LeadsToItsName(string name, string target) =>
-        Assert.Equal("None " + target, Answer(DnsText.Query(name, DnsRecordType.DomainPointer)));
+        Assert.Equal("NoError " + target, Answer(DnsText.Query(name, DnsRecordType.DomainPointer)));
 
     [Theory]
     [InlineData("example.com")]
@@ -89,13 +89,13 @@ public sealed class DnsZoneTests
     [Theory]
     [InlineData("other.swarm.internal")]
     [InlineData("other.backend_net.swarm.internal")]
-    public void Name_ThatIsNotInOurDomain_DoesNotExist(string name) => Assert.Equal("NameError", Answer(DnsText.Query(name)));
+    public void Name_ThatIsNotInOurDomain_DoesNotExist(string name) => Assert.Equal("NxDomain", Answer(DnsText.Query(name)));
 
     [Fact]
     public void OtherKindsOfRecords_AreNone_AndAnyGivesAll()
     {
-        Assert.Equal("None", Answer(DnsText.Query("cache", DnsRecordType.Txt)));
-        Assert.Equal("None 10.0.1.21 10.0.1.22 fd00::21 fd00::22", Answer(DnsText.Query("cache", DnsRecordType.Any)));
+        Assert.Equal("NoError", Answer(DnsText.Query("cache", DnsRecordType.Txt)));
+        Assert.Equal("NoError 10.0.1.21 10.0.1.22 fd00::21 fd00::22", Answer(DnsText.Query("cache", DnsRecordType.Any)));
         Assert.Equal("NotImplemented", Answer(DnsText.Query("cache", (DnsRecordType)252)));
     }
 
@@ -132,7 +132,7 @@ public sealed class DnsZoneTests
     [InlineData("123401000002000000000000" + "0377656200" + "00010001" + "0377656200" + "00010001", "FormatError")]
     [InlineData("123428000001000000000000" + "0377656200" + "00060001", "NotImplemented")] // an update
     [InlineData("123401000001000000000000" + "0377656200" + "00010003", "Refused")] // class Chaos
-    [InlineData("123401000001000000000001" + "0377656200" + "00010001" + "0000291000" + "00010000" + "0000", "BadVersion")]
+    [InlineData("123401000001000000000001" + "0377656200" + "00010001" + "0000291000" + "00010000" + "0000", "16")] // BADVERS
     [InlineData(
         "123401000001000000000002" + "0377656200" + "00010001" + "0000291000000000000000" + "0000291000000000000000",
         "FormatError"
@@ -156,10 +156,10 @@ public sealed class DnsZoneTests
 
         Assert.Equal(
             [
-                "None 10.1.0.0 10.1.0.1 10.1.0.2",
-                "None 10.1.0.1 10.1.0.2 10.1.0.0",
-                "None 10.1.0.2 10.1.0.0 10.1.0.1",
-                "None 10.1.0.0 10.1.0.1 10.1.0.2",
+                "NoError 10.1.0.0 10.1.0.1 10.1.0.2",
+                "NoError 10.1.0.1 10.1.0.2 10.1.0.0",
+                "NoError 10.1.0.2 10.1.0.0 10.1.0.1",
+                "NoError 10.1.0.0 10.1.0.1 10.1.0.2",
             ],
             first
         );
@@ -212,7 +212,7 @@ public sealed class DnsZoneTests
         var zone = new DnsZone([new DnsNetwork("n", [one, two])]);
         byte[] answer = new byte[512];
         zone.WriteResponse(DnsText.Query("both", DnsRecordType.Any), answer, false, 0, out int length);
-        Assert.Equal("None 10.0.0.1 10.0.0.2 fd00::1", DnsText.Read(answer.AsSpan(0, length)));
+        Assert.Equal("NoError 10.0.0.1 10.0.0.2 fd00::1", DnsText.Read(answer.AsSpan(0, length)));
     }
 
     [Fact]
