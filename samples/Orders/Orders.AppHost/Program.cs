@@ -3,7 +3,7 @@ using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
 
 // Run from this directory: dotnet run -- --operation publish --step deploy
-// The aspire CLI works only with projects that use Aspire.AppHost.Sdk. Set SWARM_CLIENT or SWARM_SOCKET to select the cluster.
+// The aspire CLI works only with projects that use Aspire.Hosting.AppHost. Set SWARM_CLIENT or SWARM_SOCKET to select the cluster.
 IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(args);
 builder.AddSwarmEnvironment("orders");
 

@@ -135,8 +135,8 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         File.WriteAllText(Path.Combine(AppHost, "Program.cs"), FirstProgram().Match(_page).Groups[1].Value);
         File.WriteAllText(
             Path.Combine(AppHost, "AppHost.csproj"),
-            $"""
-            {FirstLine().Match(_page).Value}
+            """
+            <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
                 <TargetFramework>net11.0</TargetFramework>
@@ -155,6 +155,7 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
         {
             ["PATH"] = $"{Tools}:{Environment.GetEnvironmentVariable("PATH")}",
             ["SWARM_SOCKET"] = Socket,
+            ["ASPIRE_HOME"] = Path.Combine(packages.Home, "aspire"),
             ["ASPIRE_CONTAINER_RUNTIME"] = "docker",
             ["ASPIRE_CLI_TELEMETRY_OPTOUT"] = "true",
             ["DOTNET_CLI_TELEMETRY_OPTOUT"] = "true",
@@ -172,9 +173,6 @@ public sealed partial class AspireCommandTests(PackedPackages packages) : IAsync
 
     [GeneratedRegex(@"```sh\n(dotnet tool install [\s\S]*?)```")]
     private static partial Regex InstallCommands();
-
-    [GeneratedRegex(@"<Project Sdk=""Aspire\.AppHost\.Sdk/[\d.]+"">")]
-    private static partial Regex FirstLine();
 
     [GeneratedRegex(@"```csharp\n([\s\S]*?)```")]
     private static partial Regex FirstProgram();

@@ -8,7 +8,7 @@ namespace Swarm.Packages.Tests;
 [Level(TestLevel.Long)]
 public sealed partial class InspectionToolTests(PackedPackages packages)
 {
-    private const string Version = "10.0.*";
+    private const string Version = "11.0.*";
 
     private const string Project = $"""
         <Project Sdk="Microsoft.NET.Sdk.Web">

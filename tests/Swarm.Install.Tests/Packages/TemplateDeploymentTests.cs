@@ -69,14 +69,21 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
     public async Task Aspire_StartsTheApplicationThreeTimes_AsOneCluster()
     {
         string app = await packages.CreateApplicationAsync("Aspired", "--aspire");
+        string[] commands = ReadCommands(app, "Run it three times with Aspire").Trim().Split('\n');
+        string tools = Path.Combine(packages.Home, "aspire-tool");
+        string prefix = $"cd \"$0\" && export PATH={tools}:$PATH ASPIRE_HOME={tools}/home ASPIRE_CLI_TELEMETRY_OPTOUT=true";
+        string install = commands[0].Replace("--global", $"--tool-path {tools}", StringComparison.Ordinal);
 
         // Building this repository doesn't cache the packages that an AppHost needs.
-        await packages.RunAsync("cd \"$0\" && RestoreAdditionalProjectSources=$RestoreSources RestoreSources= dotnet build", app);
+        await packages.RunAsync(
+            $"{prefix} && {install} && RestoreAdditionalProjectSources=$RestoreSources RestoreSources= dotnet build",
+            app
+        );
         await using NodeProcess appHost = NodeProcess.StartProgram(
             "bash",
             packages.DeveloperVariables,
             "-c",
-            $"cd \"$0\" && exec {ReadCommands(app, "Run it three times with Aspire").Trim()} --no-build",
+            $"{prefix} && exec {commands[1]} --no-build",
             app
         );
         using var http = new HttpClient();
