@@ -69,10 +69,12 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
     public async Task Aspire_StartsTheApplicationThreeTimes_AsOneCluster()
     {
         string app = await packages.CreateApplicationAsync("Aspired", "--aspire");
-        string[] commands = ReadCommands(app, "Run it three times with Aspire").Trim().Split('\n');
+        string run = ReadCommands(app, "Run it three times with Aspire").Trim();
         string tools = Path.Combine(packages.Home, "aspire-tool");
         string prefix = $"cd \"$0\" && export PATH={tools}:$PATH ASPIRE_HOME={tools}/home ASPIRE_CLI_TELEMETRY_OPTOUT=true";
-        string install = commands[0].Replace("--global", $"--tool-path {tools}", StringComparison.Ordinal);
+        string install = ReadCommands(app, "Install the Aspire CLI")
+            .Trim()
+            .Replace("--global", $"--tool-path {tools}", StringComparison.Ordinal);
 
         // Building this repository doesn't cache the packages that an AppHost needs.
         await packages.RunAsync(
@@ -83,7 +85,7 @@ public sealed class TemplateDeploymentTests(PackedPackages packages)
             "bash",
             packages.DeveloperVariables,
             "-c",
-            $"{prefix} && exec {commands[1]} --no-build",
+            $"{prefix} && exec {run} --no-build",
             app
         );
         using var http = new HttpClient();
