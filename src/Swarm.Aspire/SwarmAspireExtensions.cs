@@ -78,6 +78,7 @@ public static partial class SwarmAspireExtensions
     /// <param name="count">The number of hosts, which must be at least 2.</param>
     /// <param name="configure">Configures each host, for example with <c>WithReference</c>.</param>
     /// <returns>The hosts, each with an <c>http</c> endpoint on a free port. The project's launch profiles are ignored.</returns>
+    /// <exception cref="ArgumentException">The name or the path is empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">There are fewer than two hosts.</exception>
     /// <exception cref="InvalidOperationException">The application is being published or deployed.</exception>
     public static IReadOnlyList<IResourceBuilder<DotnetProjectResource>> AddSwarmPeers(

@@ -60,6 +60,16 @@ public sealed class ClusterResourceTests
         Assert.Contains("add the project with AddDotnetProject", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void AddSwarmPeers_WithAnEmptyPath_AddsNoResource()
+    {
+        IDistributedApplicationBuilder builder = CreateBuilder();
+
+        Assert.Throws<ArgumentException>("projectPath", () => builder.AddSwarmPeers("shop", ""));
+
+        Assert.Empty(builder.Resources);
+    }
+
     private static IDistributedApplicationBuilder CreateBuilder(params string[] arguments) =>
         DistributedApplication.CreateBuilder(new DistributedApplicationOptions { Args = arguments, DisableDashboard = true });
 

@@ -55,6 +55,21 @@ public sealed class DeploymentTests : IAsyncLifetime
         Assert.Empty(_application.Images.Pushed);
     }
 
+    [Fact]
+    public async Task Deploy_ProjectAddedWithTheObsoleteApi_Runs()
+    {
+        await _application.RunAsync("deploy", builder =>
+        {
+            builder.AddSwarmEnvironment("shop", options => options.Connector = () => Cluster.Client);
+#pragma warning disable CS0618 // Existing AppHosts still call it.
+            builder.AddProject("web", TestApplication.WebProject);
+#pragma warning restore CS0618
+        });
+
+        Assert.Matches("^localhost/shop/web:[0-9a-f]{12}$", FindService("shop_web").Spec.Task.Container.Image);
+        Assert.All(_nodes.Values, static n => Assert.Equal(1, n.Loads));
+    }
+
     /// <summary>
     /// Aspire stores generated passwords per directory and machine. Deploying from somewhere else must not cost a cache its data.
     /// </summary>

@@ -20,6 +20,9 @@ internal sealed class TestApplication : IDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-aspire-").FullName;
 
+    /// <summary>Gets the path of a project that really exists.</summary>
+    public static string WebProject => Path.Combine(Tool.Root, "samples", "Orders", "Orders.Web", "Orders.Web.csproj");
+
     /// <summary>Gets the image builder, which replaces <c>dotnet publish</c>.</summary>
     public TestImages Images { get; } = new();
 
@@ -29,9 +32,9 @@ internal sealed class TestApplication : IDisposable
     /// <summary>Gets the directory with the published files.</summary>
     public string Output => Path.Combine(_directory, "output");
 
-    /// <summary>Adds a project that really exists. Its image is not built.</summary>
+    /// <summary>Adds <see cref="WebProject"/>. Its image is not built.</summary>
     public static IResourceBuilder<DotnetProjectResource> AddWeb(IDistributedApplicationBuilder builder, string name = "web") =>
-        builder.AddDotnetProject(name, Path.Combine(Tool.Root, "samples", "Orders", "Orders.Web", "Orders.Web.csproj"));
+        builder.AddDotnetProject(name, WebProject);
 
     /// <summary>Publishes an application and reads its Compose file.</summary>
     /// <param name="configure">Adds the resources.</param>
