@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Runtime.Versioning;
 using System.Text.Json;
 using Swarm.Api.Objects;
+using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
@@ -145,7 +146,46 @@ public sealed class ReconcileTests : IDisposable
         Assert.Empty(_containers);
     }
 
+    [Fact]
+    public async Task Reconcile_EngineListsAContainerWithoutLabels_RemovesOnlyItsOwn()
+    {
+        _containers["old"] = null;
+        await using var fake = new FakeEngine(call =>
+            call.Path == "/containers/json" ? ListAfterUnlabeledAsync(call, OneContainer.Labels("old")) : AnswerAsync(call)
+        );
+        await using var executor = new DockerExecutor(fake.Options());
+
+        await executor.ReconcileAsync([], Cancel);
+
+        Assert.Equal("/containers/old", Assert.Single(fake.Calls, static call => call.Method == "DELETE").Path);
+    }
+
+    [Fact]
+    public async Task Sweep_EngineListsAContainerWithoutLabels_StillRemovesAnExpiredOne()
+    {
+        var labels = new Dictionary<string, string> { [ContainerLabels.Owner] = "gone", [ContainerLabels.Lease] = "10" };
+        await using var fake = new FakeEngine(call =>
+            call.Path switch
+            {
+                "/info" => call.JsonAsync("""{"Name":"machine","Architecture":"x86_64","SystemTime":"2030-01-02T00:00:00Z"}"""),
+                "/containers/json" => ListAfterUnlabeledAsync(call, labels),
+                "/containers/old/json" => call.JsonAsync("""{"Id":"old","State":{"Running":false,"FinishedAt":"2030-01-01T00:00:00Z"}}"""),
+                "/containers/old" or "/events" => AnswerAsync(call),
+                _ => call.RejectAsync(404, "page not found"),
+            }
+        );
+        await using var executor = new DockerExecutor(fake.Options());
+
+        await executor.DescribeAsync(Cancel);
+        await Gone("old").WaitAsync(TestLimits.Hang, Cancel);
+
+        Assert.Equal("/containers/old", Assert.Single(fake.Calls, static call => call.Method == "DELETE").Path);
+    }
+
     public void Dispose() => Directory.Delete(_directory, recursive: true);
+
+    private static Task ListAfterUnlabeledAsync(FakeCall call, object labels) =>
+        call.JsonAsync($$"""[{"Id":"unlabeled","Labels":null},{"Id":"old","Labels":{{JsonSerializer.Serialize(labels)}} }]""");
 
     // Completes when the container is removed.
     private Task Gone(string id)
