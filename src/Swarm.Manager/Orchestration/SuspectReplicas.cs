@@ -9,9 +9,7 @@ namespace Swarm.Manager;
 
 /// <summary>Takes in-process tasks through probation and quarantine after a host crash. Not thread-safe.</summary>
 /// <param name="managers">The managers whose quorum must survive.</param>
-/// <param name="askFeatures">Calls every <see cref="ISuspectSource"/>, and returns the names of those that could not report.</param>
-internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControllerContext, SuspectNodes, List<string>> askFeatures)
-    : IController
+internal sealed class SuspectReplicas(ManagerStatusList managers) : IController
 {
     public const string ControllerName = "suspect-replicas";
 
@@ -19,12 +17,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
 
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
-    // Longer than any probation a feature could have started before failing.
-    private static readonly TimeSpan MaxFeatureWait = TimeSpan.FromMinutes(5);
-
     private readonly SortedDictionary<string, Suspect> _suspects = new(StringComparer.Ordinal);
-    private DateTimeOffset? _waitingSince;
-    private bool _hasWarned;
     private bool _mustCheck;
 
     public string Name => ControllerName;
@@ -57,34 +50,15 @@ internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControll
     public bool Reconcile(IControllerContext context)
     {
         _mustCheck |= context.DueTimers.Count > 0;
-        if (_suspects.Count == 0)
+        if (_suspects.Count == 0 || !_mustCheck)
         {
-            _waitingSince = null;
-        }
-        else if (_mustCheck)
-        {
-            context.SetTimer(TimerKey, context.Now + CheckInterval);
-            var nodes = new SuspectNodes(context.Head, managers.Members);
-            return !MustWaitFor(askFeatures(context, nodes), context) && !TryCheck(context, new ReplicaPlacement(nodes));
+            return false;
         }
 
-        return false;
-    }
-
-    private bool MustWaitFor(List<string> controllers, IControllerContext context)
-    {
-        _waitingSince = controllers.Count == 0 ? null : _waitingSince ?? context.Now;
-        bool isOverdue = _waitingSince + MaxFeatureWait <= context.Now;
-        if (isOverdue && !_hasWarned)
-        {
-            context.Log(
-                $"suspect replicas are no longer waiting for {string.Join(", ", controllers)}, which has been unable to report for "
-                    + $"{GoDuration.Format(MaxFeatureWait)}. Check the leader's health and log"
-            );
-        }
-
-        _hasWarned = isOverdue;
-        return controllers.Count > 0 && !isOverdue;
+        context.SetTimer(TimerKey, context.Now + CheckInterval);
+        var nodes = new SuspectNodes(context.Head, managers.Members);
+        nodes.AddSaved(context.Time);
+        return !TryCheck(context, new ReplicaPlacement(nodes));
     }
 
     // Returns false if the turn has no room for more writes.

@@ -271,6 +271,51 @@ public sealed class CrashLoopTests
     }
 
     [Fact]
+    public void SuspectsNodes_AreStoredInTheEntryThatAssignsThem_UntilTheProbationEnds()
+    {
+        using var world = new CrashWorld(1);
+        world.Start(hosts: 3, endlessJobs: 6);
+        SimulatedMachine leader = world.FindLeader()!;
+        world.Crash(world.Machines.First(host => host != leader));
+
+        world.Until(() => FindOnProbation().Any());
+        Assert.NotNull(FindRecord());
+        world.Until(() =>
+        {
+            Assert.All(FindOnProbation(), claim => Assert.Contains(claim.NodeId, FindRecord()!.Annotations.Labels["probation"].Split(' ')));
+            return !FindOnProbation().Any();
+        });
+
+        world.Until(() => FindRecord() is null);
+
+        IEnumerable<Claim> FindOnProbation() =>
+            world.Claims.Where(static claim => claim.State == Claim.Types.State.Running && claim.Crashes?.IsOnProbation == true);
+        Api.Objects.Resource? FindRecord() =>
+            leader.Node.Manager!.Writer.Committed.ResourcesByKind(ClaimRecords.SuspectsKind).SingleOrDefault();
+    }
+
+    [Fact]
+    public void SuspectJob_WaitsForAtMostOneReplicasTrial()
+    {
+        using var world = new CrashWorld(1);
+        world.Start(hosts: 1, keys: 0, endlessJobs: 1);
+        world.Crash(world.Machines[0]);
+        world.RunFor(14);
+        world.Call(static c => c.Manager.PauseKindAsync("mail"));
+        world.Crash(world.Machines[0]);
+        world.Until(() => CountRunningServices() == 1);
+        world.RunFor(5.5);
+
+        world.Call(static c => c.Manager.ResumeKindAsync("mail"));
+        world.Until(() => world.Running.Contains("job/long-0"));
+
+        Assert.Equal(1, CountRunningServices());
+        world.Until(() => CountRunningServices() == 2);
+
+        int CountRunningServices() => world.Running.Count(static name => name is "replica/web.1" or "replica/api.1");
+    }
+
+    [Fact]
     public void Partitions_AreNotCrashes()
     {
         using var world = new CrashWorld(1);

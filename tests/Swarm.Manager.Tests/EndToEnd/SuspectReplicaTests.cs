@@ -37,42 +37,35 @@ public sealed class SuspectReplicaTests
     }
 
     [Fact]
-    public void Replica_WhileAFeatureLoadsOrHasASuspectOnItsNode_Waits()
+    public void Replica_WhileAFeatureHasASuspectOnItsNode_Waits()
     {
-        var feature = new ReportingFeature { Report = static (_, _) => false };
+        var feature = new SuspectFeature();
         ManagerWorld world = CreateWorld(feature);
         string id = AddSuspect(world, "web");
-        string nodeId = world.JoinedNode().Id;
-        AssertHeld(world, id, seconds: 30);
+        world.JoinedNode();
 
-        feature.Report = (context, nodes) =>
-        {
-            context.SetTimer("mine", context.Now.AddMilliseconds(100));
-            nodes.AddProbation(nodeId, blocksTrials: true);
-            return true;
-        };
-        AssertHeld(world, id, seconds: 30);
-        Assert.Contains("mine", feature.FiredTimers);
+        // The feature keeps saving the same record, which must not expire.
+        AssertHeld(world, id, seconds: 7 * 60);
 
-        feature.Report = static (_, _) => true;
+        feature.HasSuspects = false;
         world.Until(() => IsRunning(world, id), seconds: 15);
+        Assert.Empty(world.State.ResourcesByKind(SuspectFeature.Kind));
     }
 
     [Fact]
     public void Feature_ThatKeepsWritingACrashRecord_FailsAndHoldsReplicasForOnlyFiveMinutes()
     {
-        var cleared = new ReplicaCrashes(SuspectPhase.Cleared, 0, 0, 0, "", "");
-        var feature = new ReportingFeature
-        {
-            Report = (context, _) => context.TryUpdate(tx => tx.Update(cleared.AddTo(tx.All<ClusterTask>().Single()))),
-        };
+        var feature = new SuspectFeature();
         ManagerWorld world = CreateWorld(feature);
         ulong term = world.Manager.Writer.LeadingTerm;
         string id = AddSuspect(world, "web");
         world.JoinedNode();
+        AssertHeld(world, id, seconds: 5);
 
+        var cleared = new ReplicaCrashes(SuspectPhase.Cleared, 0, 0, 0, "", "");
+        feature.AlsoWrite = tx => tx.Update(cleared.AddTo(tx.Get<ClusterTask>(id)!));
         AssertHeld(world, id, seconds: 270);
-        Assert.Contains("feature 'reporting'", Assert.Single(world.Manager.ExtensionProblems), StringComparison.Ordinal);
+        Assert.Contains("feature 'suspects'", Assert.Single(world.Manager.ExtensionProblems), StringComparison.Ordinal);
 
         world.Until(() => IsRunning(world, id));
         Assert.Equal(term, world.Manager.Writer.LeadingTerm);
@@ -137,15 +130,22 @@ public sealed class SuspectReplicaTests
         Assert.True(GetPhase(world, id) is SuspectPhase.Waiting or SuspectPhase.Quarantined);
     }
 
-    private sealed class ReportingFeature : ManagerFeature, ISuspectSource
+    // Claims to have a suspect on every node.
+    private sealed class SuspectFeature : ManagerFeature, IController
     {
-        public override string Name => "reporting";
+        public const string Kind = "example.suspects";
 
-        public required Func<IControllerContext, SuspectNodes, bool> Report { get; set; }
+        public override string Name => "suspects";
 
-        public List<string> FiredTimers { get; } = [];
+        public bool HasSuspects { get; set; } = true;
 
-        public override void Configure(FeatureBuilder builder) => builder.AddController(_ => this);
+        public Action<IStoreTransaction>? AlsoWrite { get; set; }
+
+        public override void Configure(FeatureBuilder builder)
+        {
+            builder.AddKind(Kind, isBackedUp: false);
+            builder.AddController(_ => this);
+        }
 
         public void Initialize(IControllerInitContext context) { }
 
@@ -153,10 +153,18 @@ public sealed class SuspectReplicaTests
 
         public bool Reconcile(IControllerContext context)
         {
-            FiredTimers.AddRange(context.DueTimers);
-            return false;
-        }
+            context.SetTimer("check", context.Now.AddSeconds(1));
+            return !context.TryUpdate(tx =>
+            {
+                var nodes = new SuspectNodes(tx, []);
+                foreach (Node node in tx.All<Node>().Where(_ => HasSuspects))
+                {
+                    nodes.AddProbation(node.Id, blocksTrials: true);
+                }
 
-        public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes) => Report(context, nodes);
+                nodes.Save(tx, Kind);
+                AlsoWrite?.Invoke(tx);
+            });
+        }
     }
 }

@@ -9,7 +9,7 @@ using ProcessOutcome = Swarm.Api.Ext.HostLease.Types.ProcessOutcome;
 namespace Swarm.Jobs;
 
 // Expired leases, crash suspects and quarantines. See "Lost hosts" in the README.
-internal sealed partial class ClaimController : ISuspectSource
+internal sealed partial class ClaimController
 {
     // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
     private const int QuarantinesBeforePause = 3;
@@ -18,28 +18,41 @@ internal sealed partial class ClaimController : ISuspectSource
     // isolated.
     private readonly HashSet<string> _attributedCrashes = new(StringComparer.Ordinal);
 
-    public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
-    {
-        bool isComplete = false;
-        try
-        {
-            isComplete = TryCatchUp(context) && TryStartSuspectJobs(context);
-        }
-        catch (SwarmException e)
-        {
-            // As in Reconcile, a restart would only hit the same record again.
-            context.ReportError(e);
-        }
-
-        SuspectPlacement.Report(_index.Hosts.Values, nodes);
-        return isComplete;
-    }
+    // The previous leader may have left a record.
+    private bool _mayHaveSavedSuspects = true;
 
     // Nothing may be placed until it is known which claims are suspects.
     private bool TryCatchUp(IControllerContext context) =>
         _index.TryLoadClaims(context.Head, context.Time)
+        && TrySaveSuspects(context)
         && _index.AbandonedLeases.TryProcessAll(context, TryEndLease)
         && TryClearCrashCounts(context);
+
+    // This precedes the turn's bulk writes, which could use up its budget while the orchestrator starts a replica.
+    private bool TrySaveSuspects(IControllerContext context)
+    {
+        bool hasSuspects = _index.Hosts.Values.Any(static host => host.OnProbation > 0 || host.Lease.IsExpired);
+        if ((hasSuspects || _mayHaveSavedSuspects) && !context.TryUpdate(tx => SaveSuspects(tx, starting: [])))
+        {
+            return false;
+        }
+
+        _mayHaveSavedSuspects = hasSuspects;
+        return true;
+    }
+
+    private void SaveSuspects(IStoreTransaction tx, List<(ClaimEntry Claim, HostIndex Host)> starting)
+    {
+        var nodes = new SuspectNodes(tx, _managers.Members);
+        SuspectPlacement.Report(_index.Hosts.Values, nodes);
+        foreach ((ClaimEntry claim, HostIndex host) in starting)
+        {
+            nodes.AddProbation(host.Lease.NodeId, blocksTrials: claim.Work.Rules.IsJob || claim.NeedsIsolation);
+        }
+
+        nodes.Save(tx, ClaimRecords.SuspectsKind);
+        _mayHaveSavedSuspects = true;
+    }
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {
@@ -177,10 +190,10 @@ internal sealed partial class ClaimController : ISuspectSource
 
     // Suspect jobs and isolation trials are mutually exclusive. Jobs go first because most finish quickly, whereas trials run back to back.
     private bool TryStartSuspectJobs(IControllerContext context) =>
-        _index
-            .Work.Values.Where(static work => work is { Rules.IsJob: true, Suspects.Count: > 0 })
-            .ToList()
-            .TrueForAll(work => TryCheck(context, work.Id));
+        FindKindsWithSuspectJobs().TrueForAll(work => TryCheck(context, work.Id));
+
+    private List<WorkIndex> FindKindsWithSuspectJobs() =>
+        [.. _index.Work.Values.Where(static work => work.Rules.IsJob && work.Suspects.Count > 0)];
 
     private bool TryEndQuarantines(IControllerContext context, WorkIndex work)
     {

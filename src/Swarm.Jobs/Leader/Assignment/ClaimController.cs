@@ -100,6 +100,13 @@ internal sealed partial class ClaimController : IController
             _index.ChangedWork.Add(timer);
         }
 
+        // Suspect jobs get their chance before the orchestrator starts the next replica's trial.
+        if (_replicas.HasEndedProbation)
+        {
+            FindKindsWithSuspectJobs().ForEach(work => _index.ChangedWork.Add(work.Id));
+            _replicas.HasEndedProbation = false;
+        }
+
         bool isDone =
             TryWriteStorageLimit(context)
             && TryCatchUp(context)
@@ -516,11 +523,17 @@ internal sealed partial class ClaimController : IController
         return ClaimPlacement.Plan(kinds, _index.Hosts.Values, kind => CreateSuspectPlacement(context, kind), context);
     }
 
-    private static void Grant(ClaimTransaction claims, List<(ClaimEntry Claim, HostIndex Host)> plan)
+    private void Grant(ClaimTransaction claims, List<(ClaimEntry Claim, HostIndex Host)> plan)
     {
         foreach ((ClaimEntry entry, HostIndex host) in plan.TakeWhile(_ => !claims.IsFull))
         {
             claims.Grant(claims.Find(entry.Id)!, host.Lease, entry.Work.Queue.Permit);
+        }
+
+        // A plan has either only suspects or none.
+        if (plan[0].Claim.Suspicions > 0)
+        {
+            SaveSuspects(claims.Store, plan);
         }
     }
 
