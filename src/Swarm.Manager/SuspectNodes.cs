@@ -22,9 +22,9 @@ public sealed class SuspectNodes
     private const string ClosedLabel = "closed-to-trials";
     private const string LostLabel = "lost";
 
-    // A record outlasts every probation that it lists. It then expires, so that a failing feature cannot hold replicas back forever.
-    private static readonly TimeSpan RecordRefresh = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan RecordLifetime = RecordRefresh + CrashPolicy.GetProbation(uint.MaxValue);
+    // A record outlasts the longest probation. It then expires, so that a failing feature cannot hold replicas back forever.
+    private static readonly TimeSpan RecordLifetime = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan RecordRefresh = TimeSpan.FromSeconds(10);
 
     private readonly IStoreReader _state;
     private readonly IReadOnlyList<ManagerMember> _managers;
@@ -117,7 +117,7 @@ public sealed class SuspectNodes
 
     /// <summary>Stores the probations and lost nodes that were added, replacing the last ones. Suspect replicas then avoid them.</summary>
     /// <remarks>
-    /// Call this in the transaction that starts a suspect, and again when its probation ends. The record expires 4 to 5 minutes after the
+    /// Call this in the transaction that starts a suspect, and again when its probation ends. The record expires about 5 minutes after the
     /// last call, and is deleted if there is nothing to store.
     /// </remarks>
     /// <param name="tx">A transaction of the feature's controller.</param>
@@ -129,7 +129,9 @@ public sealed class SuspectNodes
         ArgumentException.ThrowIfNullOrEmpty(kind);
         string id = RecordPrefix + kind;
         Resource? stored = tx.Get<Resource>(id);
-        var record = new Annotations { Name = id };
+
+        // Names are unique across kinds, so a user could take a predictable one.
+        var record = new Annotations { Name = stored?.Annotations.Name ?? tx.Ids.NewId() };
         record.Labels[ProbationLabel] = string.Join(' ', _withProbation);
         record.Labels[ClosedLabel] = string.Join(' ', _closedToTrials);
         record.Labels[LostLabel] = string.Join(' ', _lost);
@@ -142,6 +144,17 @@ public sealed class SuspectNodes
         }
         else if (stored is null)
         {
+            if (tx.GetByName<Extension>(kind) is null)
+            {
+                tx.Create(
+                    new Extension
+                    {
+                        Id = tx.Ids.NewId(),
+                        Annotations = new Annotations { Name = kind },
+                    }
+                );
+            }
+
             tx.Create(
                 new Resource
                 {
@@ -185,9 +198,10 @@ public sealed class SuspectNodes
     /// <summary>Adds what all features have saved.</summary>
     internal void AddSaved(ControllerTime time)
     {
-        foreach (Resource record in _state.ByIdPrefix<Resource>(RecordPrefix))
+        foreach (Annotations kind in _state.All<Extension>().Select(static definition => definition.Annotations))
         {
-            if (time.GetStart(record.Meta.UpdatedAt.ToDateTimeOffset()) + RecordLifetime > time.Now)
+            Resource? record = kind.Labels.ContainsKey(ReservedKinds.OwnerLabel) ? _state.Get<Resource>(RecordPrefix + kind.Name) : null;
+            if (record?.Kind == kind.Name && time.GetStart(record.Meta.UpdatedAt.ToDateTimeOffset()) + RecordLifetime > time.Now)
             {
                 _withProbation.UnionWith(GetNodes(record, ProbationLabel));
                 _closedToTrials.UnionWith(GetNodes(record, ClosedLabel));

@@ -15,6 +15,7 @@ internal sealed class SuspectReplicas(ManagerStatusList managers) : IController
 
     private const string TimerKey = "check";
 
+    // This is also the pause between two trials on a node, in which a feature can start suspects of its own.
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly SortedDictionary<string, Suspect> _suspects = new(StringComparer.Ordinal);

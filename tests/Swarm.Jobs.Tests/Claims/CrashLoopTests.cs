@@ -295,6 +295,27 @@ public sealed class CrashLoopTests
     }
 
     [Fact]
+    public void NewLeader_ThatIsStillLoadingClaims_ClosesEveryHostToTrials()
+    {
+        using var leader = new QueueLeader();
+        leader.AddHost("host", QueueLeader.Offer("mail"));
+        for (int i = 0; i < 5_000; i++)
+        {
+            leader.Enqueue("mail", $"{i}");
+        }
+
+        HashSet<string> closed = [];
+        leader.Elect(() =>
+            closed.UnionWith(
+                leader.State.ResourcesByKind(ClaimRecords.SuspectsKind).Select(static r => r.Annotations.Labels["closed-to-trials"])
+            )
+        );
+
+        Assert.Equal(["host"], closed);
+        Assert.Empty(leader.State.ResourcesByKind(ClaimRecords.SuspectsKind));
+    }
+
+    [Fact]
     public void SuspectJob_WaitsForAtMostOneReplicasTrial()
     {
         using var world = new CrashWorld(1);

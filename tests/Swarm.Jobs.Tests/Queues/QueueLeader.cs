@@ -49,11 +49,19 @@ internal sealed class QueueLeader : IDisposable
     public void RunFor(double seconds) => _loop.RunFor(TimeSpan.FromSeconds(seconds));
 
     /// <summary>Starts a new term, whose controller knows only what is stored.</summary>
-    public void Elect()
+    /// <param name="observe">Called after each step of the election and the term's first turns.</param>
+    public void Elect(Action? observe = null)
     {
         ulong term = _writer.LeadingTerm;
         _log.StepDown(term, "test");
-        RunFor(0.1);
+        _loop.RunUntil(
+            () =>
+            {
+                observe?.Invoke();
+                return false;
+            },
+            TimeSpan.FromSeconds(0.1)
+        );
         Assert.True(_writer.LeadingTerm > term);
     }
 

@@ -39,9 +39,28 @@ public sealed class SuspectReplicaTests
     [Fact]
     public void Replica_WhileAFeatureHasASuspectOnItsNode_Waits()
     {
-        var feature = new SuspectFeature();
+        var feature = new SuspectFeature { HasSuspects = false };
         ManagerWorld world = CreateWorld(feature);
         string id = AddSuspect(world, "web");
+
+        // A user's resource must not be able to take the record's name.
+        var name = new Annotations { Name = $"suspects/{SuspectFeature.Kind}" };
+        Write(world, tx => tx.Create(
+                new Extension
+                {
+                    Id = tx.Ids.NewId(),
+                    Annotations = new() { Name = "note" },
+                }
+            ));
+        Write(world, tx => tx.Create(
+                new Resource
+                {
+                    Id = tx.Ids.NewId(),
+                    Annotations = name,
+                    Kind = "note",
+                }
+            ));
+        feature.HasSuspects = true;
         world.JoinedNode();
 
         // The feature keeps saving the same record, which must not expire.

@@ -22,36 +22,60 @@ internal sealed partial class ClaimController
     private bool _mayHaveSavedSuspects = true;
 
     // Nothing may be placed until it is known which claims are suspects.
-    private bool TryCatchUp(IControllerContext context) =>
-        _index.TryLoadClaims(context.Head, context.Time)
-        && TrySaveSuspects(context)
-        && _index.AbandonedLeases.TryProcessAll(context, TryEndLease)
-        && TryClearCrashCounts(context);
+    private bool TryCatchUp(IControllerContext context)
+    {
+        bool isLoaded = _index.TryLoadClaims(context.Head, context.Time);
+        return TrySaveSuspects(context, isLoaded)
+            && isLoaded
+            && _index.AbandonedLeases.TryProcessAll(context, TryEndLease)
+            && TryClearCrashCounts(context);
+    }
 
     // This precedes the turn's bulk writes, which could use up its budget while the orchestrator starts a replica.
-    private bool TrySaveSuspects(IControllerContext context)
+    private bool TrySaveSuspects(IControllerContext context, bool isLoaded)
     {
-        bool hasSuspects = _index.Hosts.Values.Any(static host => host.OnProbation > 0 || host.Lease.IsExpired);
-        if ((hasSuspects || _mayHaveSavedSuspects) && !context.TryUpdate(tx => SaveSuspects(tx, starting: [])))
+        bool hasSuspects = !isLoaded || _index.Hosts.Values.Any(static host => host.OnProbation > 0 || host.Lease.IsExpired);
+        if ((hasSuspects || _mayHaveSavedSuspects) && !context.TryUpdate(Save))
         {
             return false;
         }
 
         _mayHaveSavedSuspects = hasSuspects;
         return true;
+
+        void Save(IStoreTransaction tx)
+        {
+            SuspectNodes nodes = FindSuspectNodes(tx);
+            if (!isLoaded)
+            {
+                // Any host may have a suspect that isn't loaded yet.
+                foreach (HostIndex host in _index.Hosts.Values)
+                {
+                    nodes.AddProbation(host.Lease.NodeId, blocksTrials: true);
+                }
+            }
+
+            nodes.Save(tx, ClaimRecords.SuspectsKind);
+        }
     }
 
-    private void SaveSuspects(IStoreTransaction tx, List<(ClaimEntry Claim, HostIndex Host)> starting)
+    private void SaveStartingSuspects(IStoreTransaction tx, List<(ClaimEntry Claim, HostIndex Host)> plan)
     {
-        var nodes = new SuspectNodes(tx, _managers.Members);
-        SuspectPlacement.Report(_index.Hosts.Values, nodes);
-        foreach ((ClaimEntry claim, HostIndex host) in starting)
+        SuspectNodes nodes = FindSuspectNodes(tx);
+        foreach ((ClaimEntry claim, HostIndex host) in plan)
         {
             nodes.AddProbation(host.Lease.NodeId, blocksTrials: claim.Work.Rules.IsJob || claim.NeedsIsolation);
         }
 
         nodes.Save(tx, ClaimRecords.SuspectsKind);
         _mayHaveSavedSuspects = true;
+    }
+
+    private SuspectNodes FindSuspectNodes(IStoreReader state)
+    {
+        var nodes = new SuspectNodes(state, _managers.Members);
+        SuspectPlacement.Report(_index.Hosts.Values, nodes);
+        return nodes;
     }
 
     private bool TryEndLease(IControllerContext context, string leaseId)
@@ -190,10 +214,10 @@ internal sealed partial class ClaimController
 
     // Suspect jobs and isolation trials are mutually exclusive. Jobs go first because most finish quickly, whereas trials run back to back.
     private bool TryStartSuspectJobs(IControllerContext context) =>
-        FindKindsWithSuspectJobs().TrueForAll(work => TryCheck(context, work.Id));
-
-    private List<WorkIndex> FindKindsWithSuspectJobs() =>
-        [.. _index.Work.Values.Where(static work => work.Rules.IsJob && work.Suspects.Count > 0)];
+        _index
+            .Work.Values.Where(static work => work is { Rules.IsJob: true, Suspects.Count: > 0 })
+            .ToList()
+            .TrueForAll(work => TryCheck(context, work.Id));
 
     private bool TryEndQuarantines(IControllerContext context, WorkIndex work)
     {

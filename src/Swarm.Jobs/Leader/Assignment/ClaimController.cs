@@ -23,7 +23,7 @@ internal sealed partial class ClaimController : IController
     // Delay deletions so that they are batched into one log entry.
     private static readonly TimeSpan DeletionDelay = TimeSpan.FromSeconds(1);
 
-    // Changes in manager status or in other work's storage usage do not trigger a check, so poll for them.
+    // Changes in manager status, replicas' trials or other work's storage usage do not trigger a check, so poll for them.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
 
     // Longer than a deployment or manager replacement takes.
@@ -98,13 +98,6 @@ internal sealed partial class ClaimController : IController
         foreach (string timer in context.DueTimers)
         {
             _index.ChangedWork.Add(timer);
-        }
-
-        // Suspect jobs get their chance before the orchestrator starts the next replica's trial.
-        if (_replicas.HasEndedProbation)
-        {
-            FindKindsWithSuspectJobs().ForEach(work => _index.ChangedWork.Add(work.Id));
-            _replicas.HasEndedProbation = false;
         }
 
         bool isDone =
@@ -533,7 +526,7 @@ internal sealed partial class ClaimController : IController
         // A plan has either only suspects or none.
         if (plan[0].Claim.Suspicions > 0)
         {
-            SaveSuspects(claims.Store, plan);
+            SaveStartingSuspects(claims.Store, plan);
         }
     }
 

@@ -13,9 +13,6 @@ internal sealed class ReplicaIndex(IReadOnlyCollection<HostIndex> hosts)
     /// <summary>Gets or sets whether a replica has just been quarantined, which may clear suspect jobs.</summary>
     public bool HasNewQuarantine { get; set; }
 
-    /// <summary>Gets or sets whether a replica has just left probation, which may make room for suspect jobs.</summary>
-    public bool HasEndedProbation { get; set; }
-
     public IEnumerable<ClusterTask> OnProbation => _onProbation.Values;
 
     public void Initialize(IStoreReader head)
@@ -53,10 +50,6 @@ internal sealed class ReplicaIndex(IReadOnlyCollection<HostIndex> hosts)
             {
                 hosts.FirstOrDefault(host => host.Lease.NodeId == task.NodeId && !host.Lease.IsReplaced)?.ReplicasOnTrial.Add(id);
             }
-        }
-        else
-        {
-            HasEndedProbation |= wasOnProbation;
         }
     }
 }
