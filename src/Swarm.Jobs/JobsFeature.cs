@@ -39,7 +39,6 @@ public sealed class JobsFeature : ManagerFeature
         builder.AddKind(ClaimRecords.QueuePauseKind, isPrivate: false);
         builder.AddKind(ClaimRecords.LeaseKind, isBackedUp: false, isPrivate: false);
         builder.AddKind(ClaimRecords.SessionKind, isBackedUp: false);
-        builder.AddKind(ClaimRecords.SuspectsKind, isBackedUp: false, isPrivate: false);
         builder.AddKind(HistoryRecords.Kind, isBackedUp: false);
 
         var read = new MethodPolicy(Readers) { IsRead = true };

@@ -239,6 +239,18 @@ public sealed class FeatureContext
             _feature.Declared.Controllers[index].MaxBusyTurns
         );
 
+    /// <summary>Collects the nodes running work suspected of causing crashes, and lists any controllers that could not report.</summary>
+    internal void ReportSuspects(IControllerContext context, SuspectNodes nodes, List<string> incomplete)
+    {
+        foreach (IsolatedController? controller in _controllers)
+        {
+            if (controller is not null && !controller.TryReportSuspects(context, nodes))
+            {
+                incomplete.Add($"controller '{controller.Name}' of {_title}");
+            }
+        }
+    }
+
     private string Describe(string problem) => $"{_title}: {UntrustedText.Sanitize(UntrustedText.Truncate(problem, MaxProblemLength))}";
 
     internal void ReportFailure(string operation, Exception error)

@@ -16,22 +16,11 @@ public sealed class SuspectNodes
     private const int MinManagersToTolerateLoss = 3;
     private const int MaxBuildLength = 63;
 
-    // A feature's saved record has one label for each set of nodes.
-    private const string RecordPrefix = "suspects/";
-    private const string ProbationLabel = "probation";
-    private const string ClosedLabel = "closed-to-trials";
-    private const string LostLabel = "lost";
-
-    // A record outlasts the longest probation. It then expires, so that a failing feature cannot hold replicas back forever.
-    private static readonly TimeSpan RecordLifetime = TimeSpan.FromMinutes(5);
-    private static readonly TimeSpan RecordRefresh = TimeSpan.FromSeconds(10);
-
     private readonly IStoreReader _state;
     private readonly IReadOnlyList<ManagerMember> _managers;
     private readonly List<string> _present;
-    private readonly SortedSet<string> _withProbation = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _closedToTrials = new(StringComparer.Ordinal);
-    private readonly SortedSet<string> _lost = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _withProbation = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _closedToTrials = new(StringComparer.Ordinal);
 
     /// <summary>Creates an instance with no suspects.</summary>
     /// <param name="state">The controller's current state.</param>
@@ -112,62 +101,6 @@ public sealed class SuspectNodes
     {
         ArgumentNullException.ThrowIfNull(nodeId);
         _present.RemoveAll(id => id == nodeId);
-        _lost.Add(nodeId);
-    }
-
-    /// <summary>Stores the probations and lost nodes that were added, replacing the last ones. Suspect replicas then avoid them.</summary>
-    /// <remarks>
-    /// Call this in the transaction that starts a suspect, and again when its probation ends. The record expires about 5 minutes after the
-    /// last call, and is deleted if there is nothing to store.
-    /// </remarks>
-    /// <param name="tx">A transaction of the feature's controller.</param>
-    /// <param name="kind">A resource kind that the feature has declared for this record alone, and excluded from backups.</param>
-    /// <exception cref="SwarmException">InvalidArgument: the feature doesn't own the kind.</exception>
-    public void Save(IStoreTransaction tx, string kind)
-    {
-        ArgumentNullException.ThrowIfNull(tx);
-        ArgumentException.ThrowIfNullOrEmpty(kind);
-        string id = RecordPrefix + kind;
-        Resource? stored = tx.Get<Resource>(id);
-
-        // Names are unique across kinds, so a user could take a predictable one.
-        var record = new Annotations { Name = stored?.Annotations.Name ?? tx.Ids.NewId() };
-        record.Labels[ProbationLabel] = string.Join(' ', _withProbation);
-        record.Labels[ClosedLabel] = string.Join(' ', _closedToTrials);
-        record.Labels[LostLabel] = string.Join(' ', _lost);
-        if (_withProbation.Count + _lost.Count == 0)
-        {
-            if (stored is not null)
-            {
-                tx.Remove<Resource>(id);
-            }
-        }
-        else if (stored is null)
-        {
-            if (tx.GetByName<Extension>(kind) is null)
-            {
-                tx.Create(
-                    new Extension
-                    {
-                        Id = tx.Ids.NewId(),
-                        Annotations = new Annotations { Name = kind },
-                    }
-                );
-            }
-
-            tx.Create(
-                new Resource
-                {
-                    Id = id,
-                    Annotations = record,
-                    Kind = kind,
-                }
-            );
-        }
-        else if (!record.Equals(stored.Annotations) || (tx.Now - stored.Meta.UpdatedAt).ToTimeSpan().Duration() >= RecordRefresh)
-        {
-            tx.Update(stored.WithAnnotations(record));
-        }
     }
 
     /// <summary>Gets whether quorum would survive a node's crash, or the cluster is so small that waiting would not help.</summary>
@@ -193,23 +126,6 @@ public sealed class SuspectNodes
     {
         ArgumentNullException.ThrowIfNull(nodeId);
         return IsLossTolerable(nodeId, hasOtherNodes, _present) || (_managers.Count > 1 && _state.All<Node>().Any(IsReplacementManager));
-    }
-
-    /// <summary>Adds what all features have saved.</summary>
-    internal void AddSaved(ControllerTime time)
-    {
-        foreach (Annotations kind in _state.All<Extension>().Select(static definition => definition.Annotations))
-        {
-            Resource? record = kind.Labels.ContainsKey(ReservedKinds.OwnerLabel) ? _state.Get<Resource>(RecordPrefix + kind.Name) : null;
-            if (record?.Kind == kind.Name && time.GetStart(record.Meta.UpdatedAt.ToDateTimeOffset()) + RecordLifetime > time.Now)
-            {
-                _withProbation.UnionWith(GetNodes(record, ProbationLabel));
-                _closedToTrials.UnionWith(GetNodes(record, ClosedLabel));
-                Array.ForEach(GetNodes(record, LostLabel), MarkLost);
-            }
-        }
-
-        static string[] GetNodes(Resource record, string label) => record.Annotations.Labels.GetValueOrDefault(label, "").Split(' ');
     }
 
     internal bool AllowsTrial(string nodeId) => !_closedToTrials.Contains(nodeId);

@@ -511,9 +511,8 @@ public sealed class SwarmManager : IAsyncDisposable
         Func<IController>[] controllers =
         [
             .. GetControllers(options, orchestration),
+            () => new SuspectReplicas(ManagerStatuses, CollectSuspects),
             .. admission.Kinds.Features.SelectMany(GetFeatureControllers),
-            // This follows the features' controllers, so that it sees the suspects that they start in the same turn.
-            () => new SuspectReplicas(ManagerStatuses),
             .. options.Controllers.Select(Func<IController> (create, i) => () => new IsolatedController(create, i + 1, admission, _faults)),
         ];
         ILogger logger = loggers.CreateLogger<StoreWriter>();
@@ -598,6 +597,17 @@ public sealed class SwarmManager : IAsyncDisposable
                 ManagerLog.FeatureMissing(logger, problem);
             }
         }
+    }
+
+    private List<string> CollectSuspects(IControllerContext context, SuspectNodes nodes)
+    {
+        List<string> incomplete = [];
+        foreach (FeatureContext feature in _features.Values)
+        {
+            feature.ReportSuspects(context, nodes, incomplete);
+        }
+
+        return incomplete;
     }
 
     private void AddFeatures(BuiltInContext manager)

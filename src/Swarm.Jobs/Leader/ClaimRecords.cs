@@ -27,7 +27,6 @@ internal static class ClaimRecords
     public const string BatchKind = "swarm.ext.v1.job-batch";
     public const string RateUseKind = "swarm.ext.v1.rate-use";
     public const string QueuePauseKind = "swarm.ext.v1.queue-pause";
-    public const string SuspectsKind = "swarm.ext.v1.claim-suspects";
 
     private const string CountersId = "claims/counters";
 

@@ -33,6 +33,9 @@ internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission
     /// <summary>Gets an exception from the store itself. The controller is not to blame for it, and it must reach the writer.</summary>
     public Exception? StoreError { get; private set; }
 
+    /// <summary>Gets the context that owns the controller's timers, if this call is part of another controller's run.</summary>
+    public IControllerContext? TimerOwner { get; init; }
+
     public bool TryUpdate(Action<IStoreTransaction> update)
     {
         ArgumentNullException.ThrowIfNull(update);
@@ -76,14 +79,14 @@ internal sealed class IsolatedContext(IControllerContext inner, ServiceAdmission
 
     public void SetTimer(string key, DateTimeOffset due)
     {
-        inner.SetTimer(key, due);
+        (TimerOwner ?? inner).SetTimer(key, due);
         timers.Add(key);
         NeedsNextTurn |= due <= Now;
     }
 
     public void CancelTimer(string key)
     {
-        inner.CancelTimer(key);
+        (TimerOwner ?? inner).CancelTimer(key);
         timers.Remove(key);
     }
 

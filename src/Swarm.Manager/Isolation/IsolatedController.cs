@@ -27,6 +27,10 @@ internal sealed class IsolatedController : IController, IDisposable
     private readonly string _title;
     private IController? _instance;
 
+    // The writer passes the same context for a controller's whole lifetime.
+    private IControllerContext? _ownContext;
+    private bool _isSuspectSource;
+
     // An exception from a call that has no context. The next Reconcile handles it.
     private Exception? _error;
     private DateTimeOffset _retryAt;
@@ -71,6 +75,8 @@ internal sealed class IsolatedController : IController, IDisposable
 
     public void Initialize(IControllerInitContext context)
     {
+        _ownContext = context as IControllerContext;
+
         // Commands run before the first Reconcile. After a clock step, a controller must be able to tell their writes from older ones.
         if (_error is null && context is IControllerContext turn)
         {
@@ -146,13 +152,49 @@ internal sealed class IsolatedController : IController, IDisposable
         return isBusy;
     }
 
+    /// <summary>Calls an <see cref="ISuspectSource"/> during another controller's run. Returns true for any other controller.</summary>
+    public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
+    {
+        if (Running is not ISuspectSource source)
+        {
+            return !_isSuspectSource;
+        }
+
+        var isolated = new IsolatedContext(context, _admission, _timers, _owner) { TimerOwner = _ownContext, CanWrite = true };
+        bool isComplete = false;
+        try
+        {
+            isComplete = source.TryReportSuspects(isolated, nodes);
+        }
+        catch (Exception e)
+        {
+            _error ??= e;
+
+            // Wakes Reconcile, which reports the error and starts the backoff.
+            _ownContext?.SetTimer(RetryTimer, context.Now);
+        }
+
+        isolated.CanWrite = false;
+        if (isolated.StoreError is { } storeError)
+        {
+            ExceptionDispatchInfo.Throw(storeError);
+        }
+
+        return isComplete && _error is null;
+    }
+
     public void Dispose()
     {
         _faults.Clear(_title);
         DisposeInstance();
     }
 
-    private IController Create() => _create() ?? throw new InvalidOperationException("The controller factory returned null.");
+    private IController Create()
+    {
+        IController controller = _create() ?? throw new InvalidOperationException("The controller factory returned null.");
+        _isSuspectSource = controller is ISuspectSource;
+        return controller;
+    }
 
     private bool Run(IsolatedContext context)
     {

@@ -9,16 +9,22 @@ namespace Swarm.Manager;
 
 /// <summary>Takes in-process tasks through probation and quarantine after a host crash. Not thread-safe.</summary>
 /// <param name="managers">The managers whose quorum must survive.</param>
-internal sealed class SuspectReplicas(ManagerStatusList managers) : IController
+/// <param name="askFeatures">Calls every <see cref="ISuspectSource"/>, and returns the names of those that could not report.</param>
+internal sealed class SuspectReplicas(ManagerStatusList managers, Func<IControllerContext, SuspectNodes, List<string>> askFeatures)
+    : IController
 {
     public const string ControllerName = "suspect-replicas";
 
     private const string TimerKey = "check";
 
-    // This is also the pause between two trials on a node, in which a feature can start suspects of its own.
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
+    // Longer than any probation a feature could have started before failing.
+    private static readonly TimeSpan MaxFeatureWait = TimeSpan.FromMinutes(5);
+
     private readonly SortedDictionary<string, Suspect> _suspects = new(StringComparer.Ordinal);
+    private DateTimeOffset? _waitingSince;
+    private bool _hasWarned;
     private bool _mustCheck;
 
     public string Name => ControllerName;
@@ -51,15 +57,34 @@ internal sealed class SuspectReplicas(ManagerStatusList managers) : IController
     public bool Reconcile(IControllerContext context)
     {
         _mustCheck |= context.DueTimers.Count > 0;
-        if (_suspects.Count == 0 || !_mustCheck)
+        if (_suspects.Count == 0)
         {
-            return false;
+            _waitingSince = null;
+        }
+        else if (_mustCheck)
+        {
+            context.SetTimer(TimerKey, context.Now + CheckInterval);
+            var nodes = new SuspectNodes(context.Head, managers.Members);
+            return !MustWaitFor(askFeatures(context, nodes), context) && !TryCheck(context, new ReplicaPlacement(nodes));
         }
 
-        context.SetTimer(TimerKey, context.Now + CheckInterval);
-        var nodes = new SuspectNodes(context.Head, managers.Members);
-        nodes.AddSaved(context.Time);
-        return !TryCheck(context, new ReplicaPlacement(nodes));
+        return false;
+    }
+
+    private bool MustWaitFor(List<string> controllers, IControllerContext context)
+    {
+        _waitingSince = controllers.Count == 0 ? null : _waitingSince ?? context.Now;
+        bool isOverdue = _waitingSince + MaxFeatureWait <= context.Now;
+        if (isOverdue && !_hasWarned)
+        {
+            context.Log(
+                $"suspect replicas are no longer waiting for {string.Join(", ", controllers)}, which has been unable to report for "
+                    + $"{GoDuration.Format(MaxFeatureWait)}. Check the leader's health and log"
+            );
+        }
+
+        _hasWarned = isOverdue;
+        return controllers.Count > 0 && !isOverdue;
     }
 
     // Returns false if the turn has no room for more writes.

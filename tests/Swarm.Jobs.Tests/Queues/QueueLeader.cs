@@ -49,19 +49,11 @@ internal sealed class QueueLeader : IDisposable
     public void RunFor(double seconds) => _loop.RunFor(TimeSpan.FromSeconds(seconds));
 
     /// <summary>Starts a new term, whose controller knows only what is stored.</summary>
-    /// <param name="observe">Called after each step of the election and the term's first turns.</param>
-    public void Elect(Action? observe = null)
+    public void Elect()
     {
         ulong term = _writer.LeadingTerm;
         _log.StepDown(term, "test");
-        _loop.RunUntil(
-            () =>
-            {
-                observe?.Invoke();
-                return false;
-            },
-            TimeSpan.FromSeconds(0.1)
-        );
+        RunFor(0.1);
         Assert.True(_writer.LeadingTerm > term);
     }
 

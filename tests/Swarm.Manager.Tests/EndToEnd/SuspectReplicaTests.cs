@@ -37,54 +37,42 @@ public sealed class SuspectReplicaTests
     }
 
     [Fact]
-    public void Replica_WhileAFeatureHasASuspectOnItsNode_Waits()
+    public void Replica_WhileAFeatureLoadsOrHasASuspectOnItsNode_Waits()
     {
-        var feature = new SuspectFeature { HasSuspects = false };
+        var feature = new ReportingFeature { Report = static (_, _) => false };
         ManagerWorld world = CreateWorld(feature);
         string id = AddSuspect(world, "web");
+        string nodeId = world.JoinedNode().Id;
+        AssertHeld(world, id, seconds: 30);
 
-        // A user's resource must not be able to take the record's name.
-        var name = new Annotations { Name = $"suspects/{SuspectFeature.Kind}" };
-        Write(world, tx => tx.Create(
-                new Extension
-                {
-                    Id = tx.Ids.NewId(),
-                    Annotations = new() { Name = "note" },
-                }
-            ));
-        Write(world, tx => tx.Create(
-                new Resource
-                {
-                    Id = tx.Ids.NewId(),
-                    Annotations = name,
-                    Kind = "note",
-                }
-            ));
-        feature.HasSuspects = true;
-        world.JoinedNode();
+        feature.Report = (context, nodes) =>
+        {
+            context.SetTimer("mine", context.Now.AddMilliseconds(100));
+            nodes.AddProbation(nodeId, blocksTrials: true);
+            return true;
+        };
+        AssertHeld(world, id, seconds: 30);
+        Assert.Contains("mine", feature.FiredTimers);
 
-        // The feature keeps saving the same record, which must not expire.
-        AssertHeld(world, id, seconds: 7 * 60);
-
-        feature.HasSuspects = false;
+        feature.Report = static (_, _) => true;
         world.Until(() => IsRunning(world, id), seconds: 15);
-        Assert.Empty(world.State.ResourcesByKind(SuspectFeature.Kind));
     }
 
     [Fact]
     public void Feature_ThatKeepsWritingACrashRecord_FailsAndHoldsReplicasForOnlyFiveMinutes()
     {
-        var feature = new SuspectFeature();
+        var cleared = new ReplicaCrashes(SuspectPhase.Cleared, 0, 0, 0, "", "");
+        var feature = new ReportingFeature
+        {
+            Report = (context, _) => context.TryUpdate(tx => tx.Update(cleared.AddTo(tx.All<ClusterTask>().Single()))),
+        };
         ManagerWorld world = CreateWorld(feature);
         ulong term = world.Manager.Writer.LeadingTerm;
         string id = AddSuspect(world, "web");
         world.JoinedNode();
-        AssertHeld(world, id, seconds: 5);
 
-        var cleared = new ReplicaCrashes(SuspectPhase.Cleared, 0, 0, 0, "", "");
-        feature.AlsoWrite = tx => tx.Update(cleared.AddTo(tx.Get<ClusterTask>(id)!));
         AssertHeld(world, id, seconds: 270);
-        Assert.Contains("feature 'suspects'", Assert.Single(world.Manager.ExtensionProblems), StringComparison.Ordinal);
+        Assert.Contains("feature 'reporting'", Assert.Single(world.Manager.ExtensionProblems), StringComparison.Ordinal);
 
         world.Until(() => IsRunning(world, id));
         Assert.Equal(term, world.Manager.Writer.LeadingTerm);
@@ -149,22 +137,15 @@ public sealed class SuspectReplicaTests
         Assert.True(GetPhase(world, id) is SuspectPhase.Waiting or SuspectPhase.Quarantined);
     }
 
-    // Claims to have a suspect on every node.
-    private sealed class SuspectFeature : ManagerFeature, IController
+    private sealed class ReportingFeature : ManagerFeature, ISuspectSource
     {
-        public const string Kind = "example.suspects";
+        public override string Name => "reporting";
 
-        public override string Name => "suspects";
+        public required Func<IControllerContext, SuspectNodes, bool> Report { get; set; }
 
-        public bool HasSuspects { get; set; } = true;
+        public List<string> FiredTimers { get; } = [];
 
-        public Action<IStoreTransaction>? AlsoWrite { get; set; }
-
-        public override void Configure(FeatureBuilder builder)
-        {
-            builder.AddKind(Kind, isBackedUp: false);
-            builder.AddController(_ => this);
-        }
+        public override void Configure(FeatureBuilder builder) => builder.AddController(_ => this);
 
         public void Initialize(IControllerInitContext context) { }
 
@@ -172,18 +153,10 @@ public sealed class SuspectReplicaTests
 
         public bool Reconcile(IControllerContext context)
         {
-            context.SetTimer("check", context.Now.AddSeconds(1));
-            return !context.TryUpdate(tx =>
-            {
-                var nodes = new SuspectNodes(tx, []);
-                foreach (Node node in tx.All<Node>().Where(_ => HasSuspects))
-                {
-                    nodes.AddProbation(node.Id, blocksTrials: true);
-                }
-
-                nodes.Save(tx, Kind);
-                AlsoWrite?.Invoke(tx);
-            });
+            FiredTimers.AddRange(context.DueTimers);
+            return false;
         }
+
+        public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes) => Report(context, nodes);
     }
 }

@@ -9,7 +9,7 @@ using ProcessOutcome = Swarm.Api.Ext.HostLease.Types.ProcessOutcome;
 namespace Swarm.Jobs;
 
 // Expired leases, crash suspects and quarantines. See "Lost hosts" in the README.
-internal sealed partial class ClaimController
+internal sealed partial class ClaimController : ISuspectSource
 {
     // This many quarantined keys suggest a bug that affects all keys. Trying each of them would be a crash loop of its own.
     private const int QuarantinesBeforePause = 3;
@@ -18,65 +18,28 @@ internal sealed partial class ClaimController
     // isolated.
     private readonly HashSet<string> _attributedCrashes = new(StringComparer.Ordinal);
 
-    // The previous leader may have left a record.
-    private bool _mayHaveSavedSuspects = true;
+    public bool TryReportSuspects(IControllerContext context, SuspectNodes nodes)
+    {
+        bool isComplete = false;
+        try
+        {
+            isComplete = TryCatchUp(context) && TryStartSuspectJobs(context);
+        }
+        catch (SwarmException e)
+        {
+            // As in Reconcile, a restart would only hit the same record again.
+            context.ReportError(e);
+        }
+
+        SuspectPlacement.Report(_index.Hosts.Values, nodes);
+        return isComplete;
+    }
 
     // Nothing may be placed until it is known which claims are suspects.
-    private bool TryCatchUp(IControllerContext context)
-    {
-        bool isLoaded = _index.TryLoadClaims(context.Head, context.Time);
-        return TrySaveSuspects(context, isLoaded)
-            && isLoaded
-            && _index.AbandonedLeases.TryProcessAll(context, TryEndLease)
-            && TryClearCrashCounts(context);
-    }
-
-    // This precedes the turn's bulk writes, which could use up its budget while the orchestrator starts a replica.
-    private bool TrySaveSuspects(IControllerContext context, bool isLoaded)
-    {
-        bool hasSuspects = !isLoaded || _index.Hosts.Values.Any(static host => host.OnProbation > 0 || host.Lease.IsExpired);
-        if ((hasSuspects || _mayHaveSavedSuspects) && !context.TryUpdate(Save))
-        {
-            return false;
-        }
-
-        _mayHaveSavedSuspects = hasSuspects;
-        return true;
-
-        void Save(IStoreTransaction tx)
-        {
-            SuspectNodes nodes = FindSuspectNodes(tx);
-            if (!isLoaded)
-            {
-                // Any host may have a suspect that isn't loaded yet.
-                foreach (HostIndex host in _index.Hosts.Values)
-                {
-                    nodes.AddProbation(host.Lease.NodeId, blocksTrials: true);
-                }
-            }
-
-            nodes.Save(tx, ClaimRecords.SuspectsKind);
-        }
-    }
-
-    private void SaveStartingSuspects(IStoreTransaction tx, List<(ClaimEntry Claim, HostIndex Host)> plan)
-    {
-        SuspectNodes nodes = FindSuspectNodes(tx);
-        foreach ((ClaimEntry claim, HostIndex host) in plan)
-        {
-            nodes.AddProbation(host.Lease.NodeId, blocksTrials: claim.Work.Rules.IsJob || claim.NeedsIsolation);
-        }
-
-        nodes.Save(tx, ClaimRecords.SuspectsKind);
-        _mayHaveSavedSuspects = true;
-    }
-
-    private SuspectNodes FindSuspectNodes(IStoreReader state)
-    {
-        var nodes = new SuspectNodes(state, _managers.Members);
-        SuspectPlacement.Report(_index.Hosts.Values, nodes);
-        return nodes;
-    }
+    private bool TryCatchUp(IControllerContext context) =>
+        _index.TryLoadClaims(context.Head, context.Time)
+        && _index.AbandonedLeases.TryProcessAll(context, TryEndLease)
+        && TryClearCrashCounts(context);
 
     private bool TryEndLease(IControllerContext context, string leaseId)
     {

@@ -23,7 +23,7 @@ internal sealed partial class ClaimController : IController
     // Delay deletions so that they are batched into one log entry.
     private static readonly TimeSpan DeletionDelay = TimeSpan.FromSeconds(1);
 
-    // Changes in manager status, replicas' trials or other work's storage usage do not trigger a check, so poll for them.
+    // Changes in manager status or in other work's storage usage do not trigger a check, so poll for them.
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromSeconds(1);
 
     // Longer than a deployment or manager replacement takes.
@@ -516,17 +516,11 @@ internal sealed partial class ClaimController : IController
         return ClaimPlacement.Plan(kinds, _index.Hosts.Values, kind => CreateSuspectPlacement(context, kind), context);
     }
 
-    private void Grant(ClaimTransaction claims, List<(ClaimEntry Claim, HostIndex Host)> plan)
+    private static void Grant(ClaimTransaction claims, List<(ClaimEntry Claim, HostIndex Host)> plan)
     {
         foreach ((ClaimEntry entry, HostIndex host) in plan.TakeWhile(_ => !claims.IsFull))
         {
             claims.Grant(claims.Find(entry.Id)!, host.Lease, entry.Work.Queue.Permit);
-        }
-
-        // A plan has either only suspects or none.
-        if (plan[0].Claim.Suspicions > 0)
-        {
-            SaveStartingSuspects(claims.Store, plan);
         }
     }
 
