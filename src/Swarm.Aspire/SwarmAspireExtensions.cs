@@ -78,7 +78,7 @@ public static partial class SwarmAspireExtensions
     /// <param name="count">The number of hosts, which must be at least 2.</param>
     /// <param name="configure">Configures each host, for example with <c>WithReference</c>.</param>
     /// <returns>The hosts, each with an <c>http</c> endpoint on a free port. The project's launch profiles are ignored.</returns>
-    /// <exception cref="ArgumentException">The name or the path is empty.</exception>
+    /// <exception cref="ArgumentException">The name is empty, or the project doesn't exist.</exception>
     /// <exception cref="ArgumentOutOfRangeException">There are fewer than two hosts.</exception>
     /// <exception cref="InvalidOperationException">The application is being published or deployed.</exception>
     public static IReadOnlyList<IResourceBuilder<DotnetProjectResource>> AddSwarmPeers(
@@ -98,6 +98,16 @@ public static partial class SwarmAspireExtensions
             throw new InvalidOperationException(
                 "AddSwarmPeers works only during development. For a deployment, check builder.ExecutionContext.IsPublishMode, add the "
                     + "project with AddDotnetProject, and set the Swarm__Peers and Swarm__Secret environment variables."
+            );
+        }
+
+        // Aspire would accept the path, and then fail to start the hosts without printing anything.
+        string fullPath = Path.GetFullPath(projectPath, builder.AppHostDirectory);
+        if (!Path.Exists(fullPath))
+        {
+            throw new ArgumentException(
+                $"{fullPath} doesn't exist. Pass the project file or its directory, relative to the AppHost's directory.",
+                nameof(projectPath)
             );
         }
 

@@ -60,12 +60,14 @@ public sealed class ClusterResourceTests
         Assert.Contains("add the project with AddDotnetProject", error.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void AddSwarmPeers_WithAnEmptyPath_AddsNoResource()
+    [Theory]
+    [InlineData("")]
+    [InlineData("../Missing")]
+    public void AddSwarmPeers_WithoutAProject_AddsNoResource(string path)
     {
         IDistributedApplicationBuilder builder = CreateBuilder();
 
-        Assert.Throws<ArgumentException>("projectPath", () => builder.AddSwarmPeers("shop", ""));
+        Assert.Throws<ArgumentException>("projectPath", () => builder.AddSwarmPeers("shop", path));
 
         Assert.Empty(builder.Resources);
     }

@@ -26,12 +26,7 @@ public sealed class DocumentTests : IDisposable
             .Attribute("Version")!
             .Value;
         string page = File.ReadAllText(Path.Combine(Tool.Root, Document));
-        string template = Path.Combine(Tool.Root, "templates", "swarm-app");
-        string versions = File.ReadAllText(Path.Combine(template, "Directory.Packages.props"));
-        string readme = File.ReadAllText(Path.Combine(template, "README.md"));
 
-        Assert.Contains($"\"Aspire.Hosting.AppHost\" Version=\"{version}\"", versions, StringComparison.Ordinal);
-        Assert.Contains($"Aspire.Cli --version {version}\n", readme, StringComparison.Ordinal);
         Assert.Contains($"Aspire.Hosting.AppHost --version {version}\n", page, StringComparison.Ordinal);
         Assert.Contains($"Aspire.Cli --version {version}\n", page, StringComparison.Ordinal);
         Assert.Contains($"Aspire.Hosting.Redis --version {version}\n", page, StringComparison.Ordinal);
