@@ -57,7 +57,7 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
         return Task.CompletedTask;
     }
 
-    public override string? FindStartProblem() => runner.HasLease || host.IsReservedWorker ? null : "this host has no lease yet";
+    public override string? FindStartProblem() => runner.HasLease || host.IsReservedWorker ? null : runner.DescribeMissingLease();
 
     public override void BeginStop()
     {

@@ -36,7 +36,7 @@ internal sealed partial class ClaimRunner
     private string? _problemReason;
     private string _rejection = "";
     private bool _hasLoggedUnsupported;
-    private int _unsupportedCount;
+    private volatile int _unsupportedCount;
 
     /// <summary>Gets or sets whether this host declines work until the cluster reports that a backup has been restored.</summary>
     public bool WaitForRestore { get; set; }
@@ -55,6 +55,10 @@ internal sealed partial class ClaimRunner
             _ => _lease.IsHeld ? Task.FromResult((_lease.LeaseId, _leaseLost.Token)) : throw CreateNoLeaseError(),
             cancellationToken
         );
+
+    /// <summary>Explains why a host without a lease isn't ready. Thread-safe.</summary>
+    public string DescribeMissingLease() =>
+        _unsupportedCount > 0 ? $"this host has no lease yet: {UnsupportedProblem}" : "this host has no lease yet";
 
     // Acquiring the lease registers this host's work with the leader, so calls require a lease, except during a backoff.
     private ClaimRoute GetRoute()

@@ -280,7 +280,7 @@ public abstract class CronPlanner
             return (Outcome.Missed, "no running host had the code to run it");
         }
 
-        return isLate ? (Outcome.Missed, "the cluster had no leader at the time, or the leader's clock jumped") : default;
+        return isLate ? (Outcome.Missed, "the cluster had no leader that could run it at the time, or the leader's clock jumped") : default;
     }
 
     private bool IsPlanned(ulong run) => Status.History.Any(e => e.Outcome <= Outcome.Failed && e.Run == run);

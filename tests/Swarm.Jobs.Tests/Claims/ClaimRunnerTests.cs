@@ -22,7 +22,7 @@ public sealed class ClaimRunnerTests
     }
 
     [Fact]
-    public void ManagerWithoutLeases_CallsNameTheCause()
+    public void ManagerWithoutLeases_CallsAndReadinessNameTheCause()
     {
         using var log = new LogRecorder();
         var loop = new SimulationLoop(1);
@@ -34,6 +34,7 @@ public sealed class ClaimRunnerTests
         SwarmException error = Assert.IsType<SwarmException>(call.Exception?.InnerException);
         Assert.Equal(SwarmErrorCode.Unavailable, error.Code);
         MessageAssert.Mentions(error.Message, "AddJobs");
+        MessageAssert.Mentions(runner.DescribeMissingLease(), "AddJobs");
     }
 
     [Fact]
