@@ -4,6 +4,10 @@ namespace Swarm.Overload.Host;
 /// <summary>Blocks the calling thread, as careless application code does.</summary>
 internal static class Blocker
 {
+    private const int QueuedBlockers = 200;
+
+    private static bool _isQueueFilled;
+
     private static readonly ManualResetEvent Never = new(initialState: false);
 
     public static void Sleep(int milliseconds) => Never.WaitOne(milliseconds);
@@ -17,6 +21,21 @@ internal static class Blocker
             token.ThrowIfCancellationRequested();
             BlockBriefly(mode);
         }
+    }
+
+    /// <summary>Blocks until a task completes. The first call also fills the thread pool's queue with work that does the same.</summary>
+    /// <remarks>Requests may reach the queue a few at a time, so other work could slip in between them and get a thread.</remarks>
+    public static void BlockPool(BlockMode mode, Task end)
+    {
+        if (!Interlocked.Exchange(ref _isQueueFilled, true))
+        {
+            for (int i = 0; i < QueuedBlockers; i++)
+            {
+                ThreadPool.QueueUserWorkItem(_ => BlockUntil(mode, end));
+            }
+        }
+
+        BlockUntil(mode, end);
     }
 
     /// <summary>Blocks until a task completes.</summary>

@@ -47,7 +47,7 @@ builder
 WebApplication app = builder.Build();
 app.MapSwarmProbes();
 TrialHandler.MapEndpoints(app);
-app.MapGet("/block", (BlockMode mode) => Blocker.BlockUntil(mode, knobs.RequestsReleased));
+app.MapGet("/block", (BlockMode mode) => Blocker.BlockPool(mode, knobs.RequestsReleased));
 app.MapPost("/keys", (int count, IKeySet<KeyWorker> keys) =>
     keys.SetAsync(Enumerable.Range(0, count).Select(static i => i.ToString(CultureInfo.InvariantCulture)))
 );
