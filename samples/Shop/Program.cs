@@ -45,7 +45,7 @@ app.MapSwarmProbes();
 app.MapHub<LiveHub>("/live");
 app.MapGet("/", () => Results.Content(LiveHub.Page, "text/html; charset=utf-8"));
 
-// For the demo only: the shop has no authentication, so anyone who can reach the dashboard can modify the cluster.
+// For the demo only: the shop has no authentication, so anyone who can reach the dashboard can view the cluster.
 if (app.Configuration.GetValue<bool>("HasOpenDashboard"))
 {
     app.MapSwarmDashboard().AllowAnonymous();

@@ -24,14 +24,14 @@ public static class SwarmDashboardEndpointExtensions
     /// <summary>
     /// Maps a dashboard for monitoring and managing a cluster. Specify who can access it with a <c>RequireAuthorization</c> policy or
     /// <see cref="SwarmDashboardOptions.ChangePolicy"/>. Without a policy or sign-in links, it works only in the Development environment.
-    /// Users who can modify the cluster can run arbitrary code on its nodes.
+    /// Remote users have read-only access unless they meet <see cref="SwarmDashboardOptions.ChangePolicy"/> or have a full sign-in link.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
     /// <param name="path">The base path. The default is <c>/swarm</c>. Use an empty string if the application has no other pages.</param>
     /// <param name="configure">An optional callback that configures the dashboard.</param>
     /// <returns>
     /// A convention builder for all dashboard endpoints. Call <c>RequireAuthorization("POLICY")</c> to restrict access, or
-    /// <c>AllowAnonymous()</c> to admit anyone who can connect. To prevent DNS rebinding attacks, anonymous browsers must use an IP
+    /// <c>AllowAnonymous()</c> to let anyone view the cluster. To prevent DNS rebinding attacks, anonymous browsers must use an IP
     /// address, a host name without a dot, or a name allowed by <c>RequireHost("NAME")</c>.
     /// </returns>
     /// <remarks>
@@ -86,7 +86,7 @@ public static class SwarmDashboardEndpointExtensions
             // Browsers cannot attach the session header when navigating, and the static files contain no cluster data.
             files.AllowAnonymous();
 
-            // The link's secret code already protects against cross-site requests.
+            // The link's secret code and the session token already protect against cross-site requests.
             login.Map(group, new ApiHandler(logger, static _ => Task.FromResult(true)));
         }
 

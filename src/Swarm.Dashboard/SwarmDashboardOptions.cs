@@ -11,13 +11,14 @@ public sealed class SwarmDashboardOptions
 
     /// <summary>
     /// Gets or sets the authorization policy required to modify the cluster and open shells. Other users have read-only access. The default
-    /// is null, which lets anyone with dashboard access make changes, unless they signed in with a read-only link.
+    /// is null, which allows changes only with a full sign-in link or, if the application has no links, in requests sent directly from
+    /// this machine.
     /// </summary>
     public string? ChangePolicy { get; set; }
 
     /// <summary>
     /// Gets or sets the authorization policy required to view job arguments, headers, results and error messages. Other users see only
-    /// exception types and stack traces. If null (the default), <see cref="ChangePolicy"/> is used.
+    /// exception types and stack traces. If null (the default), users who can modify the cluster can view them.
     /// </summary>
     public string? ArgumentsPolicy { get; set; }
 

@@ -17,20 +17,24 @@ public static class SwarmDashboardServiceCollectionExtensions
     /// <param name="services">The service collection.</param>
     /// <remarks>
     /// This replaces the application's default authentication scheme. Do not combine it with a custom <c>ChangePolicy</c>. Sessions last 12
-    /// hours. The session token is readable only by the dashboard and is sent in a header, because browsers would send a cookie to every
-    /// port on the host.
+    /// hours, or until the user signs out or the application stops. The session token is readable only by the dashboard and is sent in a
+    /// header, because browsers would send a cookie to every port on the host.
     /// </remarks>
     [Experimental("SWARM001")]
     public static IServiceCollection AddSwarmDashboardLogin(this IServiceCollection services, SwarmDashboardLinks links)
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(links);
+        var sessions = new LinkSessions();
         services.AddSingleton(links);
+        services.AddSingleton(sessions);
         services.AddSingleton<DashboardLogin>();
         services
             .AddAuthentication(DashboardLogin.Scheme)
-            .AddBearerToken(DashboardLogin.Scheme, static session =>
+            .AddBearerToken(DashboardLogin.Scheme, session =>
             {
+                session.BearerTokenProtector = sessions;
+
                 // The handler always issues a refresh token, but no endpoint accepts it.
                 session.BearerTokenExpiration = session.RefreshTokenExpiration = SessionTime;
                 session.Events.OnMessageReceived = static context =>

@@ -21,8 +21,8 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
         + "allow anonymous access, call app.MapSwarmDashboard().AllowAnonymous()";
 
     private const string NoPolicyMessage =
-        "The dashboard has no authorization policy. Call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") with a policy "
-        + "that only administrators meet, or set SwarmDashboardOptions.ChangePolicy";
+        "The dashboard has no authorization policy. Set SwarmDashboardOptions.ChangePolicy to a policy that only administrators "
+        + "meet, or call app.MapSwarmDashboard().RequireAuthorization(\"POLICY\") for read-only access";
 
     /// <summary>Applies default authorization to a dashboard endpoint.</summary>
     /// <remarks>
@@ -82,12 +82,21 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
 
     /// <summary>Gets the filter that controls which job data the user may see.</summary>
     public async Task<JobPrivacy> GetPrivacyAsync(HttpContext http) =>
-        new(await MeetsAsync(http, options.ArgumentsPolicy ?? options.ChangePolicy), options.HiddenMembers);
+        new(await (options.ArgumentsPolicy is { } policy ? MeetsAsync(http, policy) : CanChangeAsync(http)), options.HiddenMembers);
 
-    private static bool IsFromLink(HttpContext http) => http.User.Identity?.AuthenticationType == DashboardLogin.Scheme;
+    /// <summary>Gets whether the user signed in with a link.</summary>
+    public static bool IsFromLink(HttpContext http) => http.User.Identity?.AuthenticationType == DashboardLogin.Scheme;
 
     /// <summary>Gets whether the user may change the cluster.</summary>
-    public Task<bool> CanChangeAsync(HttpContext http) => MeetsAsync(http, options.ChangePolicy);
+    public async Task<bool> CanChangeAsync(HttpContext http)
+    {
+        if (IsFromReadOnlyLink(http))
+        {
+            return false;
+        }
+
+        return options.ChangePolicy is { } policy ? await MeetsAsync(http, policy) : IsFromLink(http) || LocalRequest.IsDirect(http);
+    }
 
     /// <summary>Rejects read-only users.</summary>
     /// <exception cref="SwarmException">PermissionDenied: the user has read-only access.</exception>
@@ -95,14 +104,26 @@ internal sealed class DashboardAccess(SwarmDashboardOptions options)
     {
         if (!await CanChangeAsync(http))
         {
-            string advice = IsFromLink(http)
-                ? "because you signed in with a read-only link. To make changes, run 'swarmctl dashboard login' without --read-only"
-                : "because this application does not allow you to change the cluster. Ask its administrator for access";
-            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"you have read-only access {advice}");
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"you have read-only access because {ExplainReadOnly(http)}");
         }
     }
 
-    private static async Task<bool> MeetsAsync(HttpContext http, string? policy) =>
-        policy is null
-        || (await http.RequestServices.GetRequiredService<IAuthorizationService>().AuthorizeAsync(http.User, http, policy)).Succeeded;
+    private static bool IsFromReadOnlyLink(HttpContext http) =>
+        IsFromLink(http) && !http.User.HasClaim(static claim => claim.Type == DashboardLogin.ChangeClaim);
+
+    private static async Task<bool> MeetsAsync(HttpContext http, string policy) =>
+        (await http.RequestServices.GetRequiredService<IAuthorizationService>().AuthorizeAsync(http.User, http, policy)).Succeeded;
+
+    private string ExplainReadOnly(HttpContext http)
+    {
+        if (IsFromReadOnlyLink(http))
+        {
+            return "you signed in with a read-only link. To make changes, run 'swarmctl dashboard login' without --read-only";
+        }
+
+        return options.ChangePolicy is null
+            ? "this application accepts changes only from its own machine and account. To allow other users, set "
+                + "SwarmDashboardOptions.ChangePolicy"
+            : "this application does not allow you to change the cluster. Ask its administrator for access";
+    }
 }

@@ -16,9 +16,9 @@ using Claim = System.Security.Claims.Claim;
 
 namespace Swarm.Dashboard.Login;
 
-/// <summary>Signs in users who open a sign-in link. Thread-safe.</summary>
+/// <summary>Signs users in with a link, and signs them out. Thread-safe.</summary>
 /// <param name="logger">Logs each sign-in.</param>
-internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<DashboardLogin> logger)
+internal sealed class DashboardLogin(SwarmDashboardLinks links, LinkSessions sessions, ILogger<DashboardLogin> logger)
 {
     /// <summary>The name of both the authentication scheme and the change policy.</summary>
     public const string Scheme = "SwarmDashboard";
@@ -48,6 +48,13 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
         page.MapGet("/login", (RequestDelegate)(static http => PageFiles.SendAsync(http, "login/login.html"))).AllowAnonymous();
         page.MapGet("/login.js", (RequestDelegate)(static http => PageFiles.SendAsync(http, "login/login.js"))).AllowAnonymous();
         page.MapPost("/login", handler.Create(SignInAsync)).AllowAnonymous();
+        page.MapPost("/api/logout", handler.Create(SignOutAsync)).AllowAnonymous();
+    }
+
+    private async Task SignOutAsync(HttpContext http)
+    {
+        await sessions.CloseAsync(FindSession(http.Request));
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
     }
 
     private async Task SignInAsync(HttpContext http)
@@ -82,11 +89,11 @@ internal sealed class DashboardLogin(SwarmDashboardLinks links, ILogger<Dashboar
     private static async Task<ClientInfo> FindClientAsync(HttpContext http, string id)
     {
         IServiceProvider services = http.RequestServices;
-        var sessions = new ClientSessions(
+        var clients = new ClientSessions(
             services.GetRequiredService<SwarmClient>(),
             services.GetService<TimeProvider>() ?? TimeProvider.System
         );
-        return await sessions.FindAsync(id, http.RequestAborted)
+        return await clients.FindAsync(id, http.RequestAborted)
             ?? throw new SwarmException(
                 SwarmErrorCode.PermissionDenied,
                 "the client that created this link has been revoked or has expired. Ask a cluster administrator for a new client file"

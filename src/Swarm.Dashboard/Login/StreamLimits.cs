@@ -14,7 +14,7 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
 {
     private int _open;
 
-    /// <summary>Runs a stream until the client disconnects, the application stops or the time limit is reached.</summary>
+    /// <summary>Runs a stream until the client disconnects or signs out, the application stops or the time limit is reached.</summary>
     /// <param name="http">The request.</param>
     /// <param name="run">Writes the stream until its token is canceled.</param>
     /// <exception cref="SwarmException">ResourceExhausted: too many streams are open.</exception>
@@ -35,6 +35,9 @@ internal sealed class StreamLimits(SwarmDashboardOptions options, ClientSessions
             using var stop = CancellationTokenSource.CreateLinkedTokenSource(
                 http.RequestAborted,
                 limit.Token,
+                DashboardAccess.IsFromLink(http)
+                    ? http.RequestServices.GetRequiredService<LinkSessions>().WhenClosed(DashboardLogin.FindSession(http.Request))
+                    : CancellationToken.None,
                 http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
             );
             Task following = sessions.FollowAsync(http.User, stop);

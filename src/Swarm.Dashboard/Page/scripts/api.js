@@ -21,6 +21,9 @@ export async function post(path, body) {
   return (await call(path, { method: 'POST', headers: { 'content-type': 'application/json', ...proof }, body: JSON.stringify(body) })).json();
 }
 
+/** Revokes the session of a sign-in link. */
+export const revokeSession = () => call('logout', { method: 'POST' });
+
 /**
  * Reads server-sent events. `EventSource` cannot send the session.
  * @param {string} path The stream path.

@@ -119,6 +119,28 @@ public sealed class LoginTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task SignOut_RevokesThatSessionAndClosesItsShell()
+    {
+        CancellationToken cancellation = TestContext.Current.CancellationToken;
+        ApiResult login = await UseAsync(_links.Create(new LinkPermissions(IsReadOnly: false, "")));
+        ApiResult other = await UseAsync(_links.Create(new LinkPermissions(IsReadOnly: false, "")));
+        using ClientWebSocket socket = await _app.ConnectAsync("api/tasks/t1/shell", ["swarm.shell", $"swarm.session.{SessionOf(login)}"]);
+        await socket.SendAsync("x"u8.ToArray(), WebSocketMessageType.Binary, endOfMessage: true, cancellation);
+        await socket.ReceiveAsync(new byte[16], cancellation);
+
+        ApiResult logout = await _app.SendAsync(HttpMethod.Post, "api/logout", null, ("Swarm-Session", SessionOf(login)));
+
+        Assert.Equal(204, logout.Status);
+        Assert.Equal(401, (await GetAccessAsync(login)).Status);
+        Assert.Equal(
+            401,
+            (await _app.SendAsync(HttpMethod.Get, "api/access", null, ("Swarm-Session", login.GetText("refreshToken")))).Status
+        );
+        Assert.Equal(200, (await GetAccessAsync(other)).Status);
+        await _cluster.Ended.WaitAsync(TestLimits.Hang, cancellation);
+    }
+
+    [Fact]
     public async Task Link_OfAnotherSite_IsNotUsed()
     {
         DashboardLink link = _links.Create(new LinkPermissions(IsReadOnly: false, ""));

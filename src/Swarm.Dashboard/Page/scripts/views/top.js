@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+import { revokeSession } from '../api.js';
 import { app } from '../app.js';
 import { h } from '../dom.js';
 import { findTabs } from '../model/pages.js';
 import { badge, subtabs } from '../parts/basics.js';
 import { searchBox } from '../parts/find.js';
 import { icon, logo } from '../parts/icons.js';
+import { showMessage } from '../parts/toast.js';
 import { refresh } from '../refresh.js';
 import { removeSession } from '../session.js';
 
 const themes = { '': 'light', light: 'dark', dark: '' };
 const themeNames = { '': 'System theme', light: 'Light theme', dark: 'Dark theme' };
+const readOnlyHint = "Changes require a full sign-in link or the application's ChangePolicy";
 
 /** Renders the header: navigation, search and connection status. */
 export function topView(page, isReady) {
@@ -27,7 +30,7 @@ export function topView(page, isReady) {
     }, icon('events'), 'More')),
     h('div', { class: 'right' },
       searchBox(),
-      !app.access.canChange && app.access.isKnown && badge('read-only'),
+      !app.access.canChange && app.access.isKnown && h('span', { title: readOnlyHint }, badge('read-only')),
       connection(),
       app.access.canSignOut && h('button', { type: 'button', class: 'plain', key: 'sign-out', onclick: signOut }, 'Sign out'),
       h('button', {
@@ -46,7 +49,15 @@ export function moreTabs(page) {
   return others.some(([name]) => name === page) && h('div', { class: 'narrow', key: 'more' }, subtabs('More pages', [], page, others));
 }
 
-function signOut() {
+async function signOut() {
+  try {
+    await revokeSession();
+  } catch (error) {
+    // Forgetting the token now would leave a valid session that nobody can revoke.
+    showMessage(`You are still signed in. ${error.message}`, true);
+    return;
+  }
+
   removeSession();
   location.replace('login');
 }
