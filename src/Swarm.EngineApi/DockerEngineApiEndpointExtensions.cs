@@ -24,7 +24,8 @@ public static partial class DockerEngineApiEndpointExtensions
 {
     /// <summary>
     /// Maps the Docker Engine API, including a catch-all for paths that the application does not handle. Any client can run arbitrary code
-    /// as root, so requests from other machines get 403 unless they are authenticated or you call <c>AllowAnonymous()</c>.
+    /// as root, so requests over TCP, even from this machine, get 403 unless they have a client certificate, or you call
+    /// <c>RequireAuthorization</c> or <c>AllowAnonymous</c>.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
     /// <returns>A builder for applying conventions, such as <c>RequireAuthorization()</c>, to all API endpoints.</returns>

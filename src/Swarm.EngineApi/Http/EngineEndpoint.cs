@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
@@ -36,8 +35,8 @@ internal static class EngineEndpoint
             if (IsOpenByAccident(http))
             {
                 throw EngineApiException.Forbidden(
-                    "unauthenticated requests from other machines are not allowed. Require client certificates, or call "
-                        + "RequireAuthorization() on the API's endpoints. If you trust the network, call AllowAnonymous() instead"
+                    "requests over TCP need authorization. Listen on a Unix socket, require client certificates, or call "
+                        + "RequireAuthorization() on the API's endpoints. To admit anyone who can connect, call AllowAnonymous() instead"
                 );
             }
 
@@ -82,12 +81,10 @@ internal static class EngineEndpoint
         return request.WriteAsync(body, "text/plain; charset=utf-8");
     }
 
-    // Any client can run code as root, and an application in a container listens on all interfaces by default.
+    // Any client can run code as root. Loopback is open to every local user and proxy, and the application's ordinary users can sign in too.
     private static bool IsOpenByAccident(HttpContext http) =>
-        http.Connection.RemoteIpAddress is { } client
+        http.Connection.RemoteIpAddress is not null
         && http.Connection.ClientCertificate is null
-        && !IPAddress.IsLoopback(client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client)
-        && http.User.Identity?.IsAuthenticated != true
         && http.GetEndpoint()?.Metadata.Any(static m => m is IAuthorizeData or IAllowAnonymous) != true;
 
     private static void AddHeaders(IHeaderDictionary headers)

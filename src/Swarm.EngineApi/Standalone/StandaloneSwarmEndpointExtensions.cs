@@ -13,8 +13,8 @@ public static partial class DockerEngineApiEndpointExtensions
 {
     /// <summary>
     /// Maps Docker Engine API endpoints that expose multiple engines as one. They handle every path that no other endpoint matches. Any
-    /// client can run arbitrary code as root on every engine, so requests from other machines get 403 unless they are
-    /// authenticated or you call <c>AllowAnonymous()</c>.
+    /// client can run arbitrary code as root on every engine, so requests over TCP, even from this machine, get 403 unless they have a
+    /// client certificate, or you call <c>RequireAuthorization</c> or <c>AllowAnonymous</c>.
     /// </summary>
     /// <param name="endpoints">The web application.</param>
     /// <returns>A builder for applying conventions, such as <c>RequireAuthorization()</c>, to all of the API's endpoints.</returns>

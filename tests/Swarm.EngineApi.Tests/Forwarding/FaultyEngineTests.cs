@@ -146,7 +146,7 @@ public sealed class FaultyEngineTests
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddSingleton<TimeProvider>(new ImpatientClock()).AddStandaloneSwarm(options => options.Engines.Add(engine));
         WebApplication app = builder.Build();
-        app.MapStandaloneSwarm();
+        app.MapStandaloneSwarm().AllowAnonymous();
         await app.StartAsync(Cancel);
         return app;
     }

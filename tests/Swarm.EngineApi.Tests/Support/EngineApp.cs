@@ -32,8 +32,8 @@ internal sealed class EngineApp : IAsyncDisposable
         configure?.Invoke(builder.Services);
         builder.Services.AddDockerEngineApi();
         _app = builder.Build();
-        _app.MapDockerEngineApi();
-        map?.Invoke(new RouteGroup<ClusterAccess>(_app));
+        _app.MapDockerEngineApi().AllowAnonymous();
+        map?.Invoke(new RouteGroup<ClusterAccess>(_app.MapGroup("").AllowAnonymous()));
     }
 
     public EnginePlace Place { get; }

@@ -29,7 +29,7 @@ internal sealed class StandaloneApp : IAsyncDisposable
             configure?.Invoke(options);
         });
         _app = builder.Build();
-        _app.MapStandaloneSwarm();
+        _app.MapStandaloneSwarm().AllowAnonymous();
     }
 
     public FakeEngine[] Engines { get; }
