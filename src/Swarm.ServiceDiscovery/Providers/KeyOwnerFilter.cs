@@ -12,12 +12,14 @@ namespace Swarm.ServiceDiscovery.Providers;
 /// <summary>Routes an <see cref="HttpClient"/> request to a key's owner, retrying while ownership is moving.</summary>
 /// <remarks>
 /// This is not an endpoint provider, because the resolver would keep a watcher for every key. If the owner may already have handled the
-/// request, only GET and HEAD are retried.
+/// request, only GET and HEAD are retried. A machine that is off never answers, on a new or a pooled connection, and the application owns
+/// the handler's timeouts. So a request that is waiting follows its key when the cluster moves it.
 /// </remarks>
 internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
 {
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan OwnerCheckInterval = TimeSpan.FromMilliseconds(500);
 
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) =>
         builder =>
@@ -45,6 +47,29 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
 
         private static bool IsBrokenConnection(Exception error) => error is HttpRequestException { InnerException: IOException };
 
+        private static bool IsSafe(HttpRequestMessage request) => request.Method == HttpMethod.Get || request.Method == HttpMethod.Head;
+
+        private static async Task<bool> IsDoneAsync(Task sending, TimeProvider time)
+        {
+            await sending.WaitAsync(OwnerCheckInterval, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return sending.IsCompleted;
+        }
+
+        // A key without a known owner has not moved yet. Looking it up then calls the cluster, which must not delay the response.
+        private static async Task<bool> HasMovedAsync(string claimId, Uri owner, IKeyOwnerResolver owners, CancellationToken stop)
+        {
+            using var limit = new CancellationTokenSource(OwnerCheckInterval, owners.Time);
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+            try
+            {
+                return await owners.ResolveAsync(claimId, either.Token) != owner;
+            }
+            catch (Exception e) when (e is SwarmException or OperationCanceledException)
+            {
+                return false;
+            }
+        }
+
         private async Task<HttpResponseMessage> SendUntilHandledAsync(
             HttpRequestMessage request,
             Uri address,
@@ -56,7 +81,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
             request.Headers.Remove(KeyAddress.Header);
             request.Headers.Add(KeyAddress.Header, address.UserInfo);
             SendOnceHandler.PreventResend(request);
-            bool isSafe = request.Method == HttpMethod.Get || request.Method == HttpMethod.Head;
+            bool isSafe = IsSafe(request);
             long started = owners.Time.GetTimestamp();
             for (TimeSpan delay = FirstDelay; ; delay = ExponentialBackoff.GetNext(delay, MaxDelay))
             {
@@ -68,7 +93,7 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                     target = new Uri(owner.GetLeftPart(UriPartial.Authority) + address.PathAndQuery);
                     request.RequestUri = target;
                     isResolved = true;
-                    return await SendOnceAsync(request, cancellationToken);
+                    return await SendWhileOwnerAsync(request, claimId, owner, owners, cancellationToken);
                 }
                 catch (Exception) when (!ReferenceEquals(request.RequestUri, target))
                 {
@@ -103,6 +128,61 @@ internal sealed class KeyOwnerFilter(IServiceProvider services) : IHttpMessageHa
                 }
 
                 await Task.Delay(delay, owners.Time, cancellationToken);
+            }
+        }
+
+        private async Task<HttpResponseMessage> SendWhileOwnerAsync(
+            HttpRequestMessage request,
+            string claimId,
+            Uri owner,
+            IKeyOwnerResolver owners,
+            CancellationToken cancellationToken
+        )
+        {
+            Uri? target = request.RequestUri;
+            HttpContent? body = request.Content;
+            bool isSafe = IsSafe(request);
+            WithdrawableContent? content = isSafe || body is null ? null : new WithdrawableContent(body);
+            using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            request.Content = content ?? body;
+            Task<HttpResponseMessage> sending = SendOnceAsync(request, attempt.Token);
+            long started = owners.Time.GetTimestamp();
+            long lastOwned = started;
+            Exception? reason = null;
+            try
+            {
+                while (reason is null && !await IsDoneAsync(sending, owners.Time))
+                {
+                    // A redirect means that the owner has answered.
+                    bool hasMoved =
+                        ReferenceEquals(request.RequestUri, target) && await HasMovedAsync(claimId, owner, owners, attempt.Token);
+                    lastOwned = hasMoved ? lastOwned : owners.Time.GetTimestamp();
+                    bool isOverdue = owners.Time.GetElapsedTime(started) >= owners.FailoverTime;
+                    if ((hasMoved && isSafe) || ((hasMoved || isOverdue) && content?.TryWithdraw() == true))
+                    {
+                        reason = new HttpRequestException(HttpRequestError.ConnectionError, $"{owner.Authority} does not respond");
+                    }
+                    else if (owners.Time.GetElapsedTime(lastOwned) >= owners.FailoverTime)
+                    {
+                        // A host that hands off its keys has had time to finish its requests.
+                        reason = new HttpRequestException(null, new IOException($"{owner.Authority} does not respond"));
+                    }
+                }
+
+                if (reason is not null)
+                {
+                    await attempt.CancelAsync();
+                }
+
+                return await sending;
+            }
+            catch (OperationCanceledException) when (reason is not null && !cancellationToken.IsCancellationRequested)
+            {
+                throw reason;
+            }
+            finally
+            {
+                request.Content = body;
             }
         }
 

@@ -120,6 +120,62 @@ public sealed class KeyOwnerHttpTests : IDisposable
         await app.StopAsync();
     }
 
+    [Theory]
+    [InlineData("GET", true)]
+    [InlineData("POST", false)]
+    [InlineData("POST", true)]
+    public async Task OwnersMachineIsOff_TheRequestFollowsTheKey_UnlessItMayHaveBeenHandled(string method, bool wasSent)
+    {
+        await using WebApplication app = await StartAsync("first", join: null);
+        IKeySet<Idle> keys = app.Services.GetRequiredService<IKeySet<Idle>>();
+        await keys.AddAsync("acme");
+
+        // The kernel accepts connections and data for a listener that never answers, as if a pooled connection had been open.
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start();
+        int port = ((IPEndPoint)silent.LocalEndpoint).Port;
+        using var sockets = new SocketsHttpHandler();
+        sockets.ConnectCallback = async (context, token) =>
+        {
+            await Task.Delay(context.DnsEndPoint.Port == port && !wasSent ? Timeout.Infinite : 0, token);
+            var client = new TcpClient();
+            await client.ConnectAsync(IPAddress.Loopback, context.DnsEndPoint.Port, token);
+            return client.GetStream();
+        };
+        bool isLost = method == "POST" && wasSent;
+        var owner = new MovingOwner(
+            new Uri($"http://127.0.0.1:{port}"),
+            new Uri(app.Urls.Single()),
+            isLost ? TimeSpan.Zero : TestLimits.Hang
+        )
+        {
+            MovesAfter = wasSent ? silent.AcceptSocketAsync() : Task.CompletedTask,
+        };
+        await using ServiceProvider services = new ServiceCollection()
+            .ConfigureHttpClientDefaults(http => http.ConfigurePrimaryHttpMessageHandler(() => sockets))
+            .AddSwarmEndpoints()
+            .AddSingleton<IKeyOwnerResolver>(owner)
+            .BuildServiceProvider();
+        using var request = new HttpRequestMessage(new HttpMethod(method), keys.GetUri("acme", "/echo"));
+        request.Content = method == "POST" ? new StringContent("order") : null;
+
+        Task<HttpResponseMessage> sending = services.GetRequiredService<HttpClient>().SendAsync(request);
+
+        if (isLost)
+        {
+            await Assert.ThrowsAsync<HttpRequestException>(() => sending);
+            Assert.Equal(0, _calls);
+        }
+        else
+        {
+            using HttpResponseMessage response = await sending;
+            Assert.Equal(method == "POST" ? "text/plain; charset=utf-8 5 order" : "  ", await response.Content.ReadAsStringAsync());
+            Assert.Equal(1, _calls);
+        }
+
+        await app.StopAsync();
+    }
+
     [Fact]
     public async Task OwnerRedirectsToAClosedPort_TheJobIsNotRepeated()
     {
@@ -200,6 +256,12 @@ public sealed class KeyOwnerHttpTests : IDisposable
             using var body = new StreamReader(request.Body);
             return keys.FindLocal(await body.ReadToEndAsync()) is null ? "nobody" : name;
         });
+        app.Map("/echo", async (HttpRequest request) =>
+        {
+            Interlocked.Increment(ref _calls);
+            using var body = new StreamReader(request.Body);
+            return $"{request.ContentType} {request.ContentLength} {await body.ReadToEndAsync()}";
+        });
         app.Map("/redirects", () => Results.Redirect($"http://127.0.0.1:1/{Interlocked.Increment(ref _calls)}", preserveMethod: true));
         app.Map("/breaks", (HttpContext http) =>
         {
@@ -243,6 +305,20 @@ public sealed class KeyOwnerHttpTests : IDisposable
         public TimeSpan FailoverTime => TestLimits.Hang;
 
         public ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken) => ValueTask.FromResult(owner);
+    }
+
+    private sealed class MovingOwner(Uri first, Uri next, TimeSpan failoverTime) : IKeyOwnerResolver
+    {
+        private int _lookups;
+
+        public required Task MovesAfter { get; init; }
+
+        public TimeProvider Time => TimeProvider.System;
+
+        public TimeSpan FailoverTime => failoverTime;
+
+        public ValueTask<Uri> ResolveAsync(string claimId, CancellationToken cancellationToken) =>
+            ValueTask.FromResult(++_lookups > 1 && MovesAfter.IsCompleted ? next : first);
     }
 
     private sealed class WithoutFailoverTime(IKeyOwnerResolver real) : IKeyOwnerResolver
