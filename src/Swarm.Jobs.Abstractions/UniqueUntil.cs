@@ -4,7 +4,10 @@ namespace Swarm.Jobs;
 /// <summary>How long an existing job blocks a new one with the same <see cref="EnqueueOptions.UniqueKey"/>.</summary>
 public enum UniqueUntil
 {
-    /// <summary>Until its retention expires or it is deleted, whatever its outcome. This makes the key an idempotency key.</summary>
+    /// <summary>
+    /// Until its retention expires or it is deleted, which makes the key an idempotency key. A job that failed or was canceled blocks only
+    /// jobs with the same arguments, so a corrected one replaces it.
+    /// </summary>
     Expired,
 
     /// <summary>Until it fails permanently or is canceled. A successful job holds the key until its retention expires.</summary>

@@ -57,13 +57,15 @@ internal sealed partial class ClaimCommandBatch
             _ => job.State,
         };
 
-    private static bool ShouldKeepExisting(Enqueue sent, State state) =>
+    private static bool ShouldKeepExisting(Enqueue sent, Claim stored, State state) =>
         state switch
         {
             State.Waiting => !sent.ReplacesWaiting,
             State.Running => sent.UniqueUntil != Uniqueness.Started,
             State.Succeeded => sent.UniqueUntil is Uniqueness.Expired or Uniqueness.Failed,
-            _ => sent.UniqueUntil == Uniqueness.Expired,
+
+            // The work was never done, so a job with other arguments is a correction, not a duplicate.
+            _ => sent.UniqueUntil == Uniqueness.Expired && sent.Job.Arguments == stored.Job.Arguments,
         };
 
     private static string ToJobId(string claimId) => claimId.Split('/', 3) is [_, var kind, var key] ? $"{kind}:{key}" : claimId;
@@ -87,7 +89,7 @@ internal sealed partial class ClaimCommandBatch
 
             // A deleted job lingers until its continuations have been processed.
             bool isDeleted = stored.Job.KeepMs == 0 && stored.State is State.Succeeded or State.Canceled;
-            if (!isDeleted && ShouldKeepExisting(sent, state))
+            if (!isDeleted && ShouldKeepExisting(sent, stored, state))
             {
                 if (
                     state is State.Waiting or State.Running

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
@@ -15,11 +16,11 @@ public sealed class UniqueJobTests : IDisposable
     public void Dispose() => _world.Dispose();
 
     [Theory]
-    [InlineData(UniqueUntil.Expired, OnConflict.Keep, "kept kept kept kept kept")]
+    [InlineData(UniqueUntil.Expired, OnConflict.Keep, "kept kept Replaced kept Replaced")]
     [InlineData(UniqueUntil.Failed, OnConflict.Keep, "kept kept Replaced kept Replaced")]
     [InlineData(UniqueUntil.Completed, OnConflict.Keep, "kept kept Replaced Replaced Replaced")]
     [InlineData(UniqueUntil.Started, OnConflict.Keep, "kept Added Replaced Replaced Replaced")]
-    [InlineData(UniqueUntil.Expired, OnConflict.Replace, "Replaced kept kept kept kept")]
+    [InlineData(UniqueUntil.Expired, OnConflict.Replace, "Replaced kept Replaced kept Replaced")]
     [InlineData(UniqueUntil.Failed, OnConflict.Replace, "Replaced kept Replaced kept Replaced")]
     [InlineData(UniqueUntil.Completed, OnConflict.Replace, "Replaced kept Replaced Replaced Replaced")]
     [InlineData(UniqueUntil.Started, OnConflict.Replace, "Replaced Added Replaced Replaced Replaced")]
@@ -57,6 +58,28 @@ public sealed class UniqueJobTests : IDisposable
             Assert.Equal(isKept ? $"{states[i]}" : "", $"{result.ExistingState}");
             Assert.Equal(isKept ? 0 : 1, _world.Starts($"new {states[i]}"));
         });
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void FailedJob_BlocksAnIdenticalOne_ButNotACorrectedOne(bool usesOutbox)
+    {
+        _world.OnMail = static run => run.To == "typo" ? throw new PermanentJobException() : Task.CompletedTask;
+        _world.Start(hosts: 1);
+
+        foreach (string to in new[] { "typo", "typo", "corrected", "corrected", "other" })
+        {
+            _world.Call(0, c =>
+            {
+                JobPipeline pipeline = c.Services.GetRequiredService<JobPipeline>();
+                IJobClient jobs = usesOutbox ? pipeline.CreateOutboxClient(pipeline.RelayAsync) : c.Jobs;
+                return jobs.EnqueueAsync(new Mail(to), new() { UniqueKey = "order-7" });
+            });
+            _world.RunFor(1);
+        }
+
+        Assert.Equal(["typo", "corrected"], Started);
     }
 
     // bullmq#3250
