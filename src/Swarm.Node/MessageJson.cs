@@ -5,6 +5,7 @@ using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
+using Swarm.Core.Internal;
 
 namespace Swarm.Hosting;
 
@@ -66,6 +67,26 @@ public static class MessageJson
         }
 
         return data.AsMemory(0, written);
+    }
+
+    /// <summary>Deserializes a stored value that must not lose data, even if its type has changed since it was written.</summary>
+    /// <exception cref="JsonException">The JSON is invalid or null, or has a value that the type would drop.</exception>
+    public static T Deserialize<T>(ReadOnlyMemory<byte> data, JsonTypeInfo<T> json)
+    {
+        T value = JsonSerializer.Deserialize(data.Span, json) ?? throw new JsonException("The JSON is null.");
+        return JsonLoss.Find(data, value, json, isFresh: false) is { } loss ? throw new JsonException($"{loss}.") : value;
+    }
+
+    /// <summary>Checks that the output of <see cref="Serialize"/> deserializes to the value again, at any depth.</summary>
+    /// <exception cref="ArgumentException">A read-only member or an undeclared derived type would be lost.</exception>
+    public static void RequireRoundTrip<T>(T value, ReadOnlyMemory<byte> data, JsonTypeInfo<T> json)
+    {
+        string? loss = JsonLoss.Find(data, value, json, isFresh: true)
+            ?? JsonLoss.Find(data, JsonSerializer.Deserialize(data.Span, json), json, isFresh: true);
+        if (loss is not null)
+        {
+            throw new ArgumentException($"Storing this {typeof(T).Name} would lose data: {loss}.");
+        }
     }
 
     [RequiresUnreferencedCode(NeedsReflection)]

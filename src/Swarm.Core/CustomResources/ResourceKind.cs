@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -67,8 +68,8 @@ public sealed class ResourceKind<TSpec, TStatus>
 
         CustomResourceData data = CustomResourceData.Read(stored);
         return new CustomResource<TSpec, TStatus>(
-            () => Deserialize(data.Spec, _spec, $"the spec of {kind} {name}"),
-            () => data.Status.Length == 0 ? null : Deserialize(data.Status, _status, $"the status of {kind} {name}"),
+            () => Deserialize(data.Spec, _spec, $"the spec of {kind} {name}", mustBeWhole: true),
+            () => data.Status.Length == 0 ? null : Deserialize(data.Status, _status, $"the status of {kind} {name}", mustBeWhole: false),
             name
         )
         {
@@ -121,11 +122,14 @@ public sealed class ResourceKind<TSpec, TStatus>
         return json.GetRawText();
     }
 
-    private static T Deserialize<T>(string json, JsonTypeInfo<T> type, string subject)
+    // A reconciler would act on a spec that has lost a value, whereas it only has to report the status again.
+    private static T Deserialize<T>(string json, JsonTypeInfo<T> type, string subject, bool mustBeWhole)
     {
         try
         {
-            return JsonSerializer.Deserialize(json, type) ?? throw new JsonException("The value is null.");
+            T value = JsonSerializer.Deserialize(json, type) ?? throw new JsonException("The value is null.");
+            string? loss = mustBeWhole ? JsonLoss.Find(Encoding.UTF8.GetBytes(json), value, type, isFresh: false) : null;
+            return loss is null ? value : throw new JsonException(loss);
         }
         catch (JsonException e)
         {

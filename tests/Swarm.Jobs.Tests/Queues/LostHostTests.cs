@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api.Ext;
@@ -413,10 +412,10 @@ public sealed class LostHostTests : IDisposable
     }
 
     [Fact]
-    public void OldHosts_ThatForbidUnknownMembers_LeaveNewJobsToTheNewHost()
+    public void OldHosts_ThatLackAMember_LeaveNewJobsToTheNewHost()
     {
         _world.OnMail = static _ => Task.CompletedTask;
-        _world.Application = static node => node.AddJob<StrictMail, StrictHandler>("mail");
+        _world.Application = static node => node.AddJob<EmptyMail, EmptyHandler>("mail");
         _world.Start(hosts: 2);
         _world.WithQueue(static queue => queue.Concurrency = 1).Start(hosts: 3);
 
@@ -462,12 +461,11 @@ public sealed class LostHostTests : IDisposable
         public Task HandleAsync(OldMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
-    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-    private sealed record StrictMail;
+    private sealed record EmptyMail;
 
-    private sealed class StrictHandler : IJobHandler<StrictMail>
+    private sealed class EmptyHandler : IJobHandler<EmptyMail>
     {
-        public Task HandleAsync(StrictMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task HandleAsync(EmptyMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class Idle : IHostedService

@@ -138,6 +138,18 @@ public sealed class ReconcilerTests : IDisposable
     }
 
     [Fact]
+    public void Spec_WithAValueThatTheTypeWouldDrop_IsNotReconciled()
+    {
+        var untyped = new ResourceKind<JsonNode, JsonNode>("widget");
+        _world.Start().Call(c => c.Resources.CreateAsync(untyped, "renamed", JsonNode.Parse("""{"Size":1,"Copies":3}""")!));
+        _world.Call(c => c.Resources.CreateAsync(untyped, "whole", JsonNode.Parse("""{"Size":1,"Copies":0}""")!));
+        _world.RunFor(1);
+
+        MessageAssert.Mentions(_world.Find("renamed")!.Error!, "'Copies'");
+        Assert.Equal(1, _world.Find("whole")!.Status!.Size);
+    }
+
+    [Fact]
     public void ForcedRemoval_ThenTheSameName_GetsNothingFromTheOldResource()
     {
         _world.OnCall = static call =>

@@ -38,7 +38,7 @@ internal static class JobJson
         return options.GetTypeInfo<T>();
     }
 
-    /// <exception cref="ArgumentException">The contract has a stack or a numeric enum without an explicit converter.</exception>
+    /// <exception cref="ArgumentException">The contract has a stack, a numeric enum or a field that it omits.</exception>
     public static void RequireSafeArguments(JsonTypeInfo json)
     {
         if (FindProblem(json) is { } problem)
@@ -54,7 +54,26 @@ internal static class JobJson
                 nameof(json)
             );
         }
+
+        if (Find(json, OmitsFields, []) is { } partial)
+        {
+            throw new ArgumentException(
+                $"The JSON contract for {json.Type.Name} omits the public fields of {partial.Name}. "
+                    + "Add [JsonSourceGenerationOptions(IncludeFields = true)] to your JsonSerializerContext, or [JsonIgnore] to each field.",
+                nameof(json)
+            );
+        }
     }
+
+    /// <summary>Returns whether some jobs might not survive a round trip. Other contracts skip that check when enqueuing.</summary>
+    /// <remarks>Our own contracts reject derived types as they serialize. An application's contract can't be changed to do that.</remarks>
+    public static bool CanLoseValues(JsonTypeInfo json) =>
+        Find(json, static part => part.Properties.Any(static p => p is { Get: not null, Set: null, AssociatedParameter: null }), [])
+            is not null
+        || (
+            json.Options != _options
+            && Find(json, static part => part is { Kind: JsonTypeInfoKind.Object, Type.IsSealed: false }, []) is not null
+        );
 
     /// <summary>Returns the reason a contract is unsafe for stored data, or null if it is safe.</summary>
     public static string? FindProblem(JsonTypeInfo json)
@@ -80,6 +99,15 @@ internal static class JobJson
 
     private static bool IsStack(Type? type) =>
         type is not null && (Stacks.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type) || IsStack(type.BaseType));
+
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A trimmed field is missed, but an untrimmed build reports it.")]
+    private static bool OmitsFields(JsonTypeInfo json) =>
+        json is { Kind: JsonTypeInfoKind.Object, Options.IncludeFields: false }
+        && json.Type.GetFields(BindingFlags.Public | BindingFlags.Instance)
+            .Any(field =>
+                !field.IsDefined(typeof(JsonIgnoreAttribute))
+                && !json.Properties.Any(p => p.Get is not null && (p.AttributeProvider as FieldInfo)?.Name == field.Name)
+            );
 
     private static bool IsNumericEnum(JsonTypeInfo json) =>
         json.Type.IsEnum && !json.Type.IsDefined(typeof(JsonConverterAttribute), inherit: false) && WritesNumber(json);

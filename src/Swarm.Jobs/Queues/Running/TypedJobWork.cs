@@ -23,9 +23,11 @@ internal sealed class TypedJobWork<TJob>(
     Func<IServiceProvider, IJobHandler<TJob>>? getHandler
 ) : JobWork(offer, options, services)
 {
+    private readonly bool _canLoseValues = JobJson.CanLoseValues(json);
+
     public override bool IsOffered => getHandler is not null && base.IsOffered;
 
-    /// <exception cref="ArgumentException">The job is too large.</exception>
+    /// <exception cref="ArgumentException">The job is too large, or would not be read back whole.</exception>
     public ByteString Serialize(TJob job)
     {
         ArgumentNullException.ThrowIfNull(job);
@@ -37,6 +39,11 @@ internal sealed class TypedJobWork<TJob>(
                     + "Store larger data in your database, and pass its key.",
                 nameof(job)
             );
+        }
+
+        if (_canLoseValues)
+        {
+            MessageJson.RequireRoundTrip(job, data, json);
         }
 
         return UnsafeByteOperations.UnsafeWrap(data);
@@ -69,7 +76,7 @@ internal sealed class TypedJobWork<TJob>(
         try
         {
             // A schedule without arguments stores an empty payload.
-            return JsonSerializer.Deserialize(data.IsEmpty ? "{}"u8 : data.Span, json) ?? throw new JsonException("The JSON is null.");
+            return MessageJson.Deserialize(data.IsEmpty ? "{}"u8.ToArray() : data.Memory, json);
         }
         catch (Exception e) when (e is JsonException or NotSupportedException)
         {

@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
+using Swarm.Api.Ext;
+
+namespace Swarm.Jobs.Tests;
+
+/// <summary>A job runs with exactly the data that was enqueued, or fails visibly, however its type changes.</summary>
+public sealed partial class JobVersioningTests
+{
+    [Theory]
+    [InlineData("{'Order':1,'Amount':500}", "Amount")]
+    [InlineData("{'order':1}", "order")]
+    [InlineData("{'Note':'fragile'}", "Note")]
+    [InlineData("{'Urgent':true}", "Urgent")]
+    [InlineData("{'Tags':[0]}", "Tags")]
+    [InlineData("{'Ignored':5}", "Ignored")]
+    [InlineData("{'Lines':[{'Cents':1},{'Amount':2}]}", "Amount")]
+    [InlineData("{'ByName':{'a':{'Amount':2}}}", "Amount")]
+    [InlineData("{'Place':{'X':1,'Y':2}}", "Y")]
+    [InlineData("{'Payment':{'$type':'card','Digits':'4242'}}", "Digits")]
+    [InlineData("{'Mail':{'Notify':false}}", "Notify")]
+    public void StoredValue_WithoutAMember_MakesTheJobUnreadable(string stored, string name)
+    {
+        foreach (JsonTypeInfo<Refund> json in new[] { JobJson.Create<Refund>(), Generated.Default.Refund })
+        {
+            MessageAssert.Mentions(
+                Assert.Throws<UnreadableJobException>(() => Read(stored, json)).Message,
+                $"'{name}'",
+                "JsonPropertyName"
+            );
+        }
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData(",'A':0,'B':0.0,'C':false,'D':null,'E':'','F':[],'G':{},'H':'0001-01-01T00:00:00','I':'00:00:00'")]
+    [InlineData(",'Key':'00000000-0000-0000-0000-000000000000'")]
+    [InlineData(",'Total':99")]
+    [InlineData(",'Lines':[null,{'Cents':1}],'ByName':{'Amount':{'Cents':2}},'Place':{'X':1}")]
+    [InlineData(",'Payment':{'$type':'card','Number':'4242'},'Mail':{}")]
+    [InlineData(",'Lenient':{'Amount':500},'Open':{'Amount':500}")]
+    public void NothingIsDropped_OrTheTypeOptsOut_TheJobIsRead(string members)
+    {
+        Assert.Equal(7, Read($"{{'Order':7{members}}}", JobJson.Create<Refund>()).Order);
+        Assert.Equal(7, Read($"{{'Order':7{members}}}", Generated.Default.Refund).Order);
+    }
+
+    [Fact]
+    public void ApplicationsOwnOptions_AreHonored()
+    {
+        var options = new JsonSerializerOptions(JsonSerializerOptions.Web) { ReferenceHandler = ReferenceHandler.Preserve };
+        JsonTypeInfo<Refund> json = options.GetTypeInfo<Refund>();
+        var line = new Line(3);
+        ByteString stored = Kind(json)
+            .Serialize(
+                new Refund
+                {
+                    Lines = [line, line],
+                    ByName = new() { ["a"] = line },
+                }
+            );
+
+        Assert.Equal(6, TypedJobWork<Refund>.Deserialize(stored, json).Total);
+        Assert.Equal(7, Read("{'ORDER':7}", json).Order);
+        Assert.Throws<UnreadableJobException>(() => Read("{'lines':{'$id':'1','$values':[{'amount':2}]}}", json));
+    }
+
+    [Fact]
+    public void MemberThatCannotBeReadBack_IsRefusedWhenEnqueuing_AndWhenStoredEarlier()
+    {
+        var basket = new Basket();
+        basket.Add(7);
+
+        MessageAssert.Mentions(
+            Assert.Throws<ArgumentException>(() => Kind(JobJson.Create<Basket>()).Serialize(basket)).Message,
+            "Basket.Items"
+        );
+        MessageAssert.Mentions(
+            Assert.Throws<ArgumentException>(() => Kind(Generated.Default.Counter).Serialize(new Counter().Add())).Message,
+            "Counter.Count"
+        );
+        Assert.Throws<UnreadableJobException>(() => Read("{'Count':1}", Generated.Default.Counter));
+        Assert.Equal(1, Read("{'Count':1}", JobJson.Create<Counter>()).Count);
+    }
+
+    [Fact]
+    public void ComputedMembers_AreNotMistakenForState()
+    {
+        ByteString stored = Kind(JobJson.Create<Timed>()).Serialize(new Timed(2));
+
+        Assert.Equal(4, TypedJobWork<Timed>.Deserialize(stored, JobJson.Create<Timed>()).Twice);
+    }
+
+    [Fact]
+    public void GeneratedContract_ThatOmitsFieldsOrDerivedMembers_IsRefused()
+    {
+        JobJson.RequireSafeArguments(Generated.Default.Line);
+        Kind(Generated.Default.Refund).Serialize(new Refund { Lines = [new Line(1)], Payment = new Card("4242") });
+
+        MessageAssert.Mentions(
+            Assert.Throws<ArgumentException>(() => JobJson.RequireSafeArguments(Generated.Default.Pair)).Message,
+            "IncludeFields"
+        );
+        ArgumentException sliced = Assert.Throws<ArgumentException>(() =>
+            Kind(Generated.Default.Refund).Serialize(new Refund { Lines = [new GiftLine(1, "ribbon")] })
+        );
+        MessageAssert.Mentions(sliced.Message, "GiftLine", "JsonDerivedType");
+    }
+
+    [Fact]
+    public void MemberIsRenamed_TheJobFailsVisibly_AndRunsWholeAfterARollback()
+    {
+        using var world = new ClaimWorld();
+        var original = world.Application;
+        world.Application = static node => node.AddJob<RenamedMail, RenamedHandler>("mail");
+        world.Start(hosts: 1);
+        world.Send(
+            0,
+            new ClaimCommand
+            {
+                Work = "job/mail",
+                Key = "1",
+                Enqueue = new() { Job = new() { Arguments = ByteString.CopyFromUtf8("""{"To":"ann"}""") } },
+            }
+        );
+        world.RunFor(1);
+
+        MessageAssert.Mentions(Assert.Single(world.Claims("job/mail")).Error, "RenamedMail", "'To'");
+
+        world.Application = original;
+        world.AddHost();
+        world.Until(() => world.Starts("ann") == 1);
+    }
+
+    private static T Read<T>(string stored, JsonTypeInfo<T> json) =>
+        TypedJobWork<T>.Deserialize(ByteString.CopyFromUtf8(stored.Replace('\'', '"')), json);
+
+    private static TypedJobWork<T> Kind<T>(JsonTypeInfo<T> json) =>
+        new(new(), new(), new ServiceCollection().BuildServiceProvider(), json, getHandler: null);
+
+    internal sealed class Refund
+    {
+        public int Order { get; set; }
+
+        public List<Line?>? Lines { get; set; }
+
+        public Dictionary<string, Line>? ByName { get; set; }
+
+        public Place? Place { get; set; }
+
+        public Payment? Payment { get; set; }
+
+        public MailSettings? Mail { get; set; }
+
+        public Lenient? Lenient { get; set; }
+
+        public Open? Open { get; set; }
+
+        [JsonIgnore]
+        public int Ignored { get; set; }
+
+        public int Total => Lines?.Sum(static line => line?.Cents) ?? 0;
+    }
+
+    internal record Line(int Cents = 0);
+
+    internal sealed record GiftLine(int Cents, string Wrapping) : Line(Cents);
+
+    internal record struct Place(int X);
+
+    [JsonDerivedType(typeof(Card), "card")]
+    internal abstract record Payment;
+
+    internal sealed record Card(string Number = "") : Payment;
+
+    internal sealed record MailSettings(bool Send = true);
+
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Skip)]
+    internal sealed record Lenient;
+
+    internal sealed class Open
+    {
+        [JsonExtensionData]
+        public Dictionary<string, JsonElement>? Others { get; set; }
+    }
+
+    internal sealed class Basket
+    {
+        private readonly List<int> _items = [];
+
+        public IReadOnlyList<int> Items => _items;
+
+        public void Add(int item) => _items.Add(item);
+    }
+
+    internal sealed class Counter
+    {
+        public int Count { get; private set; }
+
+        public Counter Add()
+        {
+            Count++;
+            return this;
+        }
+    }
+
+    internal sealed record Timed(int Number)
+    {
+        public int Twice => 2 * Number;
+
+        public long Age => Stopwatch.GetTimestamp() - Number;
+    }
+
+    internal sealed record Pair((int Left, int Right) Values);
+
+    private sealed record RenamedMail(string Recipient = "");
+
+    private sealed class RenamedHandler : IJobHandler<RenamedMail>
+    {
+        public Task HandleAsync(RenamedMail job, JobAttempt attempt, CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+
+    [JsonSerializable(typeof(Refund))]
+    [JsonSerializable(typeof(Counter))]
+    [JsonSerializable(typeof(Pair))]
+    internal sealed partial class Generated : JsonSerializerContext;
+}
