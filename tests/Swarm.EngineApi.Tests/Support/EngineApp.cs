@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Http.Headers;
 using System.Text;
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.EngineApi.Http;
 using Swarm.Hosting;
 
@@ -32,7 +34,10 @@ internal sealed class EngineApp : IAsyncDisposable
         configure?.Invoke(builder.Services);
         builder.Services.AddDockerEngineApi();
         _app = builder.Build();
-        _app.MapDockerEngineApi().AllowAnonymous();
+        IEndpointConventionBuilder api = _app.MapDockerEngineApi();
+        _ = _app.Services.GetService<IOptions<AuthorizationOptions>>()?.Value.FallbackPolicy is { } policy
+            ? api.RequireAuthorization(policy)
+            : api.AllowAnonymous();
         map?.Invoke(new RouteGroup<ClusterAccess>(_app.MapGroup("").AllowAnonymous()));
     }
 
