@@ -176,6 +176,11 @@ public sealed class SwarmAgentOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Func<bool> IsFinalShutdown { get; set; } = static () => false;
 
+    /// <summary>Gets or sets whether the node exists only for one test, so that its final shutdown removes workspaces too.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsTestNode { get; set; }
+
     /// <summary>
     /// Gets or sets a function that returns true to pause heartbeats until it invokes the given callback. The default returns false.
     /// </summary>

@@ -183,7 +183,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Retried(Owners) with { IsIdempotent = true }, Service, "CreateSandbox", "RenewSandbox", "SuspendSandbox");
         Add(table, Retried(Owners), Service, "RemoveSandbox");
         Add(table, Read(Readers), Service, "ListPools");
-        Add(table, Retried(Writers), Service, "CancelRun", "SetAllowedDomains", "SetPool", "RemovePool");
+        Add(table, Retried(Writers), Service, "AdoptSandbox", "CancelRun", "SetAllowedDomains", "SetPool", "RemovePool");
         return table;
     }
 

@@ -25,7 +25,8 @@ namespace Swarm.Runtime.Docker;
 /// <summary>Runs tasks as Docker containers. Requires Engine API 1.24 (Docker 1.12) or later. Thread-safe.</summary>
 /// <remarks>
 /// <para>All state lives in the engine. Containers are labeled with their task and node, so a new executor adopts them instead of creating
-/// duplicates. Other nodes' containers are never modified, except that stopped runs and sandboxes are removed once they have expired.</para>
+/// duplicates. Other nodes' containers are never modified, except that stopped runs and sandboxes are removed once they have expired.
+/// A workspace is removed only through its task.</para>
 /// <para>Tasks do not fail while the engine is unreachable. Calls fail with <see cref="SwarmErrorCode.Unavailable"/> and can be retried,
 /// and pending waits resume when the engine recovers.</para>
 /// <para>Disposing the executor does not stop the containers.</para>
@@ -46,6 +47,9 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
     // The node gets a new ID when it moves to another cluster, but existing containers stay labeled with the old one.
     private volatile string[] _nodeIds;
+
+    // The nodes that created adopted containers, whose firewall rules this node maintains.
+    private volatile string[] _creatorIds = [];
     private volatile string? _networksNodeId;
     private volatile bool _isFull;
     private bool _hasWarnedAboutCgroups;
@@ -96,7 +100,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         )
         {
             Logger = _logger,
-            Egress = new EgressNetworks(access, networks, () => _nodeIds, id => IsKnown(id, []), clock, _logger),
+            Egress = new EgressNetworks(access, networks, () => _nodeIds.Union(_creatorIds), id => IsKnown(id, []), clock, _logger),
             BootId = access.Endpoint.Scheme == "unix" ? options.BootId ?? ReadBootId() : "",
             CleanUpFormerContainersAsync = CleanUpFormerContainersAsync,
             OnControllerClosed = OnControllerClosed,
@@ -146,6 +150,11 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             foreach (string capability in capabilities.Concat(networks))
             {
                 described.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
+            }
+
+            if (info.Containers > 0 && await ListOrphansAsync(either.Token) is { Length: > 0 } orphans)
+            {
+                described.Engine.Labels[OrphanedWorkspace.Label] = orphans;
             }
 
             _services.Description = described;
@@ -224,9 +233,14 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 
         CheckId(task);
 
+        (string creatorId, string containerTaskId) = TaskSettings.GetCreator(task);
         lock (_lock)
         {
-            _ownTaskIds.Add(task.Id);
+            _ownTaskIds.Add(TaskSettings.OwnsFiles(task) ? containerTaskId : task.Id);
+            if (creatorId != task.NodeId)
+            {
+                _creatorIds = [.. _creatorIds.Union([creatorId])];
+            }
         }
 
         bool hasGuest = TaskSettings.IsStandalone(task);
@@ -315,6 +329,25 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
+    private async Task<string> ListOrphansAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            return OrphanedWorkspace.Format(
+                from container in await ListAsync(ContainerLabels.Lease, status: null, cancellationToken)
+                where ContainerLabels.IsWorkspace(container.Labels)
+                let labels = new Dictionary<string, string>(container.Labels!)
+                let taskId = labels.GetValueOrDefault(ContainerLabels.TaskId, "")
+                where !IsKnown(taskId, [])
+                select OrphanedWorkspace.Of(labels.GetValueOrDefault(ContainerLabels.Owner, ""), taskId, labels)
+            );
+        }
+        catch (DockerApiException)
+        {
+            return "";
+        }
+    }
+
     // Once its controller is closed, a container can be removed if the node no longer tracks its task.
     private void OnControllerClosed(string taskId)
     {
@@ -343,7 +376,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         foreach (string nodeId in _services.FinishedTasks.HasTasks ? _nodeIds : [])
         {
             // Catch up on containers that were restarted while the event stream was disconnected.
-            foreach ((string container, string taskId) in await ListOwnAsync(nodeId, "running", cancellationToken))
+            foreach ((string container, string taskId, _) in await ListOwnAsync(nodeId, "running", cancellationToken))
             {
                 _services.FinishedTasks.Check(container, taskId);
             }
@@ -389,16 +422,20 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         await Task.WhenAll(
             (await ListOwnAsync(nodeId, status: null, cancellationToken))
                 .Where(container => !IsKnown(container.TaskId, known))
-                .Select(container => RemoveUnknownAsync(container.Id, nodeId, container.TaskId, cancellationToken))
+                .Select(container => RemoveUnknownAsync(container.Id, nodeId, container.TaskId, container.IsWorkspace, cancellationToken))
         );
 
     // Gets the containers that this node has created for its tasks.
-    private async Task<List<(string Id, string TaskId)>> ListOwnAsync(string nodeId, string? status, CancellationToken cancellationToken)
+    private async Task<List<(string Id, string TaskId, bool IsWorkspace)>> ListOwnAsync(
+        string nodeId,
+        string? status,
+        CancellationToken cancellationToken
+    )
     {
         IList<ContainerListResponse> found = await ListAsync($"{ContainerLabels.Owner}={nodeId}", status, cancellationToken);
 
         // Double-check the engine's label filter, because another owner's container must never be modified.
-        List<(string Id, string TaskId)> own = [];
+        List<(string Id, string TaskId, bool IsWorkspace)> own = [];
         foreach (ContainerListResponse container in found)
         {
             if (
@@ -408,20 +445,32 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 && container.Labels.TryGetValue(ContainerLabels.TaskId, out string? taskId)
             )
             {
-                own.Add((container.ID, taskId));
+                own.Add((container.ID, taskId, ContainerLabels.IsWorkspace(container.Labels)));
             }
         }
 
         return own;
     }
 
-    private async Task RemoveUnknownAsync(string container, string nodeId, string taskId, CancellationToken cancellationToken)
+    private async Task RemoveUnknownAsync(
+        string container,
+        string nodeId,
+        string taskId,
+        bool isWorkspace,
+        CancellationToken cancellationToken
+    )
     {
         // Stop containers in parallel, since each may take its full grace period.
         await _services.Starts.WaitAsync(cancellationToken);
         try
         {
             await _services.StopIfRunningAsync(container, cancellationToken);
+            if (isWorkspace)
+            {
+                _services.Files.Delete(nodeId, taskId);
+                DockerLog.WorkspaceKept(_logger, taskId);
+                return;
+            }
 
             // Containers from a former cluster keep their volumes, since the user may still need the data.
             await (
@@ -503,10 +552,10 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
                 );
             HashSet<string> known = _known;
             former = [.. former.Where(c => !IsKnown(c.TaskId, known))];
-            await Task.WhenAll(former.Select(c => RemoveUnknownAsync(c.Id, c.NodeId, c.TaskId, cancellationToken)));
+            await Task.WhenAll(former.Select(c => RemoveUnknownAsync(c.Id, c.NodeId, c.TaskId, c.IsWorkspace, cancellationToken)));
 
             // Failed removals are retried when the next task arrives.
-            _clearedIds = former.Count == 0 ? ids : _clearedIds;
+            _clearedIds = former.All(static c => c.IsWorkspace) ? ids : _clearedIds;
         }
         finally
         {

@@ -21,6 +21,14 @@ internal static partial class DockerLog
     public static partial void OrphanRemoved(ILogger logger, string taskId);
 
     [LoggerMessage(
+        EventId = 638,
+        Level = LogLevel.Information,
+        Message = "Task {TaskId}: the cluster doesn't know this workspace, so its container was stopped and kept. "
+            + "Call Sandboxes.AdoptAsync to use it again, or remove the container"
+    )]
+    public static partial void WorkspaceKept(ILogger logger, string taskId);
+
+    [LoggerMessage(
         EventId = 603,
         Level = LogLevel.Error,
         Message = "Task {TaskId}: no longer assigned to this node, but its container could not be removed: {Error}"

@@ -82,6 +82,7 @@ public static class SwarmTestServiceCollectionExtensions
         services.Insert(0, ServiceDescriptor.Singleton<IHttpMessageHandlerBuilderFilter, TestServerKeyFilter>());
         services.RemoveAll<IManagerDiscovery>();
         services.PostConfigure<SwarmNodeOptions>(ConfigureSingleNode);
+        services.PostConfigure<SwarmAgentOptions>(static agent => agent.IsTestNode = true);
 
         // Set the clock when the node is created, because the node may start before the host.
         ServiceDescriptor node = services.Last(static s => s.ServiceType == typeof(SwarmNode));

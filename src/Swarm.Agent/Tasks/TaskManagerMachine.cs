@@ -16,7 +16,8 @@ namespace Swarm.Agent.Tasks;
 /// <item>Each state is persisted before it is reported or the next operation begins, so a task never starts twice. RUNNING alone is
 /// reported even if the disk is full. Runs need fewer writes; see <see cref="TaskSupervisor.SaveAsync"/>.</item>
 /// <item>A stop request cancels the current operation.</item>
-/// <item>An unassigned task is stopped and cleaned up before it is deleted from the state store.</item>
+/// <item>An unassigned task is stopped and cleaned up before it is deleted from the state store. A workspace is deleted only if its
+/// removal was requested, because a cluster that was restored to an earlier state doesn't list its newer tasks either.</item>
 /// <item>Traffic is drained from a running task before it stops, and its networks are released afterward. Failures in these steps do not
 /// affect its state.</item>
 /// </list>
@@ -240,6 +241,15 @@ internal sealed class TaskManagerMachine
         DesiredStateChanged(before);
     }
 
+    /// <summary>Records that a workspace is to be deleted, even if its desired state never said so.</summary>
+    internal void ReleaseFiles()
+    {
+        if (TaskSettings.KeepsFiles(_task))
+        {
+            Assign(_task.WithDesiredState(TaskState.Remove));
+        }
+    }
+
     /// <summary>Determines whether a task uses cluster networks. Networks without addresses are node-local.</summary>
     internal static bool HasNetworks(ClusterTask task) =>
         task.Networks.Count > 0 && task.Networks.Any(static network => network.Addresses.Count > 0);
@@ -402,6 +412,11 @@ internal sealed class TaskManagerMachine
                 continue;
             }
 
+            if (MustConfirmRemoval)
+            {
+                ApplyDecision(new TaskDecision(TaskState.Remove, "removing", "", TaskOperation.None), now);
+            }
+
             if (_savePending)
             {
                 return new TaskStep(TaskStepKind.Save, Value: new StoredTask(_task, _status, !IsUnassigned));
@@ -415,7 +430,7 @@ internal sealed class TaskManagerMachine
 
             if (IsUnassigned && ended)
             {
-                return _assignment == AssignmentPhase.Removed || !_hasController
+                return _assignment == AssignmentPhase.Removed || !_hasController || TaskSettings.KeepsFiles(_task)
                     ? new TaskStep(TaskStepKind.Delete)
                     : WhenDue(TaskStepKind.Remove, now);
             }
@@ -465,6 +480,14 @@ internal sealed class TaskManagerMachine
             return _isHeld && _task.DesiredState is TaskState.Running or TaskState.Complete ? TaskState.Ready : _task.DesiredState;
         }
     }
+
+    // The managers keep a removed workspace's task until the node has stored the request.
+    private bool MustConfirmRemoval =>
+        _task.DesiredState == TaskState.Remove
+        && !IsUnassigned
+        && _status.State.IsTerminal()
+        && _status.State < TaskState.Remove
+        && TaskSettings.OwnsFiles(_task);
 
     private bool MayHaveBeenUsed => _status.State >= (TaskSettings.GetMaxOutput(_task) is null ? TaskState.Running : TaskState.Starting);
 

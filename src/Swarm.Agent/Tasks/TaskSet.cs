@@ -147,12 +147,14 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>Stops and removes a task that the manager has unassigned.</summary>
-    internal void Unassign(string taskId)
+    /// <param name="taskId">The task ID.</param>
+    /// <param name="isExplicit">Whether the manager removed the task, as opposed to just not listing it.</param>
+    internal void Unassign(string taskId, bool isExplicit)
     {
         if (_runners.TryGetValue(taskId, out TaskRunner? runner))
         {
             Removed?.Invoke(taskId);
-            runner.Update(static machine => machine.Unassign());
+            runner.Update(isExplicit ? Remove : static machine => machine.Unassign());
         }
     }
 
@@ -207,7 +209,7 @@ internal sealed partial class TaskSet
     /// Removes tasks marked for removal, such as those of deleted services, without waiting for the manager to confirm. Otherwise their
     /// containers would leak if the node never restarts. Call this after <see cref="DrainAsync"/>, once their states have been reported.
     /// </summary>
-    /// <remarks>Without a drain, only standalone tasks are removed. A final shutdown removes all standalone tasks, marked or not.</remarks>
+    /// <remarks>Without a drain, only standalone tasks are removed. A final shutdown also removes unmarked ones, except workspaces.</remarks>
     /// <returns>A task that completes when removal finishes or <see cref="SwarmAgentOptions.DrainTimeout"/> elapses.</returns>
     internal async Task RemoveUnwantedAsync()
     {
@@ -215,7 +217,7 @@ internal sealed partial class TaskSet
         [
             .. _runners.Values.Where(runner => !runner.Machine.IsAbandoned && !runner.HasNoWork && IsUnwanted(runner.Machine)),
         ];
-        unwanted.ForEach(static runner => runner.Update(static machine => machine.Unassign()));
+        unwanted.ForEach(static runner => runner.Update(Remove));
         await WaitForCompletionAsync(unwanted, _options.DrainTimeout);
     }
 
@@ -232,6 +234,12 @@ internal sealed partial class TaskSet
         {
             LogAbandoned(_logger, runner.Id, "A call to the executor ignored its cancellation token.");
         }
+    }
+
+    private static void Remove(TaskManagerMachine machine)
+    {
+        machine.ReleaseFiles();
+        machine.Unassign();
     }
 
     // The limit keeps an executor that ignores cancellation from blocking the application's shutdown.
@@ -267,7 +275,13 @@ internal sealed partial class TaskSet
     private bool IsUnwanted(TaskManagerMachine machine)
     {
         bool isRemoved = machine.IsUnassigned || machine.Task.DesiredState == TaskState.Remove;
-        return TaskSettings.IsStandalone(machine.Task) ? isRemoved || (_draining && _options.IsFinalShutdown()) : isRemoved && _draining;
+        if (!TaskSettings.IsStandalone(machine.Task))
+        {
+            return isRemoved && _draining;
+        }
+
+        bool isDisposable = _options.IsTestNode || !TaskSettings.IsSuspendable(machine.Task);
+        return isRemoved || (isDisposable && _draining && _options.IsFinalShutdown());
     }
 
     private void UpdateUnlessKept(Action<TaskManagerMachine> change)

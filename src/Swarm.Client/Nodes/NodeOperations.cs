@@ -44,10 +44,10 @@ public class NodeOperations : ObjectOperations<Node, Filters>
 
     /// <summary>Removes a node. Its tasks become ORPHANED, and their services replace them.</summary>
     /// <param name="id">The node ID.</param>
-    /// <param name="force">Whether to remove the node even if it is READY.</param>
+    /// <param name="force">Whether to remove the node even if it is READY, or has workspaces, which are then lost.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A task that completes when the node is removed.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The node is a manager, is READY or does not exist, or the call failed.</exception>
+    /// <exception cref="Swarm.Core.SwarmException">It is a manager, is READY, has workspaces or does not exist, or the call failed.</exception>
     public virtual Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) =>
         CallAsync(Control.RemoveNodeAsync(new RemoveNodeRequest { NodeId = id, Force = force }, cancellationToken: cancellationToken));
 

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core.Internal;
+
 namespace Swarm.Client;
 
-/// <summary>Reports activity to the leader while a sandbox is in use, at most eight times per idle timeout. Thread-safe.</summary>
+/// <summary>Reports activity to the leader while a sandbox is in use, as often as its idle timeout or lifetime needs. Thread-safe.</summary>
 internal sealed class IdleRenewer(SandboxSession session)
 {
     private const int RenewalsPerTimeout = 8;
@@ -20,12 +22,19 @@ internal sealed class IdleRenewer(SandboxSession session)
             _isRenewing = true;
         }
 
-        if (!wasRenewing && session.Info.IdleTimeout is { } timeout)
+        if (!wasRenewing && GetPeriod() is { } period)
         {
-            _ = RenewAsync(timeout.ToTimeSpan() / RenewalsPerTimeout);
+            _ = RenewAsync(period);
         }
 
         return new Use(this);
+    }
+
+    private TimeSpan? GetPeriod()
+    {
+        TimeSpan? idle = session.Info.IdleTimeout?.ToTimeSpan() / RenewalsPerTimeout;
+        bool renewsLifetime = session.Info is { HasDefaultLifetime: true, CanSuspend: false };
+        return !renewsLifetime || idle < TaskSettings.LifetimeRenewalPeriod ? idle : TaskSettings.LifetimeRenewalPeriod;
     }
 
     // The leader adds two periods to the timeout, which covers any use between renewals.

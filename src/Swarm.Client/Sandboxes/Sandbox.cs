@@ -76,7 +76,7 @@ public partial class Sandbox
     /// <summary>Gets when it was created or claimed.</summary>
     public virtual DateTimeOffset CreatedAt => Info.CreatedAt.ToDateTimeOffset();
 
-    /// <summary>Gets when it will be removed at the latest, as last known. Null for a run that hasn't finished.</summary>
+    /// <summary>Gets when it will be removed, as last known. Null for an unfinished run, or a workspace without a lifetime.</summary>
     public virtual DateTimeOffset? ExpiresAt => Info.ExpiresAt?.ToDateTimeOffset();
 
     /// <summary>Gets how long it may be unused before it is suspended or removed, or null if there is no limit.</summary>
@@ -278,11 +278,12 @@ public partial class Sandbox
         throw new SwarmException(SwarmErrorCode.Unavailable, $"the node of sandbox '{Id}' did not report its usage");
     }
 
-    /// <summary>Pauses the idle timeout while you use the sandbox in some other way. The maximum lifetime still applies.</summary>
+    /// <summary>Counts as use until you dispose the result. A lifetime that you chose still applies.</summary>
     /// <returns>An object to dispose when you are done.</returns>
     public virtual IDisposable KeepAlive() => Session.KeepAlive();
 
     /// <summary>Extends the maximum lifetime. It is never shortened.</summary>
+    /// <remarks>A workspace without a lifetime gets this one if it is longer than an hour, and is deleted when that has passed.</remarks>
     /// <param name="lifetime">The minimum remaining lifetime, from now. At most 30 days.</param>
     /// <param name="cancellationToken">Cancels the call. The change may still be committed.</param>
     /// <returns>A task that completes when the change is committed.</returns>

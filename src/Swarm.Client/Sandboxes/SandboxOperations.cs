@@ -90,6 +90,35 @@ public class SandboxOperations
         return ToHandle(await OpenAsync(request, SandboxInput.None, cancellationToken));
     }
 
+    /// <summary>Takes over a workspace whose container is still on a node's engine, after its node or its cluster was lost.</summary>
+    /// <remarks>The workspace is suspended, and has all of its files. The IDs and results of its earlier commands are gone.</remarks>
+    /// <param name="id">The workspace's ID. It must be unused, or belong to a workspace that is lost or whose node is down.</param>
+    /// <param name="sandbox">What the workspace was created with. Its container keeps its image, mounts and limits.</param>
+    /// <param name="container">The container's name. Default: the container that was created for this ID.</param>
+    /// <param name="cancellationToken">Cancels the call. The adoption may still be committed.</param>
+    /// <returns>The workspace.</returns>
+    /// <exception cref="SwarmException">
+    /// No node reports such a container (NotFound), the ID is in use (AlreadyExists), or several containers match or the network settings
+    /// differ (FailedPrecondition).
+    /// </exception>
+    public virtual async Task<Sandbox> AdoptAsync(
+        string id,
+        SandboxBuilder sandbox,
+        string? container = null,
+        CancellationToken cancellationToken = default
+    )
+    {
+        ArgumentException.ThrowIfNullOrEmpty(id);
+        var request = new AdoptSandboxRequest
+        {
+            Id = id,
+            Spec = (await CreateRequestAsync(id, sandbox, cancellationToken)).Spec,
+            Container = container ?? "",
+        };
+        SandboxInfo info = await CallAsync(_calls.Sandboxes.AdoptSandboxAsync(request, cancellationToken: cancellationToken));
+        return ToHandle(new SandboxSession(_calls, info));
+    }
+
     /// <summary>Finds a sandbox or a run in any state. This does not count as activity.</summary>
     /// <param name="id">The exact ID.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -120,7 +120,10 @@ internal sealed partial class SandboxSession
     {
         if (Info is { State: State.Unreachable, IsStalled: true } info)
         {
-            throw Stalled($"{Name} is unreachable: {info.Message}. Try again when the node is back, or remove the sandbox to start over");
+            throw Stalled(
+                $"{Name} is unreachable: {info.Message}. Try again when the node is back. "
+                    + "If the node has lost its state, call AdoptAsync. To start over, remove the sandbox"
+            );
         }
     }
 

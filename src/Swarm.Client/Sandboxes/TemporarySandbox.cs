@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Swarm.Client;
 
-/// <summary>A sandbox that is removed when you dispose it. If your process crashes first, the sandbox expires as usual.</summary>
+/// <summary>A sandbox that is removed when you dispose it. If your process crashes first, its lifetime applies as usual.</summary>
 [Experimental("SWARM001")]
 public class TemporarySandbox : Sandbox, IAsyncDisposable
 {

@@ -15,6 +15,9 @@ public static class NodeCapabilities
     /// <summary>The agent enforces timeouts and runs standalone tasks.</summary>
     public const string Supervision = "supervision";
 
+    /// <summary>The agent deletes a suspendable sandbox only when told to, and reports the state REMOVE once it has been.</summary>
+    public const string ConfirmsRemoval = "confirms-removal";
+
     /// <summary>The node can run a container without a network.</summary>
     public const string NoNetwork = "no-network";
 

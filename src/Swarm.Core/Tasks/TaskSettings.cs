@@ -13,6 +13,12 @@ public static class TaskSettings
     /// <summary>The longest timeout: 30 days.</summary>
     public static readonly TimeSpan MaxTimeout = TimeSpan.FromDays(30);
 
+    /// <summary>How long a sandbox that can't be suspended is kept after its last use, unless the user chose a lifetime.</summary>
+    public static readonly TimeSpan DefaultLifetime = TimeSpan.FromHours(1);
+
+    /// <summary>How often a sandbox with the <see cref="DefaultLifetime"/> is renewed while it is in use.</summary>
+    public static readonly TimeSpan LifetimeRenewalPeriod = TimeSpan.FromMinutes(1);
+
     /// <summary>How long the task may run, such as <c>1m30s</c>.</summary>
     public static readonly TypedLabel<TimeSpan> TimeoutLabel = TypedLabel.Duration(
         "swarm.ext.v1.timeout",
@@ -74,6 +80,9 @@ public static class TaskSettings
     /// <summary>The ID of the task whose container this task starts again. Only managers set it.</summary>
     public const string ResumesLabel = "swarm.ext.v1.resumes";
 
+    /// <summary>The node and task that created an adopted container, as <c>NODE.TASK</c>. Only managers set it.</summary>
+    public const string AdoptsLabel = "swarm.ext.v1.adopts";
+
     /// <summary>The maximum output limit: 1 GiB.</summary>
     public const long MaxOutputBytes = 1L << 30;
 
@@ -98,6 +107,7 @@ public static class TaskSettings
         AllowedDomainsLabel,
         SuspendableLabel.Name,
         ResumesLabel,
+        AdoptsLabel,
         HoldLabel.Name,
         MaxOutputLabel.Name,
         ReadyPortLabel.Name,
@@ -149,8 +159,16 @@ public static class TaskSettings
     public static string? GetResumedTaskId(ClusterTask task) => task.ServiceAnnotations?.Labels.GetValueOrDefault(ResumesLabel);
 
     /// <summary>Gets whether a task owns the files of a sandbox that can be suspended, whether or not it is running.</summary>
-    public static bool KeepsFiles(ClusterTask task) =>
-        IsSuspendable(task) && GetResumedTaskId(task) is null && task.DesiredState < TaskState.Remove;
+    public static bool OwnsFiles(ClusterTask task) => IsSuspendable(task) && GetResumedTaskId(task) is null;
+
+    /// <summary>Gets whether a task owns files that nobody has asked to delete.</summary>
+    public static bool KeepsFiles(ClusterTask task) => OwnsFiles(task) && task.DesiredState < TaskState.Remove;
+
+    /// <summary>Gets the node and the task that created the container of a run or a sandbox.</summary>
+    public static (string NodeId, string TaskId) GetCreator(ClusterTask task) =>
+        task.ServiceAnnotations?.Labels.GetValueOrDefault(AdoptsLabel)?.Split('.') is [string nodeId, string taskId]
+            ? (nodeId, taskId)
+            : (task.NodeId, GetResumedTaskId(task) ?? task.Id);
 
     /// <summary>Validates the labels of a service or a standalone task.</summary>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value, or requires a standalone task.</exception>

@@ -18,7 +18,16 @@ internal sealed partial class AdmittedTransaction
             ServiceAnnotations = requested.ServiceAnnotations,
             DesiredState = requested.DesiredState,
         };
-        if (!task.Equals(requested) || task.DesiredState is not (TaskState.Running or TaskState.Complete))
+
+        // A task that adopts a container only owns it. Other tasks start it.
+        bool adopts = TaskSettings.OwnsFiles(task) && task.ServiceAnnotations.Labels.ContainsKey(TaskSettings.AdoptsLabel);
+        if (adopts)
+        {
+            task.NodeId = requested.NodeId;
+            task.DesiredState = TaskState.Shutdown;
+        }
+
+        if (!task.Equals(requested) || !(adopts || task.DesiredState is TaskState.Running or TaskState.Complete))
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -33,7 +42,7 @@ internal sealed partial class AdmittedTransaction
         task.LogDriver = task.Spec.LogDriver ?? tx.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.TaskDefaults?.LogDriver;
         task.Status = new ClusterTaskStatus
         {
-            State = TaskState.New,
+            State = adopts ? TaskState.Shutdown : TaskState.New,
             Message = SwarmKitTexts.TaskCreated,
             Timestamp = tx.Now,
         };
@@ -64,6 +73,7 @@ internal sealed partial class AdmittedTransaction
         serviceLabels.Labels.Remove(TaskSettings.LeaseLabel.Name);
         serviceLabels.Labels.Remove(TaskSettings.SuspendableLabel.Name);
         serviceLabels.Labels.Remove(TaskSettings.ResumesLabel);
+        serviceLabels.Labels.Remove(TaskSettings.AdoptsLabel);
         serviceLabels.Labels.Remove(TaskSettings.OpenInputLabel.Name);
         serviceLabels.Labels.Remove(AllowedDomains.Label);
         SpecValidator.Validate(spec.WithAnnotations(serviceLabels));

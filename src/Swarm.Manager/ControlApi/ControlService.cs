@@ -105,7 +105,11 @@ internal sealed class ControlService : Control.ControlBase
         new() { Tasks = { Limit(ListFilter.Tasks(await StateAsync(context), request.Filters ?? new())) } };
 
     public override Task<RemoveTaskResponse> RemoveTask(RemoveTaskRequest request, ServerCallContext context) =>
-        RemoveAsync<ClusterTask, RemoveTaskResponse>(request.TaskId, context, static (tx, task) => tx.Remove<ClusterTask>(task.Id));
+        RemoveAsync<ClusterTask, RemoveTaskResponse>(request.TaskId, context, static (tx, task) =>
+        {
+            WorkspaceRules.TaskRemoval.Require(!TaskSettings.IsSuspendable(task), task.Id);
+            tx.Remove<ClusterTask>(task.Id);
+        });
 
     public override async Task<GetServiceResponse> GetService(GetServiceRequest request, ServerCallContext context)
     {

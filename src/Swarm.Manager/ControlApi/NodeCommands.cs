@@ -78,7 +78,7 @@ internal static class NodeCommands
     }
 
     /// <summary>Removes a node and blocks its certificates.</summary>
-    /// <param name="force">True to remove the node even if it is READY.</param>
+    /// <param name="force">True to remove the node even if it is READY or has workspaces.</param>
     /// <param name="issuer">Reads the node's certificate.</param>
     /// <param name="members">The managers and their status, or an empty list if unknown.</param>
     public static void Remove(IStoreTransaction tx, Node node, bool force, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
@@ -93,6 +93,11 @@ internal static class NodeCommands
         // A demoted node remains a member for a while. Avoid telling the user to demote it again.
         ControlRules.NodeRemoveManager.Require(!isMember || (isReady && node.Spec?.DesiredRole != NodeRole.Manager), node.Id);
         ControlRules.NodeRemoveReady.Require(!isReady, node.Id);
+        if (!force && SandboxRecords.DescribeWorkspaces(tx, node.Id) is { } workspaces)
+        {
+            throw WorkspaceRules.NodeRemoval.Rejection(ObjectNaming.GetName(node), workspaces);
+        }
+
         Blacklist(tx, node, issuer);
 
         // A controller cleans up the node's tasks later, since they might not all fit in one log entry.

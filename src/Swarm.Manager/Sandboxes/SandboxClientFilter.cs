@@ -227,7 +227,8 @@ internal sealed class SandboxClientFilter(StoreWriter store) : Interceptor
         }
 
         TimeSpan limit = pool.Settings.Spec.Lifetime.ToTimeSpan();
-        if (renewal.Lifetime.OrDefault(TimeSpan.MaxValue) > limit)
+        bool isUnlimited = pool.Settings.Spec.SuspendAfter is not null && SandboxSpecs.HasDefaultLifetime(pool.Settings.Spec);
+        if (!isUnlimited && renewal.Lifetime.OrDefault(TimeSpan.MaxValue) > limit)
         {
             throw Deny($"extend a sandbox by more than its pool's lifetime, which is {GoDuration.Format(limit)}");
         }

@@ -60,6 +60,11 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
+        if (change.Subject is Node && _keysByTask.Count > 0)
+        {
+            OnOrphansReported(change.Old as Node, change.New as Node, head);
+        }
+
         switch (change.Subject)
         {
             case Resource { Kind: SandboxRecords.Kind } resource:
@@ -123,8 +128,13 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     /// <summary>Reads a record in order to change it. Its timestamps are corrected for a forward clock step.</summary>
     public SandboxRecord? Find(IStoreReader head, string key)
     {
-        SandboxRecord? record = SandboxRecords.Find(head, key);
-        if (record is not null && _beforeClockStep.Contains(key))
+        if (SandboxRecords.Find(head, key) is not { } record)
+        {
+            return null;
+        }
+
+        SandboxLifecycle.ApplyDefaultLifetime(record);
+        if (_beforeClockStep.Contains(key))
         {
             record.StateSince = Correct(record.StateSince);
             record.LifetimeSince = Correct(record.LifetimeSince);
@@ -154,7 +164,15 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     }
 
     /// <summary>Creates a task, and returns a record for the caller to complete and save.</summary>
-    public SandboxRecord Start(IStoreTransaction tx, SandboxSpec spec, string specHash, string pool)
+    public SandboxRecord Start(IStoreTransaction tx, SandboxSpec spec, string specHash, string pool, string id = "")
+    {
+        SandboxRecord record = CreateRecord(tx, spec, specHash, pool);
+        record.Info.TaskId = SandboxRecords.CreateTask(tx, spec, id);
+        return record;
+    }
+
+    /// <summary>Checks the cluster's limits, and returns a record that has no task yet.</summary>
+    public SandboxRecord CreateRecord(IStoreTransaction tx, SandboxSpec spec, string specHash, string pool)
     {
         int bytes = spec.CalculateSize();
         if (_keysByTask.Count >= maxRecords || _specBytes + bytes > MaxSpecBytes)
@@ -170,7 +188,6 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         {
             Info = new SandboxInfo
             {
-                TaskId = SandboxRecords.CreateTask(tx, spec),
                 Labels = { SandboxSpecs.GetUserLabels(spec) },
                 IsRun = spec.IsRun,
                 Pool = pool,
@@ -253,6 +270,20 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         }
     }
 
+    private void OnOrphansReported(Node? before, Node? after, IStoreReader head)
+    {
+        if (OrphanedWorkspace.GetReport(before) == OrphanedWorkspace.GetReport(after) && before?.Status?.State == after?.Status?.State)
+        {
+            return;
+        }
+
+        IEnumerable<Node> gone = OrphanedWorkspace.GetReport(after).Length > 0 ? head.All<Node>().Where(WorkspaceAdoption.IsGone) : [];
+        foreach (ClusterTask task in gone.SelectMany(node => head.TasksByServiceAndNode("", node.Id)))
+        {
+            OnTaskChanged(task.Id, head);
+        }
+    }
+
     private void Notify(string key)
     {
         if (_watches.Remove(key, out CancellationTokenSource? watch))
@@ -266,14 +297,27 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     private bool TryAdvance(IControllerContext context, string key)
     {
         context.CancelTimer(key);
-        if (Find(context.Head, key) is not { } stored)
+        if (Find(context.Head, key) is not { } record)
         {
             return true;
         }
 
-        SandboxRecord record = stored.Clone();
         Timestamp now = context.Now.ToTimestamp();
         SandboxLifecycle.Observe(record, context.Head, now);
+        SandboxLifecycle.ApplyDefaultLifetime(record);
+        if (WorkspaceAdoption.FindSuccessor(record, context.Head) is { } successor)
+        {
+            try
+            {
+                return context.TryUpdate(tx => WorkspaceAdoption.Move(tx, key, record.Clone(), successor)) && TryAdvance(context, key);
+            }
+            catch (SwarmException e)
+            {
+                // For example, one of its secrets has been removed.
+                context.ReportError(e);
+            }
+        }
+
         bool hasTimedOut = GetTimeout() <= context.Now;
         bool isUnused = record.Info.State == State.Suspended || (record.Info.State == State.Running && !record.Info.CanSuspend);
         if (GetExpiry() <= context.Now || (hasTimedOut && isUnused))
@@ -313,7 +357,9 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
             context.SetTimer(key, due);
         }
 
-        return (record.Equals(stored) && !_beforeClockStep.Contains(key)) || context.TryUpdate(tx => Save(tx, key, record));
+        // Find may have corrected the stored record.
+        return (record.Equals(SandboxRecords.Find(context.Head, key)) && !_beforeClockStep.Contains(key))
+            || context.TryUpdate(tx => Save(tx, key, record));
 
         DateTimeOffset? GetExpiry() => GetDeadline(record.LifetimeSince, record.Limits.Lifetime.ToTimeSpan(), TimeSpan.Zero);
 

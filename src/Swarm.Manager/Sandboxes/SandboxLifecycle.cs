@@ -151,6 +151,18 @@ internal static partial class SandboxLifecycle
     public static void Cancel(SandboxRecord record, Timestamp now) =>
         Terminate(record, Outcome.Canceled, "it was canceled before it started", now);
 
+    /// <summary>Recognizes the default lifetime, which a workspace doesn't have. Even a lost one stays until it is removed.</summary>
+    public static void ApplyDefaultLifetime(SandboxRecord record)
+    {
+        SandboxInfo info = record.Info;
+        info.HasDefaultLifetime |= info.Id.Length > 0 && !info.IsRun && SandboxSpecs.HasDefaultLifetime(record.Limits);
+        bool neverStarted = info.Exit is not null && info.Generation == 0;
+        if (info.HasDefaultLifetime && info.CanSuspend && !neverStarted)
+        {
+            record.LifetimeSince = null;
+        }
+    }
+
     /// <summary>Records activity and extends the lifetime. Returns whether the change is worth a write.</summary>
     public static bool Renew(SandboxRecord record, Duration? lifetime, Timestamp now)
     {
@@ -165,6 +177,36 @@ internal static partial class SandboxLifecycle
             hasChanged = true;
         }
 
+        SandboxInfo info = record.Info;
+        if (info.HasDefaultLifetime && info.Exit is null && !info.CanSuspend)
+        {
+            // A longer idle timeout is the user's choice, so the default must not expire first.
+            TimeSpan idle = info.IdleTimeout.OrDefault(TimeSpan.Zero) + (2 * GetRenewalPeriod(record));
+            TimeSpan kept = TimeSpan.FromTicks(Math.Clamp(idle.Ticks, TaskSettings.DefaultLifetime.Ticks, TaskSettings.MaxTimeout.Ticks));
+            if (record.LifetimeSince + record.Limits.Lifetime < now + (kept - TaskSettings.LifetimeRenewalPeriod).ToDuration())
+            {
+                hasChanged |= Extend(record, kept.ToDuration(), now);
+            }
+        }
+
+        if (info.HasDefaultLifetime && info.Exit is null && info.CanSuspend)
+        {
+            // A short extension only keeps a sandbox alive. A longer one is the lifetime that the user wants.
+            if (!(lifetime?.ToTimeSpan() > TaskSettings.DefaultLifetime))
+            {
+                return hasChanged;
+            }
+
+            info.HasDefaultLifetime = false;
+            record.Limits.IsLifetimeChosen = true;
+            record.LifetimeSince = now;
+        }
+
+        return Extend(record, lifetime, now) || hasChanged;
+    }
+
+    private static bool Extend(SandboxRecord record, Duration? lifetime, Timestamp now)
+    {
         TimeSpan age = record.LifetimeSince is { } since ? (now - since).ToTimeSpan() : TimeSpan.Zero;
         TimeSpan remaining = record.Limits.Lifetime.ToTimeSpan() - (age > TimeSpan.Zero ? age : TimeSpan.Zero);
 
@@ -173,10 +215,10 @@ internal static partial class SandboxLifecycle
         {
             record.Limits.Lifetime = lifetime.ToTimeSpan() > remaining ? lifetime : remaining.ToDuration();
             record.LifetimeSince = record.LifetimeSince is null ? null : now;
-            hasChanged = true;
+            return true;
         }
 
-        return hasChanged;
+        return false;
     }
 
     // A finished run still depends on its node, which has the output. Every other exit is final.

@@ -43,8 +43,33 @@ internal static class SandboxRecords
 
     public static IEnumerable<SandboxPoolRecord> ReadPools(IStoreReader state) => state.ResourcesByKind(PoolKind).Select(ReadPool);
 
+    /// <summary>Names the workspaces on a node, or returns null if it has none.</summary>
+    public static string? DescribeWorkspaces(IStoreReader state, string nodeId)
+    {
+        const int MaxNamed = 10;
+        string[] ids =
+        [
+            .. state
+                .ResourcesByKind(Kind)
+                .Select(Read)
+                .Where(record => record.Info.NodeId == nodeId && SandboxLifecycle.KeepsFiles(record))
+                .Select(static record => $"'{record.Info.Id}'")
+                .Order(StringComparer.Ordinal),
+        ];
+        string more = ids.Length > MaxNamed ? $" and {ids.Length - MaxNamed} more" : "";
+        return ids.Length == 0 ? null : string.Join(", ", ids.Take(MaxNamed)) + more;
+    }
+
     /// <summary>Creates the task for a spec and returns its ID.</summary>
-    public static string CreateTask(IStoreTransaction tx, SandboxSpec spec)
+    public static string CreateTask(IStoreTransaction tx, SandboxSpec spec, string id = "")
+    {
+        ClusterTask task = BuildTask(tx, spec, id);
+        tx.Create(task);
+        return task.Id;
+    }
+
+    /// <summary>Builds the task for a spec. A workspace's container is labeled with its ID, so that it can be adopted.</summary>
+    public static ClusterTask BuildTask(IStoreTransaction tx, SandboxSpec spec, string id)
     {
         var task = new ClusterTask
         {
@@ -60,10 +85,11 @@ internal static class SandboxRecords
         if (spec.SuspendAfter is not null)
         {
             TaskSettings.SuspendableLabel.Set(task.ServiceAnnotations.Labels, true);
+            task.Spec = spec.Task.Clone();
+            task.Spec.Container.Labels[OrphanedWorkspace.IdLabel] = id;
         }
 
-        tx.Create(task);
-        return task.Id;
+        return task;
     }
 
     /// <summary>Replaces a suspended sandbox's finished task with one that starts its container again, and returns the new ID.</summary>
@@ -117,6 +143,7 @@ internal static class SandboxRecords
 
     public static void Save(IStoreTransaction tx, string key, SandboxRecord record)
     {
+        SandboxLifecycle.ApplyDefaultLifetime(record);
         record.Info.ExpiresAt = record.LifetimeSince is { } since ? since + record.Limits.Lifetime : null;
         Write(tx, Kind, key, record);
     }

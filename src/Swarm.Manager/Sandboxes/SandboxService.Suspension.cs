@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
@@ -41,11 +42,44 @@ internal sealed partial class SandboxService
         }
     }
 
+    public override async Task<SandboxInfo> AdoptSandbox(AdoptSandboxRequest request, ServerCallContext context)
+    {
+        var creation = new CreateSandboxRequest { Id = request.Id, Spec = request.Spec ?? new SandboxSpec() };
+        SandboxSpecs.Validate(creation);
+        SwarmException.Require(creation.Spec.SuspendAfter is not null, "only a sandbox with SuspendWhenIdle can be adopted");
+        SandboxReference? adopted = null;
+        await manager.SubmitAsync(
+            "sandbox.adopt",
+            tx => adopted = manager.WriteOnce(tx, context, () => Adopt(tx)),
+            context.CancellationToken
+        );
+        return Require(await manager.ReadAsync(context.CancellationToken), adopted!);
+
+        SandboxReference Adopt(IStoreTransaction tx)
+        {
+            SandboxRecord? former = Find(tx, request.Id);
+            (Node node, OrphanedWorkspace orphan) = WorkspaceAdoption.Select(tx, request, former);
+            SandboxController controller = manager.GetController<SandboxController>(tx);
+
+            // A workspace that the cluster still knows keeps its pool, its owner, its lifetime and its allowed domains.
+            SandboxRecord? record = former;
+            ClusterTask? task = former is null ? null : tx.Get<ClusterTask>(SandboxRecords.GetCurrentTaskId(former));
+            if (record is null || task is null)
+            {
+                record = controller.CreateRecord(tx, creation.Spec, SandboxSpecs.Hash(creation.Spec), former?.Info.Pool ?? "");
+                Complete(record, request.Id, creation.Spec, tx.Now);
+                task = SandboxRecords.BuildTask(tx, creation.Spec, request.Id);
+            }
+
+            WorkspaceAdoption.Adopt(tx, record, task, node, orphan);
+            SandboxRecords.Save(tx, SandboxRecords.GetKey(request.Id), record);
+            return new SandboxReference { Id = request.Id, TaskId = record.Info.TaskId };
+        }
+    }
+
     private void ResumeIfNeeded(IStoreTransaction tx, SandboxRecord record, RenewSandboxRequest request)
     {
-        // Other nodes on its engine remove a container that has been stopped for over twice the longest lifetime.
-        bool isTooOld = request.Lifetime is not null && (tx.Now - record.StateSince).ToTimeSpan() > TaskSettings.MaxTimeout;
-        if (record.Info.State != State.Suspended || !(request.Resume || isTooOld))
+        if (record.Info.State != State.Suspended || !request.Resume)
         {
             return;
         }

@@ -229,6 +229,17 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
     private static SwarmException PoolNotFound(string name) =>
         new(SwarmErrorCode.NotFound, $"pool '{name}' does not exist. Create it with SetPoolAsync");
 
+    private static void Complete(SandboxRecord record, string id, SandboxSpec spec, Timestamp now)
+    {
+        record.Info.Id = id;
+        record.Info.CreatedAt = now;
+        record.Info.IdleTimeout = spec.SuspendAfter ?? spec.IdleTimeout;
+        record.Info.CanSuspend = spec.SuspendAfter is not null;
+        record.LifetimeSince = spec.IsRun ? null : now;
+        SandboxLifecycle.ApplyDefaultLifetime(record);
+        SandboxLifecycle.Renew(record, lifetime: null, now);
+    }
+
     private static void Renew(IStoreTransaction tx, SandboxRecord record, Duration? lifetime)
     {
         if (SandboxLifecycle.Renew(record, lifetime, tx.Now))
@@ -301,7 +312,7 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         SandboxRecord record;
         if (request.Spec is { } spec)
         {
-            record = controller.Start(tx, spec, specHash, pool: "");
+            record = controller.Start(tx, spec, specHash, pool: "", request.Id);
         }
         else
         {
@@ -312,14 +323,10 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         }
 
         SandboxInfo info = record.Info;
-        info.Id = request.Id.Length > 0 ? request.Id : info.TaskId;
-        info.CreatedAt = tx.Now;
-        info.IdleTimeout = spec.SuspendAfter ?? spec.IdleTimeout;
-        info.CanSuspend = spec.SuspendAfter is not null;
+        Complete(record, request.Id.Length > 0 ? request.Id : info.TaskId, spec, tx.Now);
         info.Labels.MergeFrom(request.Labels);
         info.Variables.Add(request.Variables);
         record.SpecBytes += request.Spec is null ? request.CalculateSize() : 0;
-        record.LifetimeSince = spec.IsRun ? null : tx.Now;
         SandboxRecords.Save(tx, SandboxRecords.GetKey(info.Id), record);
         SandboxRecords.ExtendLease(tx, record);
         return new SandboxReference { Id = info.Id, TaskId = info.TaskId };

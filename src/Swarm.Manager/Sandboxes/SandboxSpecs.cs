@@ -75,11 +75,16 @@ internal static class SandboxSpecs
         new()
         {
             Lifetime = spec.Lifetime,
+            IsLifetimeChosen = spec.IsLifetimeChosen,
             PlacementTimeout = spec.PlacementTimeout,
             StartTimeout = spec.StartTimeout,
             LostAfter = spec.LostAfter,
             IdleTimeout = spec.SuspendAfter is null ? null : spec.IdleTimeout,
         };
+
+    /// <summary>Gets whether a sandbox's lifetime is the one that clients fill in. Earlier versions don't say who chose it.</summary>
+    public static bool HasDefaultLifetime(SandboxSpec spec) =>
+        !spec.IsLifetimeChosen && spec.Lifetime.ToTimeSpan() == TaskSettings.DefaultLifetime;
 
     public static Dictionary<string, string> GetUserLabels(SandboxSpec spec) => spec.Labels.Where(static l => !IsSetting(l)).ToDictionary();
 
@@ -158,8 +163,8 @@ internal static class SandboxSpecs
 
     private static void ValidateSuspension(SandboxSpec spec)
     {
-        // The second label would give a task another sandbox's container.
-        foreach (string label in (string[])[TaskSettings.SuspendableLabel.Name, TaskSettings.ResumesLabel])
+        // The last two labels would give a task another sandbox's container.
+        foreach (string label in (string[])[TaskSettings.SuspendableLabel.Name, TaskSettings.ResumesLabel, TaskSettings.AdoptsLabel])
         {
             Require(!spec.Labels.ContainsKey(label), $"only managers can set the label {label}");
         }

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -32,12 +33,21 @@ internal static class ContainerLabels
     /// <summary>On a run or a sandbox, how many seconds after it has stopped any node may remove it.</summary>
     public const string Lease = "swarm.owner.lease";
 
+    /// <summary>The value of <see cref="Lease"/> on a workspace.</summary>
+    public const string NoLease = "never";
+
     public const string Task = "com.docker.swarm.task";
     public const string TaskId = "com.docker.swarm.task.id";
     public const string TaskName = "com.docker.swarm.task.name";
     public const string NodeId = "com.docker.swarm.node.id";
     public const string ServiceId = "com.docker.swarm.service.id";
     public const string ServiceName = "com.docker.swarm.service.name";
+
+    /// <summary>Gets whether a container holds a workspace's files. Earlier versions gave those a lease beyond the maximum.</summary>
+    public static bool IsWorkspace(IDictionary<string, string>? labels) =>
+        labels is not null
+        && labels.TryGetValue(Lease, out string? lease)
+        && !(uint.TryParse(lease, out uint seconds) && seconds <= TaskSettings.MaxTimeout.TotalSeconds);
 
     /// <summary>Merges spec, task and system labels, in increasing order of precedence.</summary>
     public static SortedDictionary<string, string> Of(ClusterTask task, ContainerSpec spec, string ownerNodeId, string driver)

@@ -9,8 +9,8 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Guest;
 
 /// <summary>
-/// Removes the runs and sandboxes of nodes that are gone. Their guests have exited by themselves, and an owner that is alive removes a
-/// stopped container long before its lease has passed again. Not thread-safe.
+/// Removes the runs and sandboxes of nodes that are gone, except workspaces. Their guests have exited by themselves, and an owner that is
+/// alive removes a stopped container long before its lease has passed again. Not thread-safe.
 /// </summary>
 internal sealed class ExpiredContainers
 {
@@ -42,6 +42,7 @@ internal sealed class ExpiredContainers
                     listed.Labels is not null
                     && listed.Labels.TryGetValue(ContainerLabels.Owner, out string? owner)
                     && !ownNodeIds.Contains(owner)
+                    && !ContainerLabels.IsWorkspace(listed.Labels)
                     && listed.Labels.TryGetValue(ContainerLabels.Lease, out string? lease)
                     && uint.TryParse(lease, out uint seconds)
                     && await services.InspectAsync(listed.ID, CancellationToken.None) is { State.Running: false } container

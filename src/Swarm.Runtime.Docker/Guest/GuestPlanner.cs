@@ -63,9 +63,9 @@ internal static class GuestPlanner
         create.OpenStdin = true;
         create.StopSignal = "SIGKILL";
 
-        // A label can't change, but a suspended sandbox's lifetime can be extended. Managers resume it before it gets this old.
-        TimeSpan lease = TaskSettings.IsSuspendable(task) ? (2 * TaskSettings.MaxTimeout) + TimeSpan.FromDays(1) : GetLease(task);
-        create.Labels[ContainerLabels.Lease] = ((long)lease.TotalSeconds).ToString(CultureInfo.InvariantCulture);
+        create.Labels[ContainerLabels.Lease] = TaskSettings.IsSuspendable(task)
+            ? ContainerLabels.NoLease
+            : ((long)GetLease(task).TotalSeconds).ToString(CultureInfo.InvariantCulture);
 
         // The engine would run the check with the guest's privileges, and create the directory for root.
         create.Healthcheck = new HealthcheckConfig { Test = [ContainerBuilder.NoTest] };

@@ -6,7 +6,7 @@ using Swarm.Runtime.Docker.Containers;
 namespace Swarm.Runtime.Docker.Networks;
 
 /// <summary>A container that the node started under a former ID.</summary>
-internal sealed record FormerContainer(string Id, string NodeId, string TaskId);
+internal sealed record FormerContainer(string Id, string NodeId, string TaskId, bool IsWorkspace);
 
 /// <summary>Pure functions that find containers left over from a node's former IDs.</summary>
 internal static class FormerContainers
@@ -31,7 +31,8 @@ internal static class FormerContainers
             .. containers.Select(static c => new FormerContainer(
                 c.ID,
                 LabelOf(c.Labels, ContainerLabels.Owner),
-                LabelOf(c.Labels, ContainerLabels.TaskId)
+                LabelOf(c.Labels, ContainerLabels.TaskId),
+                ContainerLabels.IsWorkspace(c.Labels)
             )),
         ];
         HashSet<string> former = new(

@@ -23,18 +23,20 @@ internal sealed partial class GuestTaskController
 
     private bool IsResumed => TaskSettings.GetResumedTaskId(_task) is not null;
 
-    // The container's name, labels, secrets directory and network all come from the first task's ID.
+    // The container's name, labels, secrets directory and network all come from the IDs of the task and node that created it.
     private ClusterTask ContainerTask
     {
         get
         {
-            if (TaskSettings.GetResumedTaskId(_task) is not { } first)
+            (string nodeId, string taskId) = TaskSettings.GetCreator(_task);
+            if (taskId == _task.Id)
             {
                 return _task;
             }
 
             ClusterTask owner = _task.Clone();
-            owner.Id = first;
+            owner.Id = taskId;
+            owner.NodeId = nodeId;
             return owner;
         }
     }

@@ -19,7 +19,7 @@ internal sealed class FakeContainer(FakeContainerEngine engine, ClusterTask defi
     public FakeMonitor Monitor { get; } = new();
 
     /// <summary>Gets the ID of the task that created the container.</summary>
-    public string Id { get; } = TaskSettings.GetResumedTaskId(definition) ?? definition.Id;
+    public string Id { get; } = TaskSettings.GetCreator(definition).TaskId;
 
     public TaskCompletionSource Removed { get; init; } = new();
 

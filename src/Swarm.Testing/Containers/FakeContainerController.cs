@@ -38,7 +38,7 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
 
     public string? Progress => Container is null ? $"Pulling {Definition.Spec.Container.Image}" : null;
 
-    private string ContainerId => TaskSettings.GetResumedTaskId(Definition) ?? Definition.Id;
+    private string ContainerId => TaskSettings.GetCreator(Definition).TaskId;
 
     private FakeContainer? Container => engine.Find(ContainerId) is { } found && found.Definition.Id == Definition.Id ? found : null;
 
@@ -180,7 +180,8 @@ internal sealed class FakeContainerController(ClusterTask task, FakeContainerEng
     protected override Task OnShutdownAsync(CancellationToken stop) =>
         CallEngineAsync(() => Container?.Stop(FakeProcess.KilledExitCode), stop);
 
-    protected override Task OnRemoveAsync(CancellationToken stop) => CallEngineAsync(() => engine.Remove(Definition.Id), stop);
+    protected override Task OnRemoveAsync(CancellationToken stop) =>
+        CallEngineAsync(() => engine.Remove(TaskSettings.OwnsFiles(Definition) ? ContainerId : Definition.Id), stop);
 
     private static async IAsyncEnumerable<ExecChunk> ReadMainOutputAsync(
         FakeContainer container,

@@ -33,6 +33,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     ];
 
     private volatile NodeDescription? _node;
+    private volatile string _nodeId = "";
 
     public override INodeImages Images => this;
 
@@ -42,6 +43,11 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
         description.Resources = new Resources { NanoCpus = NanoCpus, MemoryBytes = MemoryBytes };
         description.Engine.EngineVersion = "fake";
         engine.Volumes.Describe(description.Engine);
+        if (OrphanedWorkspace.Format(FindOrphans()) is { Length: > 0 } orphans)
+        {
+            description.Engine.Labels[OrphanedWorkspace.Label] = orphans;
+        }
+
         foreach (string capability in Capabilities)
         {
             description.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
@@ -53,6 +59,7 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
         _node = node.Description;
+        _nodeId = node.Id;
         return Task.CompletedTask;
     }
 
@@ -60,7 +67,13 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
 
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
-        engine.RemoveAllExcept(knownTaskIds);
+        FakeContainer[] workspaces = [.. engine.Containers.Where(static c => TaskSettings.IsSuspendable(c.Definition))];
+        foreach (FakeContainer unknown in workspaces.Where(c => !knownTaskIds.Contains(c.Definition.Id)))
+        {
+            unknown.Stop(FakeProcess.KilledExitCode);
+        }
+
+        engine.RemoveAllExcept(knownTaskIds.Concat(workspaces.Select(static c => c.Id)));
         return Task.CompletedTask;
     }
 
@@ -69,6 +82,12 @@ internal sealed class FakeContainerExecutor(FakeContainerEngine engine, IEnumera
     public Task<IReadOnlyList<NodeImage>> LoadAsync(Stream archive, CancellationToken cancellationToken) => throw NoImages();
 
     public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force, CancellationToken cancellationToken) => throw NoImages();
+
+    private IEnumerable<OrphanedWorkspace> FindOrphans() =>
+        from container in engine.Containers
+        let task = container.Definition
+        where TaskSettings.IsSuspendable(task) && _nodeId.Length > 0 && task.NodeId != _nodeId
+        select OrphanedWorkspace.Of(TaskSettings.GetCreator(task).NodeId, container.Id, task.Spec.Container.Labels);
 
     private static SwarmException NoImages() =>
         new(SwarmErrorCode.FailedPrecondition, "this node has no images because its containers are fake");

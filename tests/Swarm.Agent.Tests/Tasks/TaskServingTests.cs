@@ -76,7 +76,7 @@ public sealed class TaskServingTests
         Assert.Equal(input[..Math.Min(length, 100_000)], text);
         Assert.Equal((Outcome.Exited, isTruncated, 1), (exit.Outcome, exit.OutputTruncated, _starts));
         Assert.Equal((text[5..], exit), Read(offset: 5));
-        _mailbox.Post(() => _tasks.Unassign("t1"));
+        _mailbox.Post(() => _tasks.Unassign("t1", isExplicit: true));
         _loop.RunFor(TimeSpan.FromSeconds(1));
         Assert.Equal(0, Blobs.UsedBytes);
     }

@@ -29,7 +29,7 @@ public sealed class SuspensionTests
             await box.SuspendAsync();
             var container = Assert.Single(await docker.Containers.ListContainersAsync(new() { All = true }));
             Assert.Equal("exited", container.State);
-            Assert.Equal($"{TimeSpan.FromDays(61).TotalSeconds}", container.Labels!["swarm.owner.lease"]);
+            Assert.Equal("never", container.Labels!["swarm.owner.lease"]);
             Assert.Empty(await box.ReadLogsAsync().ToListAsync());
             Assert.Equal(RunOutcome.Canceled, (await server.WaitAsync()).Outcome);
             await ShellAsync(box, "echo 2 >>/notes; ! pidof sleep");
@@ -48,6 +48,30 @@ public sealed class SuspensionTests
             await Assert.ThrowsAsync<SandboxStoppedException>(() => box.ExecAsync(["true"]));
             Assert.Equal(SandboxState.Lost, box.State);
             Assert.Empty(await docker.Containers.ListContainersAsync(new() { All = true }));
+        });
+
+    [Fact]
+    public Task NewCluster_OnTheSameEngine_AdoptsAWorkspace() =>
+        RunAsync(static async lab =>
+        {
+            EmbeddedApplication lost = await lab.StartApplicationAsync();
+            Sandbox box = await lost.Client.Sandboxes.GetOrCreateAsync("box", Workspace);
+            await ShellAsync(box, "echo 1 >/notes; echo volume >/data/file");
+            await lost.StopAsync();
+
+            EmbeddedApplication app = await lab.StartApplicationAsync(lost.Engine);
+            await Eventually.TrueAsync("the node reports the container", async () =>
+                Core.Internal.OrphanedWorkspace.Read((await app.Client.Nodes.ListAsync())[0]).Any()
+            );
+            box = await app.Client.Sandboxes.AdoptAsync("box", Workspace);
+            await ShellAsync(box, "echo 2 >>/notes");
+            await app.RestartAsync();
+            box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace);
+            await box.SuspendAsync();
+
+            Assert.Equal("1\n2\nvolume\n", await ShellAsync(box, "cat /notes /data/file"));
+            await box.RemoveAsync();
+            await lab.WaitForNoLeftoversAsync(app.Client);
         });
 
     [Theory]

@@ -219,6 +219,46 @@ public sealed class SandboxFeatureTests
         AssertFails(StatusCode.NotFound, () => _world.Get("alice"));
     }
 
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void Workspace_StoredWithoutSayingWhoChoseItsLifetime_ExpiresUnlessThatIsAnHour(int hours, bool expires)
+    {
+        _world.Start("alice", Spec(static s => s.SuspendAfter = Seconds(600)));
+        _world.Write(tx =>
+        {
+            string key = SandboxRecords.GetKey("alice");
+            SandboxRecord old = SandboxRecords.Find(tx, key)!;
+            old.Limits.Lifetime = Seconds(hours * 3600);
+            old.LifetimeSince = tx.Now - Seconds(3 * 3600);
+            tx.Update(tx.Get<Resource>(key)!.WithPayload(Api.Internal.Payloads.Pack(old)));
+        });
+        _world.StartNewTerm();
+        _world.Wait(40);
+
+        IList<SandboxInfo> left = _world.Call(c => c.ListSandboxesAsync(new())).Sandboxes;
+        Assert.Equal(expires ? 0 : 1, left.Count);
+        Assert.All(left, static info => Assert.Null(info.ExpiresAt));
+    }
+
+    [Fact]
+    public void Workspace_KeepsItsNodeAndTaskFromBeingRemoved_UntilItIsRemoved()
+    {
+        SandboxInfo info = _world.Start("alice", Spec(static s => s.SuspendAfter = Seconds(600)));
+        _world.SetNodeState(NodeState.Down);
+
+        Assert.Equal(WorkspaceRules.TaskRemoval.Rejection(info.TaskId).Message, AssertFails(StatusCode.FailedPrecondition, RemoveTask));
+        Assert.Equal(
+            WorkspaceRules.NodeRemoval.Rejection(ObjectNaming.GetName(_world.World.State.Get<Node>(info.NodeId)!), "'alice'").Message,
+            AssertFails(StatusCode.FailedPrecondition, RemoveNode)
+        );
+        _world.Call(c => c.RemoveSandboxAsync(new() { Id = "alice" }));
+        RemoveNode();
+
+        void RemoveTask() => _world.World.Ask(async () => await _world.World.Control.RemoveTaskAsync(new() { TaskId = info.TaskId }));
+        void RemoveNode() => _world.World.Ask(async () => await _world.World.Control.RemoveNodeAsync(new() { NodeId = info.NodeId }));
+    }
+
     [Fact]
     public void FinishedRun_StaysOnItsNodeUntilItsResultExpires()
     {

@@ -49,6 +49,16 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
     /// <summary>Gets every main program and command that was ever started.</summary>
     public List<FakeProcess> Started { get; } = [];
 
+    /// <summary>Restarts a machine with an empty state directory, as a worker or as the first manager of a new cluster.</summary>
+    public void LoseDirectory(SandboxMachine machine)
+    {
+        Crash(machine);
+        machine.Directory = MachineDirectory.Create();
+        Start(machine, machine == Worker ? Join(Machines[0].Node, Machines[0].Endpoint, NodeRole.Worker) : null);
+        Await(machine.Started);
+        RunFor(25);
+    }
+
     public static SandboxWorld Create(int managers = 1)
     {
         var world = new SandboxWorld(seed: 1, keepsLogs: true, managers);

@@ -67,7 +67,7 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         RunFor(ReconnectTime);
         Settle(FindPoolProblem, seconds: 300);
         _workload.Finish();
-        _suspensions.Finish();
+        _suspensions.Stop();
 
         Call(static c => c.Sandboxes.RemovePoolAsync(SandboxWorkload.Pool));
         foreach (Sandbox lab in List(new() { Labels = { ["kind"] = "lab" } }))
@@ -79,6 +79,15 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         if (Find("abandoned") is { State: SandboxState.Lost or SandboxState.Unreachable } lost)
         {
             Call(() => lost.RemoveAsync());
+        }
+
+        ReplaceWorker();
+        _suspensions.Finish();
+
+        // A node that never returns can't confirm the removal of a workspace that was pruned.
+        foreach (Node down in State.All<Node>().Where(static n => n.Status.State == Api.NodeStatus.Types.State.Down))
+        {
+            Call(() => Machines[0].Node.Client.Nodes.RemoveAsync(down.Id));
         }
 
         AssertCleansUp(seconds: 300);
@@ -126,6 +135,18 @@ internal sealed class SimulatedSandboxes : SandboxWorld
         machine.KilledAt = Loop.Now;
         _workload.OnKilled(machine);
         Observe();
+    }
+
+    private void ReplaceWorker()
+    {
+        Note("- the worker is removed, and joins again");
+        _suspensions.Orphan(Worker);
+        Call(() => Machines[0].Node.Client.Nodes.RemoveAsync(Worker.Node.NodeId, force: true));
+        RunFor(ReconnectTime);
+        Crash(Worker);
+        Worker.Directory = MachineDirectory.Create();
+        Recover();
+        RunFor(ReconnectTime);
     }
 
     private void Inject(SeededRandom random)

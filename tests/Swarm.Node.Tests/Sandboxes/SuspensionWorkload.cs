@@ -12,10 +12,12 @@ internal enum SuspensionPath
     Suspended,
     Resumed,
     ReportedLost,
+    Adopted,
 }
 
 /// <summary>
 /// Writes to, suspends and resumes a few sandboxes from every host. Each start must find all acknowledged files, and run alone.
+/// Their containers and volumes must exist until a user removes them.
 /// </summary>
 internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random)
 {
@@ -32,12 +34,12 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         for (int i = 0; i < 3; i++)
         {
             var workspace = new Workspace($"workspace-{i}");
-            workspace.Spec = Anywhere
+            workspace.Spec = (i == 2 ? Box : Anywhere)
                 .Command(world.Install(process => RunMainAsync(process, workspace)))
                 .File("/input", "first")
                 .SuspendWhenIdle(Seconds(4))
-                .LostAfter(SandboxWorkload.LostAfter)
-                .ExpireAfter(TimeSpan.FromDays(30));
+                .Container(c => c.Volume(workspace.Id, "/data"))
+                .LostAfter(SandboxWorkload.LostAfter);
             world.Open(workspace.Spec, workspace.Id);
             _workspaces.Add(workspace);
         }
@@ -57,6 +59,14 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         {
             _calls.Remove((workspace, caller, result));
             Judge(workspace, caller.Crashed ? null : result.Exception?.InnerException);
+        }
+
+        foreach (Workspace workspace in _workspaces)
+        {
+            FakeContainer container = workspace.Main!.Container;
+            bool mayBeGone = workspace.IsPruned || workspace.IsRemoved;
+            Require(mayBeGone || container.Engine.Find(container.Id) is not null, workspace, "was deleted, although nobody asked");
+            Require(container.Engine.Volumes.Has(workspace.Id, ""), workspace, "has lost its volume, although nobody asked");
         }
 
         if (_violations.Count > 0)
@@ -81,13 +91,25 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         }
     }
 
-    /// <summary>Checks on the healed cluster that each sandbox has all of its files, and removes it.</summary>
-    public void Finish()
+    /// <summary>Stops calling the sandboxes.</summary>
+    public void Stop()
     {
         _isActive = false;
         world.Settle(() => _calls.Count > 0 ? $"a call to {_calls[0].Workspace.Id} has not returned" : null, seconds: 600);
+    }
+
+    /// <summary>Checks on the healed cluster that each sandbox has all of its files, and removes it.</summary>
+    public void Finish()
+    {
         foreach (Workspace workspace in _workspaces)
         {
+            if (workspace is { MayBeLost: true, IsPruned: false })
+            {
+                world.Call(client => client.Sandboxes.AdoptAsync(workspace.Id, workspace.Spec));
+                world.CountEffect(SuspensionPath.Adopted);
+                workspace.MayBeLost = false;
+            }
+
             try
             {
                 world.Call(client => CallAsync(client, workspace, kind: 0));
@@ -97,6 +119,7 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
                 Judge(workspace, e);
             }
 
+            workspace.IsRemoved = true;
             world.Call(client => client.Sandboxes.RemoveAsync(workspace.Id));
         }
 
@@ -210,5 +233,6 @@ internal sealed class SuspensionWorkload(SandboxWorld world, SeededRandom random
         public FakeProcess? Main { get; set; }
         public bool MayBeLost { get; set; }
         public bool IsPruned { get; set; }
+        public bool IsRemoved { get; set; }
     }
 }

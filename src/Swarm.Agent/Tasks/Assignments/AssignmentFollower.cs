@@ -95,7 +95,7 @@ internal sealed partial class AssignmentFollower(
                     return isFirst ? throw new RpcException(new Status(StatusCode.Aborted, NoCompleteSet)) : true;
                 }
 
-                Apply(output);
+                Apply(output, isIncremental: message.Type != AssignmentsMessage.Types.Type.Complete);
             }
 
             if (message.Type == AssignmentsMessage.Types.Type.Complete)
@@ -110,7 +110,7 @@ internal sealed partial class AssignmentFollower(
         return false;
     }
 
-    private void Apply(AssignmentOutput output)
+    private void Apply(AssignmentOutput output, bool isIncremental)
     {
         switch (output)
         {
@@ -124,7 +124,7 @@ internal sealed partial class AssignmentFollower(
                 tasks.Put(put.Task);
                 break;
             case AssignmentOutput.TaskRemoved gone:
-                tasks.Unassign(gone.Id);
+                tasks.Unassign(gone.Id, isExplicit: isIncremental);
                 break;
             case AssignmentOutput.SecretRemoved gone:
                 dependencies.RemoveSecret(gone.Id);

@@ -12,7 +12,9 @@ namespace Swarm.Client;
 public class SandboxBuilder : WorkloadBuilder
 {
     internal SandboxBuilder()
-        : base(lifetime: TimeSpan.FromHours(1)) { }
+        : base(lifetime: TaskSettings.DefaultLifetime) { }
+
+    internal bool IsLifetimeChosen { get; set; }
 
     internal TimeSpan? IdleTimeout { get; set; }
 
@@ -23,6 +25,7 @@ public class SandboxBuilder : WorkloadBuilder
     internal SandboxSpec Build()
     {
         SandboxSpec spec = Build(ServiceBuilder.From(Template));
+        spec.IsLifetimeChosen = IsLifetimeChosen;
         spec.IdleTimeout = IdleTimeout?.ToDuration();
         spec.SuspendAfter = SuspendAfter?.ToDuration();
         if (Inputs.Sources.Count > 0)

@@ -89,19 +89,25 @@ public static partial class WorkloadBuilderExtensions
         return builder.With(next => next.ReadyPort = port);
     }
 
-    /// <summary>Sets a sandbox's lifetime, which <see cref="Sandbox.ExtendAsync"/> can extend. Default: 1 hour.</summary>
+    /// <summary>Sets a sandbox's lifetime, which <see cref="Sandbox.ExtendAsync"/> can extend. It then expires even while in use.</summary>
+    /// <remarks>By default, a sandbox with <c>SuspendWhenIdle</c> never expires, and any other expires an hour after its last use.</remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="lifetime">The time from its creation or claim.</param>
     [Pure]
     public static T ExpireAfter<T>(this T builder, TimeSpan lifetime)
-        where T : SandboxBuilder => builder.With(next => next.Lifetime = WorkloadBuilder.CheckDuration(lifetime));
+        where T : SandboxBuilder =>
+        builder.With(next =>
+        {
+            next.Lifetime = WorkloadBuilder.CheckDuration(lifetime);
+            next.IsLifetimeChosen = true;
+        });
 
     /// <summary>
-    /// Stops a sandbox when nobody is using it, and keeps its files until it expires. The next command, file call or connection resumes it.
+    /// Stops a sandbox when nobody is using it, and keeps its files. The next command, file call or connection resumes it.
     /// </summary>
     /// <remarks>
-    /// The sandbox is also suspended if it stops for any other reason, such as a reboot. Set <c>ExpireAfter</c> too, because its default is
-    /// 1 hour. This can't be combined with <c>InMemory</c>, networks, cluster volumes or generic resources.
+    /// The sandbox is also suspended if it stops for any other reason, such as a reboot. It expires only if you give it a
+    /// lifetime. This can't be combined with <c>InMemory</c>, networks, cluster volumes or generic resources.
     /// </remarks>
     /// <param name="builder">The builder, which is not changed.</param>
     /// <param name="timeout">The time without activity, at least 1 second. Suspending can take up to 25% longer.</param>

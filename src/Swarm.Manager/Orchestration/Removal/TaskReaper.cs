@@ -65,7 +65,7 @@ internal sealed class TaskReaper : IController
                 EnqueueAll(head.TasksByService(service.Id).Where(t => t.Id == id), head);
             }
         }
-        else if (change.New is Node { Status.State: NodeStatus.Types.State.Down } node)
+        else if (change.Subject is Node node && MayReleaseTasks(change.Old as Node, change.New as Node))
         {
             EnqueueAll(head.TasksByServiceAndNode("", node.Id), head);
         }
@@ -115,10 +115,24 @@ internal sealed class TaskReaper : IController
     private static bool CanDelete(ClusterTask task, IStoreReader head)
     {
         TaskState state = task.ObservedState();
+
+        // A node that merely misses a workspace's task keeps its files, so it must have seen the request.
+        bool isUnconfirmed = state is >= TaskState.Assigned and < TaskState.Remove && TaskSettings.OwnsFiles(task);
+        if (isUnconfirmed && ConfirmsRemoval(head.Get<Node>(task.NodeId)))
+        {
+            return false;
+        }
+
         return task.DesiredState == TaskState.Remove
             ? state is < TaskState.Assigned or >= TaskState.Complete || IsAbandoned(task, head)
             : state == TaskState.Orphaned && (task.ServiceId.Length == 0 || head.Get<Service>(task.ServiceId) is null);
     }
+
+    private static bool ConfirmsRemoval(Node? node) =>
+        node?.Description?.Engine?.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.ConfirmsRemoval)) == true;
+
+    private static bool MayReleaseTasks(Node? before, Node? after) =>
+        after?.Status?.State == NodeStatus.Types.State.Down || (ConfirmsRemoval(before) && !ConfirmsRemoval(after));
 
     // The node may never come back. If it does, it removes tasks that are no longer assigned to it, and their addresses and volumes must
     // not be reused until then.

@@ -77,10 +77,10 @@ internal sealed class UnusedNodeRemoval : IController
             return true;
         }
 
-        // Removing the node would lose these sandboxes, which expire by themselves.
-        if (!node.IsEphemeral() && context.Head.TasksByServiceAndNode("", id).Any(TaskSettings.KeepsFiles))
+        // Removing the node would lose its workspaces.
+        if (context.Head.TasksByServiceAndNode("", id).Any(TaskSettings.KeepsFiles))
         {
-            context.SetTimer(node.Id, context.Now + StoppedTimeout);
+            context.SetTimer(node.Id, context.Now + timeout);
             return true;
         }
 

@@ -89,7 +89,16 @@ internal sealed class Handover(NodeContext context, ManagerRunner manager, Agent
         try
         {
             using var limit = new CancellationTokenSource(RemovalTimeout, context.Time);
-            await new SwarmClient(others, context.Time, RemovalTimeout).Nodes.RemoveAsync(context.Current.NodeId, force: true, limit.Token);
+            var client = new SwarmClient(others, context.Time, RemovalTimeout);
+
+            // The node must stay listed until a successor on the same engine has adopted its workspaces.
+            var own = new ListTasksRequest.Types.Filters { NodeIds = { context.Current.NodeId } };
+            if ((await client.Tasks.ListAsync(own, limit.Token)).Any(TaskSettings.KeepsFiles))
+            {
+                return false;
+            }
+
+            await client.Nodes.RemoveAsync(context.Current.NodeId, force: true, limit.Token);
             return true;
         }
         catch (Exception e) when (e is SwarmException or OperationCanceledException)

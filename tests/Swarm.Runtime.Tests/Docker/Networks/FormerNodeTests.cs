@@ -40,7 +40,7 @@ public class FormerNodeTests
 
         IReadOnlyList<FormerContainer> found = FormerContainers.Find(Driver, ["node"], containers, networks);
 
-        Assert.Equal(expected ? [new FormerContainer("c", owner, "old-task")] : [], found);
+        Assert.Equal(expected ? [new FormerContainer("c", owner, "old-task", IsWorkspace: false)] : [], found);
     }
 
     [Fact]
@@ -73,6 +73,29 @@ public class FormerNodeTests
 
         // The container's volumes are kept.
         Assert.Equal("force=1", Assert.Single(fake.Calls, static c => c is { Method: "DELETE", Path: "/containers/old" }).Query);
+    }
+
+    [Theory]
+    [InlineData("former", "never", true)]
+    [InlineData("former", "5270400", true)]
+    [InlineData("node", "5270400", true)]
+    [InlineData("former", "3600", false)]
+    [InlineData("node", "3600", false)]
+    public async Task CleanUp_UnknownSandbox_KeepsOnlyAWorkspace(string owner, string lease, bool isKept)
+    {
+        var engine = new EngineWithNetworks { Driver = Driver, Containers = { ["old"] = [] } };
+        engine.ContainerLabels["old"] = new(Labels(owner, Driver)) { ["swarm.owner.lease"] = lease };
+        await using var fake = new FakeEngine(engine.AnswerAsync);
+        await using var executor = new DockerExecutor(fake.Options());
+        var networks = new ClusterNetworks(_back) { Driver = Driver, Networks = null };
+        executor.UseNetworks(networks);
+        await executor.ReconcileAsync([], Cancel);
+        await executor.ConfigureAsync(new ApiNode { Id = "node" }, Cancel);
+
+        await using ITaskController controller = executor.CreateController(ClusterNetworks.Join(OneContainer.Task(), _back), networks);
+        await controller.PrepareAsync(Cancel);
+
+        Assert.Equal(isKept, engine.Containers.ContainsKey("old"));
     }
 
     [Theory]
