@@ -14,7 +14,7 @@ public sealed class NodeNetworksOptions
     /// The directory for task DNS configuration and container networking state. It is created if necessary and must not be shared with
     /// other nodes.
     /// </summary>
-    /// <value>This option is required.</value>
+    /// <value>With <c>UseNetworks</c>, the default is <c>networks</c> under the node's state directory.</value>
     public string StateDirectory { get; set; } = "";
 
     /// <summary>

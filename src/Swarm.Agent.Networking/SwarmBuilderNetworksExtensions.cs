@@ -7,6 +7,7 @@ using Swarm.Agent.Networking;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Runtime;
+using Swarm.Runtime.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -18,7 +19,9 @@ public static class SwarmBuilderNetworksExtensions
     /// is missing, the node logs it once (event 900) and still runs tasks that do not need it. Also registers the executor for <c>swarmctl
     /// network doctor</c>.
     /// </summary>
-    /// <param name="configure">Configures the options. The state directory must be set here or in configuration.</param>
+    /// <param name="configure">
+    /// Configures the options. The state directory defaults to <c>networks</c> under the node's state directory.
+    /// </param>
     /// <remarks>Repeated calls configure the same options, in call order.</remarks>
     public static ISwarmBuilder UseNetworks(this ISwarmBuilder builder, Action<NodeNetworksOptions>? configure = null)
     {
@@ -28,6 +31,11 @@ public static class SwarmBuilderNetworksExtensions
             ServiceDescriptor.Singleton<INodeNetworks>(services =>
             {
                 NodeNetworksOptions options = services.GetRequiredService<IOptions<NodeNetworksOptions>>().Value;
+                if (options.StateDirectory.Length == 0 && services.GetService<NodePaths>() is { } node)
+                {
+                    options.StateDirectory = Path.Combine(node.StateDirectory, "networks");
+                }
+
                 return new NodeNetworks(options, services.GetService<ILoggerFactory>(), services.GetService<TimeProvider>());
             })
         );

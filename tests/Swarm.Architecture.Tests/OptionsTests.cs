@@ -156,6 +156,16 @@ public sealed class OptionsTests : IDisposable
     }
 
     [Fact]
+    public void Networks_WithoutOptions_UseTheStateDirectory()
+    {
+        using IHost host = Build(static node => node.UseNetworks());
+
+        host.Services.GetRequiredService<INodeNetworks>();
+
+        Assert.Equal(Path.Combine(At("state"), "networks"), Get<NodeNetworksOptions>(host).StateDirectory);
+    }
+
+    [Fact]
     public void Parts_AddedTwice_ExistOnceWithAllOptions()
     {
         using IHost host = Build(static node =>
