@@ -98,7 +98,10 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
         HealthReport report = await health.CheckHealthAsync(context.RequestAborted);
         context.Response.StatusCode =
             report.Status == HealthStatus.Unhealthy ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status200OK;
+
+        // The descriptions contain addresses and paths.
         string descriptions = string.Join('\n', report.Entries.Values.Select(static e => e.Description));
-        await context.Response.WriteAsync($"{report.Status.ToString().ToLowerInvariant()}: {descriptions}\n");
+        string details = IPAddress.IsLoopback(context.Connection.RemoteIpAddress!) ? $": {descriptions}" : "";
+        await context.Response.WriteAsync($"{report.Status.ToString().ToLowerInvariant()}{details}\n");
     }
 }

@@ -11,8 +11,8 @@ public static class SwarmHealthChecksBuilderExtensions
 {
     /// <summary>
     /// Adds a health check for the node registered by <c>AddSwarmNode</c>. See <c>docs/guides/monitoring.md</c> for the possible results.
-    /// When the node is not healthy, the <c>MapHealthChecks</c> response includes the reason on a second line. To opt out, pass your own
-    /// <see cref="HealthCheckOptions"/> to <c>MapHealthChecks</c>.
+    /// When the node is not healthy, the <c>MapHealthChecks</c> response includes the reason on a second line, but only for direct
+    /// requests from this machine or if the endpoint requires authorization.
     /// </summary>
     /// <param name="name">The name of the health check.</param>
     /// <param name="failureStatus">The status to report when the node is not ready. The default is unhealthy.</param>
@@ -47,7 +47,8 @@ public static class SwarmHealthChecksBuilderExtensions
     {
         response.ContentType = "text/plain";
         return response.WriteAsync(
-            report.Entries.TryGetValue(name, out HealthReportEntry node)
+            HealthDetails.AreVisibleTo(response.HttpContext)
+            && report.Entries.TryGetValue(name, out HealthReportEntry node)
             && (node.Status != HealthStatus.Healthy || node.Data.ContainsKey(SwarmNodeHealthCheck.HeldWorkKey))
                 ? $"{report.Status}\n{node.Description}\n"
                 : report.Status.ToString()

@@ -13,7 +13,6 @@ namespace Swarm.Hosting;
 /// <item>Certificate renewal failed with less than a quarter of the lifetime left.</item>
 /// <item>A cluster using <see cref="SwarmNodeOptions.Peers"/> has too few managers.</item>
 /// <item>A manager is reserved, a reserved node has the peer secret, or reserved nodes leave too few to promote.</item>
-/// <item>One of several managers would create a second cluster if it lost its state directory.</item>
 /// <item>There are exactly two managers, or a manager is unreachable or has clock skew.</item>
 /// <item>A service declared by the application cannot be saved.</item>
 /// <item>A shared config or Data Protection key is unusable.</item>
@@ -21,7 +20,6 @@ namespace Swarm.Hosting;
 /// <item>Many nodes went missing together, so this leader is delaying the replacement of their tasks.</item>
 /// <item>This manager can only reach the leader indirectly, or is installing a snapshot.</item>
 /// <item>The peers have formed a second cluster, which must stop.</item>
-/// <item>A single host is running in a container without a volume.</item>
 /// </list>
 /// <para>Anything else is unhealthy. The description lists every problem, and the data reports session, leader, certificate and executor
 /// state. Quarantined work is listed but does not affect the status, so that it cannot block the rollout of its fix.</para>

@@ -12,7 +12,8 @@ namespace Microsoft.AspNetCore.Builder;
 public static class SwarmProbeEndpointExtensions
 {
     /// <summary>
-    /// Maps <c>/health/live</c> and <c>/health/ready</c>. Both allow anonymous access and return 200, or 503 with the reason.
+    /// Maps <c>/health/live</c> and <c>/health/ready</c>. Both allow anonymous access and return 200 or 503.
+    /// Only direct requests from this machine get the reason for a 503.
     /// <list type="bullet">
     /// <item>Live: the process is functioning, regardless of other hosts.</item>
     /// <item>Ready: a rollout can stop the next host. The node has joined its cluster and become a voting manager if needed, and earlier
@@ -64,6 +65,7 @@ public static class SwarmProbeEndpointExtensions
         http.Response.StatusCode = problem.Length == 0 ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
         http.Response.ContentType = "text/plain";
         http.Response.Headers.CacheControl = "no-store";
-        await http.Response.WriteAsync(problem.Length == 0 ? $"{probe}\n" : $"not {probe}: {problem}\n", http.RequestAborted);
+        string reason = HealthDetails.AreVisibleTo(http) ? $": {problem}" : "";
+        await http.Response.WriteAsync(problem.Length == 0 ? $"{probe}\n" : $"not {probe}{reason}\n", http.RequestAborted);
     }
 }
