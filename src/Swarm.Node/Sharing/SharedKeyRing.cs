@@ -15,12 +15,16 @@ namespace Swarm.Hosting;
 /// </remarks>
 /// <param name="services">The application's service provider.</param>
 /// <param name="build">Builds a key ring from this repository, bypassing the Data Protection cache.</param>
-internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> build)
+/// <param name="readPrevious">Reads the keys that the application used before it shared them.</param>
+internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> build, Func<IReadOnlyList<XElement>> readPrevious)
     : SharedDataFollower(services, config: ""),
         IXmlRepository
 {
     // Limited because each waiter blocks a pool thread that the node may need in order to join the cluster.
     private const int MaxWaiters = 8;
+
+    // Half of the cluster's limit, so that imported keys never leave Data Protection without room for its next one.
+    private const int MaxKeysForImport = 100;
 
     // Rebuild periodically, because keys activate and expire even when nothing changes in the cluster.
     private static readonly TimeSpan RebuildInterval = TimeSpan.FromMinutes(10);
@@ -28,6 +32,10 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     // Set during a rebuild to capture any key that Data Protection generates automatically.
     private readonly AsyncLocal<List<XElement>?> _created = new();
     private volatile IKeyRing? _current;
+    private volatile IReadOnlyList<string> _previousDiscriminators = [];
+
+    // The previous keys that the cluster lacks, or null until they have been read. This host uses them even before they are stored.
+    private volatile IReadOnlyList<XElement>? _toImport;
     private XElement? _proposed;
     private long? _builtAt;
     private int _waiters;
@@ -35,18 +43,8 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     /// <summary>Gets the key ring, or null until it is loaded.</summary>
     public IKeyRing? Current => _current;
 
-    /// <summary>Gets the state directory if it will be deleted with its container; otherwise, null.</summary>
-    public string? TemporaryDirectory { get; init; }
-
-    internal override Task StartAsync(CancellationToken cancellationToken)
-    {
-        if (TemporaryDirectory is not null)
-        {
-            SharingLog.KeysCanBeLost(Logger, TemporaryDirectory);
-        }
-
-        return base.StartAsync(cancellationToken);
-    }
+    /// <summary>Gets the application discriminators under which imported keys protected data.</summary>
+    public IReadOnlyList<string> PreviousDiscriminators => _previousDiscriminators;
 
     /// <summary>Gets the key ring. Blocks only until the keys are loaded for the first time.</summary>
     /// <exception cref="SwarmException">The keys have not been loaded yet.</exception>
@@ -66,7 +64,8 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
         return _current ?? throw NotLoaded();
     }
 
-    public IReadOnlyCollection<XElement> GetAllElements() => [.. (Copy ?? throw NotLoaded()).Items.Values.Select(Parse).OfType<XElement>()];
+    public IReadOnlyCollection<XElement> GetAllElements() =>
+        [.. ParseAll(Copy ?? throw NotLoaded()).Concat(_toImport ?? []).DistinctBy(static e => PreviousKeys.GetId(e) ?? (object)e)];
 
     public void StoreElement(XElement element, string friendlyName)
     {
@@ -82,6 +81,20 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
 
     protected override async Task ApplyAsync(SharedDataCopy copy, bool isNew)
     {
+        string importProblem = "";
+        if (_toImport is null)
+        {
+            try
+            {
+                _toImport = await RunApplicationCodeAsync(readPrevious);
+                _builtAt = null;
+            }
+            catch (Exception e)
+            {
+                importProblem = $"failed to read the application's previous Data Protection keys. This host will retry: {e.Message}";
+            }
+        }
+
         if (isNew || _builtAt is not { } builtAt || Time.GetElapsedTime(builtAt) >= RebuildInterval)
         {
             _builtAt = null;
@@ -106,16 +119,17 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
                 await AddKeyAsync(Serialize(_proposed), onlyIfVersion: copy.Version);
             }
 
+            await ImportAsync(copy);
             string? corruptKey = copy.Items.FirstOrDefault(static item => Parse(item.Value) is null).Key;
             SetProblem(
                 corruptKey is null
-                    ? ""
+                    ? importProblem
                     : $"a Data Protection key is not valid XML. Run 'swarmctl secret rm {corruptKey}' " + "(in C#: Secrets.RemoveAsync)"
             );
         }
         catch (SwarmException e)
         {
-            SetProblem($"failed to store the next Data Protection key. This host will retry: {e.Message}");
+            SetProblem($"failed to store a Data Protection key. This host will retry: {e.Message}");
         }
     }
 
@@ -140,9 +154,27 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
         }
     }
 
+    private static IEnumerable<XElement> ParseAll(SharedDataCopy copy) => copy.Items.Values.Select(Parse).OfType<XElement>();
+
+    // Stores one key at a time. Each changes the version, so the next poll returns at once.
+    private async Task ImportAsync(SharedDataCopy copy)
+    {
+        if (_toImport is not { Count: > 0 } keys)
+        {
+            return;
+        }
+
+        _toImport = keys = [.. keys.ExceptBy(ParseAll(copy).Select(PreviousKeys.GetId), PreviousKeys.GetId)];
+        if (keys.Count > 0 && _proposed is null && copy.Items.Count < MaxKeysForImport)
+        {
+            await AddKeyAsync(Serialize(keys[0]), onlyIfVersion: copy.Version);
+        }
+    }
+
     // Returns the key that Data Protection wants to add.
     private XElement? Rebuild()
     {
+        _previousDiscriminators = [.. GetAllElements().Select(PreviousKeys.GetDiscriminator).OfType<string>().Distinct()];
         List<XElement> created = [];
         _created.Value = created;
         IKeyRing ring;

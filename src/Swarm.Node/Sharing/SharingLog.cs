@@ -26,13 +26,4 @@ internal static partial class SharingLog
             + "revocation, and will retry: {Reason}"
     )]
     public static partial void SharedDataNotRead(ILogger logger, string subject, string reason);
-
-    [LoggerMessage(
-        EventId = 89,
-        Level = LogLevel.Warning,
-        Message = "the state directory {Directory} is not on a volume. "
-            + "If all managers are replaced at once, the Data Protection keys are lost, along with all logins and protected data. "
-            + "Mount a volume there and take backups"
-    )]
-    public static partial void KeysCanBeLost(ILogger logger, string directory);
 }

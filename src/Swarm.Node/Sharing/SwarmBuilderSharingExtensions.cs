@@ -1,11 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using System.Xml.Linq;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
+using Microsoft.AspNetCore.DataProtection.Repositories;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Hosting;
@@ -19,7 +24,7 @@ public static partial class SwarmBuilderExtensions
     /// <summary>
     /// Stores ASP.NET Core Data Protection keys as cluster secrets, so that users stay signed in across hosts. Any node in the cluster can
     /// read and add keys. Unless you call <c>SetApplicationName</c>, the discriminator is the application name rather than the content
-    /// root.
+    /// root. The application's existing keys are imported, so data that it protected earlier stays readable.
     /// </summary>
     /// <remarks>Startup waits up to 10 seconds for the keys. The node reports unhealthy until they are loaded.</remarks>
     [Experimental("SWARM001")]
@@ -34,15 +39,19 @@ public static partial class SwarmBuilderExtensions
 
         services.AddDataProtection();
         ServiceDescriptor standard = services.First(static s => s.ServiceType == typeof(IKeyRingProvider));
-        services.AddSingleton(s => new SharedKeyRing(s, () => BuildKeyRing(s, standard))
+        ServiceDescriptor protection = services.Last(static s => s.ServiceType == typeof(IDataProtectionProvider) && !s.IsKeyedService);
+        if (protection.ImplementationFactory is { } create)
         {
-            TemporaryDirectory = FindTemporaryDirectory(s),
-        });
+            services[services.IndexOf(protection)] = ServiceDescriptor.Singleton(s => AddFallback(s, create));
+        }
+
+        services.AddSingleton<PreviousKeys>();
+        services.AddSingleton(s => new SharedKeyRing(s, () => BuildKeyRing(s, standard), () => ReadPreviousKeys(s)));
         services.AddSingleton<SharedKeyRingProvider>();
         services.AddSingleton<IKeyRingProvider>(static s => s.GetRequiredService<SharedKeyRingProvider>());
         services.AddHostedService(static s => s.GetRequiredService<SharedKeyRingProvider>());
         services.AddSingleton<IStartupFilter, EarlyCookieFilter>();
-        services.AddOptions<KeyManagementOptions>().PostConfigure<SharedKeyRing>(static (options, keys) => options.XmlRepository = keys);
+        services.AddOptions<KeyManagementOptions>().PostConfigure<SharedKeyRing, PreviousKeys>(UseSharedRepository);
         services.AddOptions<DataProtectionOptions>().PostConfigure<IServiceProvider>(UseApplicationName);
         return builder.AddFeature(static s => s.GetRequiredService<SharedKeyRing>());
     }
@@ -86,10 +95,46 @@ public static partial class SwarmBuilderExtensions
         return ((IKeyRingProvider)ActivatorUtilities.CreateInstance(services, type)).GetCurrentKeyRing();
     }
 
-    private static string? FindTemporaryDirectory(IServiceProvider services) =>
-        services.GetService<INodeIdentityStore>() is NodeStateDirectory state && ContainerStorage.IsTemporary(state.Path)
-            ? state.Path
-            : null;
+    private static void UseSharedRepository(KeyManagementOptions options, SharedKeyRing keys, PreviousKeys previous)
+    {
+        previous.Repository = options.XmlRepository;
+        options.XmlRepository = keys;
+    }
+
+    private static IReadOnlyList<XElement> ReadPreviousKeys(IServiceProvider services)
+    {
+        // Reading the options records the configured repository. A node without a state directory, as in tests, ignores the user's files.
+        _ = services.GetRequiredService<IOptions<KeyManagementOptions>>().Value;
+        IXmlRepository? repository = services.GetRequiredService<PreviousKeys>().Repository;
+        if (repository is null && services.GetService<INodeIdentityStore>() is NodeStateDirectory)
+        {
+            repository = PreviousKeys.FindDefaultRepository(services.GetRequiredService<ILoggerFactory>());
+        }
+
+        return repository is null ? [] : PreviousKeys.Read(repository, FindPreviousDiscriminator(services));
+    }
+
+    private static string? FindPreviousDiscriminator(IServiceProvider services)
+    {
+        string? current = services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator;
+        return current == services.GetService<IHostEnvironment>()?.ApplicationName ? services.GetApplicationUniqueIdentifier() : null;
+    }
+
+    private static IDataProtectionProvider AddFallback(IServiceProvider services, Func<IServiceProvider, object> create)
+    {
+        var standard = (IDataProtectionProvider)create(services);
+        if (standard is not IDataProtector current || FindPreviousDiscriminator(services) is not { } own)
+        {
+            return standard;
+        }
+
+        SharedKeyRing keys = services.GetRequiredService<SharedKeyRing>();
+        var protectors = new ConcurrentDictionary<string, IDataProtector>(StringComparer.Ordinal);
+        return new FallbackDataProtector(current, () => keys.PreviousDiscriminators.Union([own]).Select(GetProtector));
+
+        IDataProtector GetProtector(string discriminator) =>
+            protectors.GetOrAdd(discriminator, name => (IDataProtector)create(new DiscriminatorOverride(services, name)));
+    }
 
     // The default is the content root, which can differ between hosts and between deployments.
     private static void UseApplicationName(DataProtectionOptions options, IServiceProvider services)
@@ -98,5 +143,14 @@ public static partial class SwarmBuilderExtensions
         {
             options.ApplicationDiscriminator = services.GetService<IHostEnvironment>()?.ApplicationName;
         }
+    }
+
+    // The standard provider takes its discriminator from the options, and has no other way to get one.
+    private sealed class DiscriminatorOverride(IServiceProvider services, string discriminator) : IServiceProvider
+    {
+        public object? GetService(Type serviceType) =>
+            serviceType == typeof(IOptions<DataProtectionOptions>)
+                ? Options.Options.Create(new DataProtectionOptions { ApplicationDiscriminator = discriminator })
+                : services.GetService(serviceType);
     }
 }

@@ -175,21 +175,6 @@ public sealed class SharedKeysTests
         Assert.All(second.Nodes, node => Assert.Equal(["ann", "bob"], logins.Select(Of(node).Unprotect)));
     }
 
-    // dotnet/AspNetCore.Docs#36305
-    [Fact]
-    public async Task Directory_DoesNotLast_TheHostWarns()
-    {
-        await using TestCluster cluster = await StartAsync();
-        Assert.DoesNotContain(_log, static line => line.Contains("not on a volume", StringComparison.Ordinal));
-        TestClusterNode node = cluster.Leader;
-        var keys = new SharedKeyRing(node.Program!.Services, () => node.Get<SharedKeyRing>().Current!) { TemporaryDirectory = "/app" };
-
-        await keys.StartAsync(new CancellationToken(canceled: true));
-        await keys.StopAsync(new CancellationToken(canceled: true));
-
-        Assert.Contains(_log, static line => line.Contains("/app is not on a volume", StringComparison.Ordinal));
-    }
-
     [Fact]
     public async Task Secrets_HostsGetOnlyKeys_AndClientsAndTasksGetNone()
     {

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Claims;
+using System.Security.Cryptography;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
@@ -39,6 +41,39 @@ public sealed class SharedLoginTests : IDisposable
     }
 
     [Fact]
+    public async Task Data_WasProtectedBeforeKeysWereShared_AllHostsReadIt_UnlessItsKeyWasRevoked()
+    {
+        string revoked;
+        string earlier;
+        await using (WebApplication before = CreateBuilder(0).Build())
+        {
+            revoked = GetProtector(before).Protect("revoked");
+            before.Services.GetRequiredService<IKeyManager>().RevokeAllKeys(TimeProvider.System.GetUtcNow());
+        }
+
+        await using (WebApplication before = CreateBuilder(0).Build())
+        {
+            earlier = GetProtector(before).Protect("earlier");
+        }
+
+        await using WebApplication one = Build(0);
+        await using WebApplication two = Build(1);
+        await using WebApplication three = Build(2);
+        await StartAsync(one, two, three);
+
+        Assert.Equal("earlier", GetProtector(one).Unprotect(earlier));
+        await Eventually.TrueAsync(() => Record.Exception(() => GetProtector(three).Unprotect(earlier)) is null);
+        Assert.Throws<CryptographicException>(() => GetProtector(one).Unprotect(revoked));
+        Assert.Throws<CryptographicException>(() => one.Services.GetDataProtector("other").Unprotect(earlier));
+
+        // A payload begins with a header and the key ID. New data must not use the imported key.
+        string later = GetProtector(one).Protect("later");
+        Assert.NotEqual(earlier[..26], later[..26]);
+        Assert.Equal("later", GetProtector(two).Unprotect(later));
+        await Task.WhenAll(one.StopAsync(), two.StopAsync(), three.StopAsync());
+    }
+
+    [Fact]
     public async Task ApplicationName_IsSet_Stays()
     {
         await using WebApplication app = Build(0, static services => services.AddDataProtection().SetApplicationName("shop"));
@@ -66,12 +101,21 @@ public sealed class SharedLoginTests : IDisposable
         return await http.GetStringAsync(new Uri("/user", UriKind.Relative));
     }
 
-    private WebApplication Build(int number, Action<IServiceCollection>? configure = null)
+    private static IDataProtector GetProtector(WebApplication app) => app.Services.GetDataProtector("orders", "cards");
+
+    private WebApplicationBuilder CreateBuilder(int number)
     {
         string root = Directory.CreateDirectory(_temporary.At($"root-{number}")).FullName;
         WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions { ContentRootPath = root });
         builder.Logging.ClearProviders();
         builder.WebHost.UseTestServer();
+        builder.Services.AddDataProtection().PersistKeysToFileSystem(new DirectoryInfo(Path.Combine(root, "keys")));
+        return builder;
+    }
+
+    private WebApplication Build(int number, Action<IServiceCollection>? configure = null)
+    {
+        WebApplicationBuilder builder = CreateBuilder(number);
 
         // This registers the Data Protection hosted service before the node's.
         builder.Services.AddAuthentication().AddCookie();
