@@ -166,14 +166,14 @@ internal sealed class ServiceDeclarer(
     }
 
     /// <summary>
-    /// Handles platform rollbacks. Ephemeral hosts never come back, so an ephemeral leader applies its own declaration to any service whose
-    /// version no host runs. Call after each manager start. Completes when that manager stops.
+    /// Handles platform rollbacks. A leader with peers applies its own declaration to any service whose version no host runs, or could run
+    /// when it comes back. Call after each manager start. Completes when that manager stops.
     /// </summary>
     /// <exception cref="OperationCanceledException">The host is stopping.</exception>
     public async Task FollowRollbacksAsync(SwarmNode node, CancellationToken cancellationToken)
     {
         if (
-            !node.Context.IsEphemeral
+            node.Context.Configured.Peers.Count == 0
             || !declarations.Any()
             || node.Manager is not { } manager
             || Interlocked.Exchange(ref _followed, manager) == manager

@@ -296,10 +296,14 @@ internal sealed class RolloutRules
         _workers.RemoveAll(static worker => worker.Host.Crashed);
         if (_workers.Count != Replicas || _workers.Exists(worker => worker.Version != Platform.Template.Version))
         {
-            // With volumes, a host with the newer version may return, so only an operator can roll its work back to the older version.
+            // With volumes, a stopped host with the newer version may return, so its work is not rolled back until that node is removed.
+            string? stored = state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label].Split(' ')[0];
             bool isRolledBack =
                 Platform.HasVolumes
-                && state.GetByName<Service>("web")?.Spec.Annotations.Labels[ServiceDeclaration.Label][0] > '0' + Platform.Template.Version;
+                && stored?[0] > '0' + Platform.Template.Version
+                && state
+                    .All<Node>()
+                    .Any(n => n.Description?.Engine?.Labels.GetValueOrDefault($"{ApplicationLabels.ServicePrefix}web") == stored);
             if (!isRolledBack)
             {
                 return $"{_workers.Count} replicas are running: {string.Join("; ", state.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running).Select(static t => t.Status))}";
