@@ -12,7 +12,7 @@ internal static class ProgramHost
     /// <param name="level">The minimum log level.</param>
     public static HostApplicationBuilder Create(LogLevel level)
     {
-        HostApplicationBuilder host = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings());
+        HostApplicationBuilder host = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings { ApplicationName = "swarmd" });
         host.Logging.SetMinimumLevel(level);
         host.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Grpc", LogLevel.Warning).AddFilter("Yarp", LogLevel.Warning);
 

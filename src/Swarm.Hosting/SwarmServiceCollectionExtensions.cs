@@ -12,7 +12,10 @@ public static class SwarmServiceCollectionExtensions
 
     /// <summary>Adds a node that starts and stops with the host. Add queues, other work or executors to the returned builder.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="configure">Sets the node's options. By default, the node creates its own cluster, reachable only from this machine.</param>
+    /// <param name="configure">
+    /// Sets the node's options, after the <c>Swarm</c> configuration section has been applied as described for the other overload. By
+    /// default, the node creates its own cluster, reachable only from this machine.
+    /// </param>
     /// <remarks>
     /// The node is validated when the host starts. Invalid options throw an <see cref="Options.OptionsValidationException"/>. Other startup
     /// failures, such as a node without work or a port in use, throw a <see cref="Swarm.Core.SwarmException"/>.

@@ -17,13 +17,17 @@ public static class JobServiceCollectionExtensions
     /// <summary>
     /// Lets this node store and assign jobs, keys and locks when it is the leader. Required on every manager if the cluster uses them.
     /// </summary>
-    /// <remarks><c>AddSwarmNode</c> calls this method, and so does adding a queue, keyed work or locks. Calling it again has no effect.</remarks>
+    /// <remarks>
+    /// <c>AddSwarmNode</c> calls this method, and so does adding a queue, keyed work or locks. Calling it again has no effect.
+    /// <see cref="LeaseOptions"/> are read from the <c>Swarm:Leases</c> configuration section.
+    /// </remarks>
     public static ISwarmBuilder AddJobs(this ISwarmBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
 
         // AddManagerFeature would also register an executor, masking a misconfigured node that has nothing to run.
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ManagerFeature, JobsFeature>());
+        builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IConfigureOptions<LeaseOptions>, DefaultLeaseSection>());
         builder.Services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<LeaseOptions>, LeaseOptions.Validator>());
         builder.Services.AddOptions<LeaseOptions>().ValidateOnStart();
         builder.Services.TryAddSingleton(static s => s.GetRequiredService<SwarmClient>().Work);
@@ -38,8 +42,8 @@ public static class JobServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(leases);
-        builder.Services.Configure<LeaseOptions>(options => options.Bind(leases));
-        return builder.AddJobs();
+        builder.AddJobs().Services.Configure<LeaseOptions>(options => options.Bind(leases));
+        return builder;
     }
 
     /// <summary>
@@ -73,6 +77,17 @@ public static class JobServiceCollectionExtensions
         services.TryAddTransient<IJobSchedules>(static s => new JobSchedules(s));
         services.TryAddSingleton(static s => new SinkJobConnection(s.GetRequiredService<JobSink>()).CreateManager());
         return new ClientBuilder(services);
+    }
+
+    private sealed class DefaultLeaseSection(IConfiguration? configuration = null) : IConfigureOptions<LeaseOptions>
+    {
+        public void Configure(LeaseOptions options)
+        {
+            if (configuration is not null)
+            {
+                options.Bind(configuration.GetSection("Swarm:Leases"));
+            }
+        }
     }
 
     private sealed record ClientBuilder(IServiceCollection Services) : ISwarmBuilder;

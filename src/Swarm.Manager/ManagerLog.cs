@@ -37,12 +37,12 @@ internal static partial class ManagerLog
     [LoggerMessage(
         EventId = 218,
         Level = LogLevel.Warning,
-        Message = "An unverified caller claims to be a manager of cluster {ClusterId}. It was rejected, and this node keeps running. "
+        Message = "An unverified caller at {Address} claims to be a node of another cluster. This node keeps running. "
             + "If this node belonged to that cluster and lost its state directory, it is now a second cluster, and work can run twice. "
             + "In that case, stop it, empty the directory, and restart it with the other hosts' Peers and Secret, "
             + "or with --join-addr and the manager --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and JoinToken)"
     )]
-    public static partial void SecondCluster(ILogger logger, string clusterId);
+    public static partial void SecondCluster(ILogger logger, string address);
 
     [LoggerMessage(EventId = 298, Level = LogLevel.Warning, Message = "Now leading without a feature: {Problem}")]
     public static partial void FeatureMissing(ILogger logger, string problem);

@@ -366,10 +366,10 @@ public sealed class SwarmManager : IAsyncDisposable
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<bool> TransferLeadershipAsync() => Membership.TransferLeadershipAsync();
 
-    /// <summary>Warns if the unverified subject of a rejected certificate suggests that this node created a second cluster.</summary>
+    /// <summary>Warns if a call from another cluster's node suggests that this node created a second cluster.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public void OnCertificateRejected(CertificateSubject caller) => _secondCluster.OnRejected(caller);
+    public void OnUntrustedNodeCalled(string address) => _secondCluster.OnUntrustedNodeCalled(address);
 
     /// <summary>Aborts the streams between clients and tasks so that they don't delay server shutdown.</summary>
     /// <remarks>Intended for use only by other Swarm packages.</remarks>

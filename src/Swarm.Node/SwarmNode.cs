@@ -391,6 +391,7 @@ public class SwarmNode : IAsyncDisposable
     internal void Attach(HostFeature[] features)
     {
         _features = features;
+        Context.DurableState = [.. features.Select(static feature => feature.DurableState).OfType<string>()];
         Lifecycle.OnPromoted = () => Array.ForEach(features, static feature => feature.OnPromoted());
     }
 

@@ -19,6 +19,9 @@ public sealed class SwarmNodeOptions
     /// <summary>The maximum number of managers that a node keeps track of.</summary>
     internal const int MaxManagers = 64;
 
+    /// <summary>The name of the default <see cref="StateDirectory"/>.</summary>
+    internal const string DefaultDirectoryName = "swarm";
+
     private const int DefaultManagers = 3;
     private const int MinSecretLength = 32;
 
@@ -43,18 +46,18 @@ public sealed class SwarmNodeOptions
 
     /// <summary>
     /// Gets or sets the directory in which the node stores its certificate and tasks. It is created if it does not exist. Other users
-    /// cannot list it.
+    /// cannot list it, and Git ignores it. It belongs to the application and host environment that first open it, and others fail to start.
     /// </summary>
     /// <value>
     /// The default is <c>PROGRAM/swarm</c> under the local application data folder (<c>~/.local/share/PROGRAM/swarm</c> on Linux). If the
-    /// application runs from a project's <c>bin</c> folder, a hash of the project path is appended to its name. In a Windows service,
-    /// relative paths are resolved against the application folder.
+    /// application runs from a project's <c>bin</c> folder, a hash of the project path is appended to its name, and each host environment
+    /// gets its own directory. Relative paths are resolved against the working directory or, in a Windows service, the application folder.
     /// </value>
     public string StateDirectory
     {
         get;
         set => field = ApplicationFolders.Resolve(value);
-    } = ApplicationFolders.GetDefault("swarm");
+    } = ApplicationFolders.GetDefault(DefaultDirectoryName);
 
     /// <summary>Gets or sets the host name shown in node lists and matched by <c>node.hostname</c> constraints.</summary>
     /// <value>The default is null, which uses the operating system's host name.</value>
@@ -202,17 +205,8 @@ public sealed class SwarmNodeOptions
             "SwarmNodeOptions.Cluster.BootstrapHosts has no effect without Peers. Set Peers and Secret, or remove BootstrapHosts."
         );
         Require(
-            Storage.IsEphemeral != true || Peers.Count > 0,
-            "SwarmNodeOptions.Storage.IsEphemeral requires Peers so that a new host can find the cluster. "
-                + "Set Peers and Secret, or remove IsEphemeral."
-        );
-        Require(
             Cluster.CanVote || Peers.Count > 0 || hasAddress,
             "SwarmNodeOptions.Cluster.CanVote is false, so this node cannot create a cluster. Set Peers to the voting hosts."
-        );
-        Require(
-            Cluster.CanCreate || Peers.Count == 0,
-            "SwarmNodeOptions.Cluster.CanCreate cannot be false with Peers, which create a cluster only when none of them has one. Remove it."
         );
         if (hasAddress)
         {

@@ -19,6 +19,7 @@ using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Runtime.Internal;
+using Swarm.Unix.Internal;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -33,7 +34,8 @@ public static class SwarmNodeServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The service collection.</param>
     /// <param name="configure">
-    /// An optional callback that configures the node. By default, the node creates a cluster reachable only from this machine.
+    /// An optional callback that configures the node. It runs after the <c>Swarm</c> configuration section has been applied. By default,
+    /// the node creates a cluster reachable only from this machine.
     /// </param>
     /// <returns>A builder for adding work and executors.</returns>
     /// <remarks>
@@ -49,7 +51,7 @@ public static class SwarmNodeServiceCollectionExtensions
         ArgumentNullException.ThrowIfNull(services);
         if (services.All(s => s.ServiceType != typeof(SwarmNode)))
         {
-            services.AddOptions<SwarmNodeOptions>().ValidateOnStart();
+            services.AddOptions<SwarmNodeOptions>().Configure<IServiceProvider>(ApplyDefaults).ValidateOnStart();
             services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<SwarmNodeOptions>, SwarmNodeOptionsValidator>());
             services.TryAddSingleton(TimeProvider.System);
             services.TryAddSingleton<IMailboxFactory>(s => new ThreadPoolMailboxFactory(s.GetRequiredService<TimeProvider>()));
@@ -66,6 +68,9 @@ public static class SwarmNodeServiceCollectionExtensions
             services.TryAddSingleton(static s =>
                 NodeStateDirectory.OpenWhenFree(
                     s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value,
+                    s.GetService<IHostEnvironment>() is { } host
+                        ? StateDirectoryGuard.GetOwner(host.ApplicationName, host.EnvironmentName)
+                        : null,
                     s.GetRequiredService<CertificateIssuer>(),
                     s.GetRequiredService<ILogger<SwarmNode>>(),
                     s.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None
@@ -130,6 +135,7 @@ public static class SwarmNodeServiceCollectionExtensions
             throw new ArgumentException("A feature section needs a top-level name that the node does not use.", nameof(featureSections));
         }
 
+        services.TryAddSingleton(new ExplicitSection());
         services
             .AddOptions<SwarmNodeOptions>()
             .Configure<IServiceProvider>(
@@ -151,6 +157,22 @@ public static class SwarmNodeServiceCollectionExtensions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static void DisableSwarmNode(this IServiceCollection services, string error) =>
         ApplicationWithoutNode.Configure(services, new InspectionTool("test") { Error = error });
+
+    private static void ApplyDefaults(SwarmNodeOptions options, IServiceProvider services)
+    {
+        const string Name = SwarmNodeOptions.DefaultDirectoryName;
+        if (services.GetService<IHostEnvironment>() is { } host && options.StateDirectory == ApplicationFolders.GetDefault(Name))
+        {
+            options.StateDirectory = StateDirectoryGuard.GetDefault(Name, host.ApplicationName, host.EnvironmentName);
+        }
+
+        if (services.GetService<ExplicitSection>() is null && services.GetService<IConfiguration>() is { } root)
+        {
+            IConfigurationSection section = root.GetSection("Swarm");
+            NodeConfiguration.CheckUnderscores(root, section);
+            NodeConfiguration.Bind(section, options, "Leases");
+        }
+    }
 
     private static SwarmNode CreateNode(IServiceProvider services)
     {
@@ -206,9 +228,9 @@ public static class SwarmNodeServiceCollectionExtensions
             Network = services.GetService<MachineNetwork>() ?? MachineNetwork.For(transport),
             Agent = CreateAgentOptions(services, options),
             UsesLinkForSession = hasFeatures,
-            LacksVolume =
-                options is { Peers.Count: 0, Storage.IsEphemeral: null }
-                && (services.GetService<StateStorage>() ?? StateStorage.Of(identity)).IsTemporary,
+            Storage = options is { Peers.Count: 0, Storage.IsEphemeral: null }
+                ? services.GetService<StateStorage>() ?? StateStorage.Of(identity, services.GetService<IHostEnvironment>()?.ApplicationName)
+                : StateStorage.Durable,
             HandoverTimeout = GetHandoverTimeout(services),
         };
 
@@ -264,6 +286,9 @@ public static class SwarmNodeServiceCollectionExtensions
 
         return agent;
     }
+
+    /// <summary>Marks an application that passed its own configuration section, which replaces the default one.</summary>
+    private sealed class ExplicitSection;
 
     private sealed class SwarmBuilder(IServiceCollection services) : ISwarmBuilder
     {

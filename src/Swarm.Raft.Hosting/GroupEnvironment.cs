@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft.Storage;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Hosting;
 
@@ -9,6 +10,10 @@ internal class GroupEnvironment
     internal virtual TimeProvider Time => TimeProvider.System;
 
     internal virtual IBlockFileSystem Files => IBlockFileSystem.Default;
+
+    /// <summary>Checks whether this is a published application, and the directory is deleted with its container.</summary>
+    internal virtual bool LacksVolume(string directory) =>
+        ContainerStorage.IsTemporary(directory) && !ApplicationFolders.IsDevelopmentBuild;
 
     internal virtual RaftWorkQueues CreateWorkQueues(ulong id) => RaftWorkQueues.CreateDedicated(id);
 

@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Swarm.Raft.Internal;
 using Swarm.Raft.Storage;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Hosting;
 
@@ -31,6 +32,23 @@ public partial class RaftGroup
     private static string GetHistoryName(ulong history) => history.ToString("x", CultureInfo.InvariantCulture);
 
     private static ulong NextRandom() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
+
+    /// <returns>The directory's guard, or null on a simulated disk.</returns>
+    private StateDirectoryGuard? CheckDirectory(string directory)
+    {
+        if (Options.Members.Count <= 1 && !Options.Join && !Options.IsEphemeral && Options.Environment.LacksVolume(directory))
+        {
+            throw new IOException(
+                $"The Raft group '{Name}' cannot start: {directory} is not on a volume, so its state would be lost when this container is "
+                    + "replaced. Mount a volume there, or set RaftGroupOptions.IsEphemeral if the state is disposable."
+            );
+        }
+
+        StateDirectoryGuard? guard = Options.Environment.Files == IBlockFileSystem.Default ? new(directory, Options.Owner) : null;
+        return guard?.FindProblem("RaftGroupOptions.Directory") is { } problem
+            ? throw new IOException($"The Raft group '{Name}' cannot start: {problem}")
+            : guard;
+    }
 
     /// <summary>Removes all other members and starts a new history, so that the option no longer matches after a restart.</summary>
     private DirectoryRecord ForceNewGroup(string directory, DirectoryRecord record)

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Raft.Storage;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Raft.Hosting;
 
@@ -77,7 +78,8 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
     /// <param name="cancellationToken">Unused, because startup does not wait for the network.</param>
     /// <returns>A completed task.</returns>
     /// <exception cref="IOException">
-    /// The port or directory is in use, the directory belongs to another member, or it is corrupt and no other members are configured.
+    /// The port or directory is in use, the directory belongs to another member or application, or its volume is missing. Or, no other
+    /// members are configured, and the directory is corrupt or would be deleted with its container.
     /// </exception>
     /// <exception cref="InvalidOperationException">The member was already started, or the snapshot methods failed.</exception>
     public virtual Task StartAsync(CancellationToken cancellationToken = default)
@@ -89,6 +91,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
 
         (StateMachine as RaftStateMachine)?.CheckSnapshots();
         string directory = Path.GetFullPath(Options.Directory);
+        StateDirectoryGuard? guard = CheckDirectory(directory);
         RaftDiskOptions log = RaftDiskOptions.Embedded(directory);
         log.FileSystem = Options.Environment.Files;
         (_disk, RaftRecovery found, DirectoryRecord? record) = DirectoryRecord.Open(
@@ -97,6 +100,7 @@ public partial class RaftGroup : IHostedService, IAsyncDisposable
             hasOthers: Options.Members.Count > 1 || Options.Join,
             (corruption, oldLog) => GroupLog.LogCorrupted(_logger, Name, corruption.File, corruption.Detail, oldLog)
         );
+        guard?.Claim();
         foreach (string loss in found.DataLossWarnings)
         {
             GroupLog.LogDataLost(_logger, Name, loss);

@@ -24,6 +24,12 @@ public sealed class RaftGroupOptions
     } = "";
 
     /// <summary>
+    /// Gets or sets whether the group's state may be lost with its container. The default is false: the only member of a group in a
+    /// published application fails to start if it runs in a Linux container and <see cref="Directory"/> is not on a volume.
+    /// </summary>
+    public bool IsEphemeral { get; set; }
+
+    /// <summary>
     /// Gets or sets the member addresses by id, such as <c>[1] = "10.0.0.1:7001"</c>. To create a group, start all its members with the
     /// same list. After that, the list only helps members find each other, for example when their addresses change; use
     /// <see cref="RaftGroup.AddMemberAsync"/> and <see cref="RaftGroup.RemoveMemberAsync"/> to change membership. Empty by default, which
@@ -66,6 +72,9 @@ public sealed class RaftGroupOptions
     /// <see cref="RaftNodeOptions.Core"/>, are set automatically.
     /// </summary>
     public RaftNodeOptions Node { get; } = new();
+
+    /// <summary>Gets or sets the application and host environment that own <see cref="Directory"/>, or null without a host.</summary>
+    internal string? Owner { get; set; }
 
     internal GroupEnvironment Environment { get; init; } = new();
 

@@ -36,14 +36,10 @@ public static class RaftServiceCollectionExtensions
             throw new ArgumentException($"A Raft group named '{name}' is already registered. Use a different name.", nameof(name));
         }
 
-        configure ??= options =>
-        {
-            if (options.Directory.Length == 0)
-            {
-                options.Directory = ApplicationFolders.GetDefault("raft-" + Uri.EscapeDataString(name));
-            }
-        };
-        services.AddOptions<RaftGroupOptions>(name).Configure(configure).ValidateOnStart();
+        services
+            .AddOptions<RaftGroupOptions>(name)
+            .Configure<IServiceProvider>((options, s) => Configure(options, name, configure, s.GetService<IHostEnvironment>()))
+            .ValidateOnStart();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IValidateOptions<RaftGroupOptions>, RaftGroupOptionsValidator>());
         services.AddKeyedSingleton(name, static (services, name) => Create(services, (string)name!));
         services.AddSingleton(new Registration(name));
@@ -60,6 +56,22 @@ public static class RaftServiceCollectionExtensions
             )
         );
         return new RaftGroupBuilder(services, name);
+    }
+
+    private static void Configure(RaftGroupOptions options, string name, Action<RaftGroupOptions>? configure, IHostEnvironment? host)
+    {
+        options.Owner = host is null ? null : StateDirectoryGuard.GetOwner(host.ApplicationName, host.EnvironmentName);
+        if (configure is not null)
+        {
+            configure(options);
+        }
+        else if (options.Directory.Length == 0)
+        {
+            string folder = "raft-" + Uri.EscapeDataString(name);
+            options.Directory = host is null
+                ? ApplicationFolders.GetDefault(folder)
+                : StateDirectoryGuard.GetDefault(folder, host.ApplicationName, host.EnvironmentName);
+        }
     }
 
     private static RaftGroup Create(IServiceProvider services, string name)

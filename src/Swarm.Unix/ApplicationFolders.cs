@@ -11,6 +11,13 @@ public static class ApplicationFolders
 {
     private const int HashBytes = 4;
 
+    private static readonly string[] TestRunners = ["Microsoft.Testing.Platform", "Microsoft.TestPlatform.CoreUtilities", "xunit.v3.core"];
+
+    /// <summary>Gets whether this process runs from a project's build output or is a test, as opposed to a published application.</summary>
+    public static bool IsDevelopmentBuild =>
+        IsBuildOutput(AppContext.BaseDirectory)
+        || AppDomain.CurrentDomain.GetAssemblies().Any(static assembly => TestRunners.Contains(assembly.GetName().Name));
+
     /// <summary>Gets the path of an application-specific directory under the user's local application data folder.</summary>
     /// <param name="name">The name of the directory.</param>
     /// <returns>The path, or an empty string if the account has no local application data folder.</returns>
@@ -50,6 +57,10 @@ public static class ApplicationFolders
 
         return Path.Combine(data, application, name);
     }
+
+    // By default, 'dotnet publish' writes to a folder inside the build output.
+    internal static bool IsBuildOutput(string programFolder) =>
+        FindCheckout(programFolder) is not null && new DirectoryInfo(programFolder).Name != "publish";
 
     // The SDK creates bin and obj side by side, in either the project folder or the artifacts folder.
     private static string? FindCheckout(string programFolder)

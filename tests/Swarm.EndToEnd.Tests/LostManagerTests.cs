@@ -18,7 +18,7 @@ public sealed class LostManagerTests
         NodeProcess restarted = cluster.StartManager();
 
         await cluster.WaitUntilAsync("it warns about the other cluster", () =>
-            Task.FromResult(restarted.Output.Contains("An unverified caller claims to be a manager", StringComparison.Ordinal))
+            Task.FromResult(restarted.Output.Contains("claims to be a node of another cluster", StringComparison.Ordinal))
         );
         await cluster.WaitUntilAsync("it serves requests", async () => (await cluster.CtlAsync("service", "ls")).ExitCode == 0);
     }

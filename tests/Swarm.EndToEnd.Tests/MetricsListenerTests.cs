@@ -60,9 +60,7 @@ public sealed class MetricsListenerTests : IDisposable
         await using NodeProcess node = StartWith(options.Replace("127.0.0.1:9323", address, StringComparison.Ordinal).Split(' '));
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         string ready = "";
-
-        // If the tests run in a container, the node rightly reports that its state isn't on a volume.
-        string settled = Hosting.ContainerStorage.IsTemporary(_home) ? $"degraded: the state directory {_home}" : "healthy: session with";
+        const string settled = "healthy: session with";
         await Eventually.TrueAsync(
             "the node is ready",
             async () =>

@@ -31,6 +31,40 @@ public sealed class RaftGroupOptionsTests : IDisposable
         }
     }
 
+    [Fact]
+    public async Task OnlyMember_InAContainerWithoutAVolume_StartsOnlyIfItIsEphemeral()
+    {
+        var options = new RaftGroupOptions { Directory = _home, Environment = new ContainerWithoutVolume() };
+        await using var group = new RaftGroup("one", options, new Counter());
+
+        IOException error = await Assert.ThrowsAsync<IOException>(() => group.StartAsync());
+
+        MessageAssert.Mentions(error.Message, "Mount a volume", "IsEphemeral");
+        options.IsEphemeral = true;
+        await group.StartAsync();
+        await group.ProposeAsync(BitConverter.GetBytes(1L)).WaitAsync(TestLimits.Hang);
+    }
+
+    [Fact]
+    public async Task Directory_BelongsToAnotherEnvironment_IsRefused()
+    {
+        await RunAsync("Production");
+
+        MessageAssert.Mentions((await Assert.ThrowsAsync<IOException>(() => RunAsync("Staging"))).Message, "(Production)");
+
+        await RunAsync("Production");
+        Assert.True(File.Exists(Path.Combine(_home, ".gitignore")));
+
+        async Task RunAsync(string environment)
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = environment });
+            builder.Services.AddRaftGroup("one", options => options.Directory = _home).AddStateMachine<Counter>();
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            await host.StopAsync();
+        }
+    }
+
     [Theory]
     [InlineData("192.0.2.1:7001", null, false)]
     [InlineData("member-1:7001", null, false)]
@@ -223,5 +257,10 @@ public sealed class RaftGroupOptionsTests : IDisposable
     {
         public override Task<byte[]> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
             Task.FromResult(command.ToArray());
+    }
+
+    private sealed class ContainerWithoutVolume : GroupEnvironment
+    {
+        internal override bool LacksVolume(string directory) => true;
     }
 }

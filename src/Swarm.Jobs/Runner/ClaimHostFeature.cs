@@ -9,7 +9,7 @@ using Swarm.Hosting;
 namespace Swarm.Jobs;
 
 /// <summary>Ties the <see cref="ClaimRunner"/>, which runs jobs, keys, leader-only work and locks, to the host's lifetime.</summary>
-internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runner) : HostFeature
+internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runner, IEnumerable<ClaimWork> registered) : HostFeature
 {
     private const string StateName = "jobs-stopped";
 
@@ -20,6 +20,12 @@ internal sealed class ClaimHostFeature(HostFeatureContext host, ClaimRunner runn
         runner.Problem is { Length: > 0 } problem && !host.IsClusterSuperseded && !host.IsReservedWorker ? [problem] : [];
 
     public override IEnumerable<string> Notices => runner.Quarantines;
+
+    // Locks and leader-only work store nothing that outlives their holder, and their fencing tokens follow the clock.
+    public override string? DurableState =>
+        registered.Any(static work => ClaimIds.GetKind(work.Offer.Work) is WorkKind.Job or WorkKind.Keyed)
+            ? "jobs, schedules and keys"
+            : null;
 
     public static ClaimRunner CreateRunner(IServiceProvider services)
     {

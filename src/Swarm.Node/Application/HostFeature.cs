@@ -23,6 +23,12 @@ public abstract class HostFeature
     /// <summary>Gets lines that the health check shows without changing its status. Must not block.</summary>
     public virtual IEnumerable<string> Notices => [];
 
+    /// <summary>
+    /// Gets what this feature stores in the cluster and cannot recreate, such as "jobs", or null if there is nothing. A published single
+    /// host with such a feature fails to start in a container without a volume.
+    /// </summary>
+    public virtual string? DurableState => null;
+
     /// <summary>Gets the problems that make this host unhealthy, so that it receives no traffic.</summary>
     internal virtual IEnumerable<string> Failures => [];
 

@@ -20,6 +20,7 @@ namespace Swarm.Hosting;
 /// <item><c>addresses</c>: the addresses in use, if they differ from the options.</item>
 /// <item><c>feature-*</c>: host feature state.</item>
 /// <item><c>copy/</c>: backups for repairing the files above, which no other node has.</item>
+/// <item><c>owner</c>: the application and host environment that use the directory.</item>
 /// <item><c>tasks.db</c>: agent data.</item>
 /// <item><c>gateway</c>: a gateway's latest routes and certificates.</item>
 /// <item>Executor data.</item>
@@ -61,10 +62,16 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     public NodeStateDirectory(string path, CertificateIssuer issuer)
         : this(path, issuer, NullLogger.Instance) { }
 
-    internal NodeStateDirectory(string path, CertificateIssuer issuer, ILogger logger)
+    internal NodeStateDirectory(string path, CertificateIssuer issuer, ILogger logger, string? owner = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         Path = System.IO.Path.GetFullPath(path);
+        var guard = new StateDirectoryGuard(Path, owner);
+        if (guard.FindProblem("--state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)") is { } problem)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem);
+        }
+
         _isCreated = !Directory.Exists(Path);
         try
         {
@@ -81,6 +88,7 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
 
         _lock = Lock(Path, out _directoryLock);
+        guard.Claim();
         _certificates = new MirroredCertificates(File("certificates"), File("copy/certificates"), issuer, logger);
         _lines = new MirroredTextFiles(Path, File("copy"), logger);
         Open[Path] = this;
@@ -201,6 +209,7 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// </exception>
     internal static NodeStateDirectory OpenWhenFree(
         SwarmNodeOptions options,
+        string? owner,
         CertificateIssuer issuer,
         ILogger logger,
         CancellationToken stop
@@ -210,7 +219,7 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         {
             try
             {
-                return new NodeStateDirectory(options.StateDirectory, issuer, logger);
+                return new NodeStateDirectory(options.StateDirectory, issuer, logger, owner);
             }
             catch (SwarmException e) when (e.Reason == InUseReason && waited < options.Storage.LockTimeout)
             {
@@ -237,11 +246,14 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     {
         try
         {
-            if (Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories).Any(f => System.IO.Path.GetFileName(f) != LockName))
+            string[] markers = [.. StateDirectoryGuard.FileNames.Select(File)];
+            IEnumerable<string> files = Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories).Except(markers);
+            if (files.Any(static f => System.IO.Path.GetFileName(f) != LockName))
             {
                 return;
             }
 
+            Array.ForEach(markers, System.IO.File.Delete);
             foreach (string directory in Directory.GetDirectories(Path))
             {
                 Directory.Delete(directory, recursive: true);

@@ -296,9 +296,6 @@ internal static partial class HostingLog
     )]
     public static partial void AddressNotChecked(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 7, Level = LogLevel.Warning, Message = "{Risk}")]
-    public static partial void SecondClusterRisk(ILogger logger, string risk);
-
     [LoggerMessage(EventId = 39, Level = LogLevel.Error, Message = "node step {Step} failed with an unexpected error")]
     public static partial void StepFailed(ILogger logger, string step, Exception error);
 

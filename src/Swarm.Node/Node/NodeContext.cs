@@ -13,6 +13,8 @@ namespace Swarm.Hosting;
 /// </summary>
 internal sealed class NodeContext
 {
+    private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
+
     private readonly TaskCompletionSource _needsOthers = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private NodeLifecycleState _state;
     private volatile SwarmNodeOptions _options;
@@ -114,6 +116,9 @@ internal sealed class NodeContext
     /// <summary>Gets or sets the managers' unlock key, or an empty string if there is none.</summary>
     public string UnlockKey { get; set; }
 
+    /// <summary>Gets or sets what the host's features store in the cluster and cannot recreate. Set before the node starts.</summary>
+    public IReadOnlyList<string> DurableState { get; set; } = [];
+
     /// <summary>Gets or sets whether the next manager start forces a new single-manager cluster.</summary>
     public bool ForcesNewCluster { get; set; }
 
@@ -133,6 +138,9 @@ internal sealed class NodeContext
     /// <summary>Gets whether this is a reserved worker. Until a manager says so, the node's own option decides. Thread-safe.</summary>
     public bool IsReservedWorker =>
         State.IsReservedWorker ?? (!string.IsNullOrEmpty(Options.Placement.ReservedFor) && Credentials.Current?.Role != NodeRole.Manager);
+
+    /// <summary>Gets whether the node enters a cluster because its options say so, rather than because of an API call.</summary>
+    public bool HasConfiguredMembership => Membership == ConfiguredMembership;
 
     private Membership ConfiguredMembership { get; }
 
@@ -155,6 +163,14 @@ internal sealed class NodeContext
     /// <summary>Creates a connector whose Raft, session and feature calls do not depend on the thread pool. Thread-safe.</summary>
     public IRpcConnector CreateCriticalConnector() =>
         Dependencies.Transport.CreateCriticalConnector(RpcTrust.Mutual(Credentials), Dependencies.Mailboxes, CriticalFeatureMethods);
+
+    /// <summary>Creates a throwaway certificate with which a node without a cluster can accept TLS connections. It grants nothing.</summary>
+    public NodeCredentialsSource CreateTemporaryCredentials()
+    {
+        DateTimeOffset now = Time.GetUtcNow();
+        string id = Dependencies.Ids.NewId();
+        return new(ClusterCa.Create(Dependencies.Issuer, now).IssueCredentials(id, NodeRole.Manager, id, TemporaryValidity, now));
+    }
 
     /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
     /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>

@@ -69,11 +69,6 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
 
         List<string> warnings = [.. manager.ExtensionProblems];
         int managers = manager.Consensus.Members.All.Count;
-        if (context.Dependencies.LacksVolume && managers == 1)
-        {
-            string directory = context.Dependencies.ManagerState.Path;
-            warnings.Add($"the state directory {directory} is not on a volume, so {ContainerStorage.SingleHostRisk}");
-        }
 
         if (manager.HeldNodes is > 0 and int held)
         {
@@ -81,11 +76,6 @@ internal sealed class NodeStatusReader(NodeContext context, NodeLifecycleRunner 
                 $"many nodes went missing together, so replacing the tasks of {held} of them is delayed. "
                     + "Check the network and the managers' CPU usage"
             );
-        }
-
-        if (life.RisksSecondCluster)
-        {
-            warnings.Add(ManagerRunner.SecondClusterRisk);
         }
 
         StoreView state = manager.Writer.Committed;

@@ -88,8 +88,8 @@ public sealed class SwarmNodeDependencies
     /// <summary>Gets whether the agent's session uses a link. Links are limited, so only nodes that call AddHostFeature use one.</summary>
     internal bool UsesLinkForSession { get; init; }
 
-    /// <summary>Gets whether this is an application without peers whose state directory is deleted with its container.</summary>
-    internal bool LacksVolume { get; init; }
+    /// <summary>Gets how long the state lasts. Peers, and hosts whose options settle the question, count as durable.</summary>
+    internal StateStorage Storage { get; init; } = StateStorage.Durable;
 
     /// <summary>
     /// Gets how long a stopping peer waits for another node to take over its vote. Platforms usually kill a host after 30 seconds.

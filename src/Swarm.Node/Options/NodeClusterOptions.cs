@@ -64,10 +64,11 @@ public sealed class NodeClusterOptions
     public bool CanVote { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets whether this node may create a cluster when its state directory is empty. Set it to false on the first manager once the
-    /// cluster exists, so that losing its disk fails its startup instead of creating a second cluster.
+    /// Gets or sets whether this node may create a cluster when its state directory is empty. If false, a node with
+    /// <see cref="SwarmNodeOptions.Peers"/> waits for an existing cluster, and any other node without a <see cref="JoinAddress"/> fails to
+    /// start.
     /// </summary>
-    /// <value>The default is true. False cannot be combined with <see cref="SwarmNodeOptions.Peers"/>, which are safe without it.</value>
+    /// <value>The default is true, which creates a cluster unless a peer has one or a node of another cluster calls this address.</value>
     public bool CanCreate { get; set; } = true;
 
     /// <summary>

@@ -67,7 +67,9 @@ internal static class NodeConfiguration
     public static void Bind(IConfiguration configuration, SwarmNodeOptions options, params string[] featureSections)
     {
         var setters = new Dictionary<string, Action<SwarmNodeOptions, IConfigurationSection>>(Setters, StringComparer.OrdinalIgnoreCase);
-        foreach (string section in featureSections)
+
+        // In-process tasks read their settings from Swarm:Work.
+        foreach (string section in featureSections.Append("Work"))
         {
             setters[section] = static (_, _) => { };
         }

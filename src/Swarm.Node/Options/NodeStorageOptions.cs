@@ -13,14 +13,17 @@ public sealed class NodeStorageOptions
 
     /// <summary>
     /// Gets or sets whether the state directory is deleted with this host, as in a container without a volume. On graceful shutdown, an
-    /// ephemeral node hands over its vote and leaves the cluster. If it is killed, the cluster replaces it within seconds. Requires
-    /// <see cref="SwarmNodeOptions.Peers"/>.
+    /// ephemeral node hands over its vote and leaves the cluster. If it is killed, the cluster replaces it within seconds.
     /// </summary>
     /// <value>
-    /// The default is null, which treats a node as ephemeral if it runs in a Linux container with its directory on the container file
+    /// The default is null, which treats a peer as ephemeral if it runs in a Linux container with its directory on the container file
     /// system, in memory or in a Kubernetes <c>emptyDir</c>, unless the peers use loopback addresses. Set it to true for virtual machines
-    /// that deployments replace. A single host is never ephemeral, but warns about such a directory unless this is false.
+    /// that deployments replace.
     /// </value>
+    /// <remarks>
+    /// With such a directory, a published application without <see cref="SwarmNodeOptions.Peers"/> refuses jobs, workspaces and other
+    /// durable state. There, either explicit value only turns off that check.
+    /// </remarks>
     public bool? IsEphemeral { get; set; }
 
     /// <summary>Gets or sets the cluster's unlock key (SWMKEY-1-…), which a locked manager needs in order to start.</summary>

@@ -43,6 +43,8 @@ internal sealed class SharedKeyRing(IServiceProvider services, Func<IKeyRing> bu
     /// <summary>Gets the key ring, or null until it is loaded.</summary>
     public IKeyRing? Current => _current;
 
+    public override string DurableState => "the Data Protection keys";
+
     /// <summary>Gets the application discriminators under which imported keys protected data.</summary>
     public IReadOnlyList<string> PreviousDiscriminators => _previousDiscriminators;
 

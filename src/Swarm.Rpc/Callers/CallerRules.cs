@@ -53,11 +53,12 @@ public class CallerRules
     public Func<string, AllowedCallers> Roles { get; set; } = static method => MethodPolicy.Of(method).Callers;
 
     /// <summary>
-    /// Gets or sets a callback that receives the subject of a rejected certificate. The subject is unverified and may be forged.
+    /// Gets or sets a callback that receives the address of a caller that connects as a node, but shares no root certificate with this
+    /// server. Anyone can trigger it. It can be called on any thread.
     /// </summary>
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Action<CertificateSubject> CertificateRejected { get; set; } = static _ => { };
+    public Action<string> UntrustedNodeCalled { get; set; } = static _ => { };
 
     /// <summary>
     /// Gets or sets a predicate that tests whether a peer's certificate is newer than this manager's record of the node. If so, the node

@@ -66,9 +66,9 @@ internal sealed class InMemoryListener(
         {
             // Accept the node so that it can renew its certificate after a long time offline.
         }
-        catch (SwarmException)
+        catch (SwarmException) when (info.Subject.OrganizationalUnit == SwarmRoleNames.Manager)
         {
-            rules.CertificateRejected(info.Subject);
+            rules.UntrustedNodeCalled(callerHost);
             throw;
         }
 

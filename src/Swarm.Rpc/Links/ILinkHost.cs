@@ -26,6 +26,9 @@ public interface ILinkHost
     /// <summary>Records that a connection was closed because no handshake slot became free in time.</summary>
     void OnOverloaded();
 
+    /// <summary>Reports a peer that requested a link, which only nodes do, and then did not authenticate.</summary>
+    void OnUntrustedNode(IPEndPoint peer);
+
     /// <summary>Counts an unauthenticated connection against the handshake quota until the result is disposed.</summary>
     /// <param name="peer">The remote endpoint.</param>
     /// <param name="close">Closes the connection if it is evicted. May be called on any thread.</param>

@@ -367,7 +367,7 @@ public sealed class LinkListener
             }
         });
 
-    private async Task HandshakeAsync(PolledStream stream, EndPoint address, ConnectionQuota quota)
+    private async Task HandshakeAsync(PolledStream stream, IPEndPoint address, ConnectionQuota quota)
     {
         var tls = new SslStream(stream);
         try
@@ -383,6 +383,11 @@ public sealed class LinkListener
             if (tls.NegotiatedApplicationProtocol == LinkFrames.Protocol)
             {
                 PeerIdentity peer = _host.Identify(tls.RemoteCertificate as X509Certificate2, address);
+                if (peer.Subject is null)
+                {
+                    _host.OnUntrustedNode(address);
+                }
+
                 CallerRole role = _authorizer.GetCurrentRole(peer);
                 Poller.Post(() => Open(tls, stream, peer, role));
                 return;
@@ -390,7 +395,9 @@ public sealed class LinkListener
         }
         catch (Exception)
         {
-            // The peer is untrusted, so any failure is possible. The host already logs rejected certificates.
+            // The peer is untrusted, so any failure is possible. A client that distrusts this server hangs up without sending its
+            // certificate, so its request for a link is all that identifies it as a node.
+            _host.OnUntrustedNode(address);
         }
 
         await tls.DisposeAsync();

@@ -213,7 +213,10 @@ public sealed class NodeStateDirectoryFailureTests : IDisposable
         using var state = new NodeStateDirectory(_temporary.At("state"), Issuer);
         ClusterCa ca = ClusterCa.Create(Issuer, Now);
         Save(state, ca, 1);
-        string[] files = [.. Directory.GetFiles(state.Path, "*", SearchOption.AllDirectories).Where(f => f != state.File("lock"))];
+        string[] files =
+        [
+            .. Directory.GetFiles(state.Path, "*", SearchOption.AllDirectories).Except([state.File("lock"), state.File(".gitignore")]),
+        ];
         SimulatedDisk earlier = ToDisk(files, seed: 1);
         NodeCredentials saved = Save(state, ca, 2);
         Dictionary<string, byte[]> intact = files.ToDictionary(static file => file, File.ReadAllBytes);

@@ -1,19 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Objects;
-using Swarm.Core;
-using Swarm.Manager.Internal;
-using Swarm.Rpc;
-using Swarm.Rpc.Internal;
 using Swarm.Store;
 
 namespace Swarm.Manager;
 
 /// <summary>
-/// Warns when a single-node cluster is called by what looks like another cluster's manager. That happens when a manager loses its state
-/// directory and restarts with options that create a cluster. Thread-safe.
+/// Warns when a single-node cluster is called by what looks like another cluster's node. That happens when a manager loses its state
+/// directory and creates a cluster while its former peers cannot reach it. Thread-safe.
 /// </summary>
-/// <remarks>Anyone can forge such a certificate, so it must never affect more than the log.</remarks>
+/// <remarks>Anyone can make such a call, so it must never affect more than the log.</remarks>
 internal sealed class SecondClusterWarning(StoreWriter writer, TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
@@ -21,19 +17,11 @@ internal sealed class SecondClusterWarning(StoreWriter writer, TimeProvider time
     private readonly Lock _gate = new();
     private long? _warnedAt;
 
-    /// <summary>Inspects the unverified subject of a rejected client certificate.</summary>
-    public void OnRejected(CertificateSubject caller)
+    public void OnUntrustedNodeCalled(string address)
     {
-        StoreView state = writer.Committed;
-        if (
-            caller.OrganizationalUnit == SwarmRoleNames.Manager
-            && ObjectNaming.IsId(caller.Organization)
-            && state.Count<Node>() == 1
-            && state.Get<Cluster>(caller.Organization) is null
-            && TryStartInterval()
-        )
+        if (writer.Committed.Count<Node>() == 1 && TryStartInterval())
         {
-            ManagerLog.SecondCluster(logger, caller.Organization);
+            ManagerLog.SecondCluster(logger, address);
         }
     }
 

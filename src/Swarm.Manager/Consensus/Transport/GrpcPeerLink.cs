@@ -185,13 +185,16 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
 
     private async Task RunAsync(PeerQueue queue, bool isOrdered)
     {
+        bool redials = false;
         while (!_stop.IsCancellationRequested)
         {
             // Detect the peer's implementation without waiting for a message, because the tick interval depends on it.
-            if (_wasKnown || !isOrdered)
+            if (!redials && (_wasKnown || !isOrdered))
             {
                 await queue.WaitAsync();
             }
+
+            redials = false;
 
             if (_stop.IsCancellationRequested)
             {
@@ -212,6 +215,9 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
             catch (Exception e)
             {
                 await OnFailedAsync(queue, e);
+
+                // Without a leader, messages are seconds apart. A member that lost its disk must hear from this one sooner.
+                redials = !isOrdered && _kind == RaftPeerKind.Native && _owner.Node.Leader == 0;
             }
         }
     }

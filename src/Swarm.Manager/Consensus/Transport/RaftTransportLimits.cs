@@ -25,7 +25,8 @@ internal static class RaftTransportLimits
     /// <summary>The initial delay before reopening a failed stream. It doubles with each failure.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    public static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(2);
+    /// <summary>The longest delay. A member that lost its disk listens for twice as long before it creates a cluster.</summary>
+    public static readonly TimeSpan MaxRetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Gets the timeout for sending a message or batch. It grows by <c>SendTimeout</c> per 64 KiB to allow for slow networks.

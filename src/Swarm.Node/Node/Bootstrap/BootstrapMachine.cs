@@ -13,6 +13,9 @@ namespace Swarm.Hosting;
 internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<string> agreed)
 {
     private const int MaxDetails = 3;
+    private const string CannotCreate =
+        "no manager is responding, and SwarmNodeOptions.Cluster.CanCreate is false. Start a manager, or remove that option to create a "
+        + "new cluster";
 
     private IReadOnlyList<string> _agreed = agreed;
     private IReadOnlyList<string> _found = [];
@@ -26,6 +29,9 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
 
     /// <summary>Gets the number of peers that a new cluster needs.</summary>
     public int MinPeers { get; init; } = 2;
+
+    /// <summary>Gets whether this node may take part in creating a cluster. Creation needs every peer, so one refusal prevents it.</summary>
+    public bool CanCreate { get; init; } = true;
 
     /// <summary>Gets the name of this host.</summary>
     public string Hostname { get; init; } = "";
@@ -68,6 +74,12 @@ internal sealed class BootstrapMachine(string id, string address, IReadOnlyList<
         if (replies.Where(static r => r.State?.ClusterId.Length > 0).ToArray() is { Length: > 0 } managers)
         {
             return Join(managers);
+        }
+
+        if (!CanCreate)
+        {
+            PeerReply[] refusing = [.. replies.Where(static r => r.IsMisconfigured)];
+            return refusing.Length > 0 ? WaitFor(refusing) : new BootstrapStep.Wait(CannotCreate);
         }
 
         if (DnsName is not null && FindDnsProblem() is { } problem)

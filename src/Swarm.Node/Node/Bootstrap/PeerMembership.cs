@@ -12,6 +12,7 @@ using Swarm.Hosting.Lifecycle;
 using Swarm.Manager;
 using Swarm.Manager.Internal;
 using Swarm.Rpc;
+using Swarm.Unix.Internal;
 
 namespace Swarm.Hosting;
 
@@ -36,7 +37,6 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 
     private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
 
     // DNS responses are typically cached for up to 30 seconds.
     private static readonly TimeSpan MaxDnsAge = TimeSpan.FromMinutes(1);
@@ -370,19 +370,15 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
         new(Dependencies.Ids.NewId(), own, agreed)
         {
             DnsName = list.DnsName,
+            CanCreate = context.Options.Cluster.CanCreate,
             Hostname = context.Options.NodeName,
             BootstrapHosts = context.Options.Cluster.BootstrapHosts,
             MinPeers = list.DnsName is null ? 2 : context.Options.Cluster.MinPeers,
         };
 
-    // Uses a throwaway certificate to satisfy TLS. It grants nothing in the cluster.
     private Task<IAsyncDisposable> ServeAsync(CancellationToken cancellationToken)
     {
-        DateTimeOffset now = context.Time.GetUtcNow();
-        string id = Dependencies.Ids.NewId();
-        var credentials = new NodeCredentialsSource(
-            ClusterCa.Create(Dependencies.Issuer, now).IssueCredentials(id, NodeRole.Manager, id, TemporaryValidity, now)
-        );
+        NodeCredentialsSource credentials = context.CreateTemporaryCredentials();
         var options = new RpcServerOptions
         {
             RemoteAddress = context.Addresses.Listen,
@@ -458,7 +454,7 @@ internal sealed class PeerMembership(NodeContext context, PeerList list) : Membe
 
         if (IsEphemeral && context.Options.Storage.IsEphemeral is null)
         {
-            HostingLog.NoVolume(context.Logger, context.Options.StateDirectory, ContainerStorage.PeerRisk);
+            HostingLog.NoVolume(context.Logger, context.Options.StateDirectory, StateStorage.PeerRisk);
         }
     }
 }

@@ -86,6 +86,16 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
             return new NodeLifecycleInput.NoIdentity();
         }
 
+        bool isSingleHost =
+            Dependencies.Storage.RefusesDurableState
+            && Configured == EntryKind.Create
+            && known.Role == NodeRole.Manager
+            && Dependencies.ManagerState.FindRaftIdInMultiManagerCluster(known.NodeId) == 0;
+        if (isSingleHost)
+        {
+            RequireDurableStorage();
+        }
+
         context.RestoreAddresses();
         await context.Membership.SelectLocalAddressesAsync(cancellationToken);
         if (known.Role == NodeRole.Manager && Dependencies.Identity.LoadRoot() is { } root)
@@ -139,6 +149,12 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
                     + "cluster without it, and set --join-addr and --join-token (in C#: SwarmNodeOptions.Cluster.JoinAddress and "
                     + "JoinToken, instead of Peers)."
             );
+        }
+
+        RequireDurableStorage();
+        if (Configured == EntryKind.Create && context.HasConfiguredMembership)
+        {
+            await FormerClusterCheck.RunAsync(context, cancellationToken);
         }
 
         ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
@@ -231,6 +247,14 @@ internal sealed partial class ClusterEntry(NodeContext context, NodeKeys keys, K
         {
             // On a locked manager, the lost keys also encrypt the node's private key. Let startup report the first error.
             return false;
+        }
+    }
+
+    private void RequireDurableStorage()
+    {
+        if (Dependencies.Storage.RefusesDurableState && context.DurableState.Count > 0)
+        {
+            throw StateStorage.CreateRefusal(Dependencies.ManagerState.Path, string.Join(" and ", context.DurableState));
         }
     }
 

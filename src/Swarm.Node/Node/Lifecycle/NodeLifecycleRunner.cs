@@ -80,9 +80,6 @@ internal sealed class NodeLifecycleRunner : IDisposable
     /// <summary>Gets the local manager, or null if it is not running. Thread-safe.</summary>
     public SwarmManager? Manager => _manager.Manager;
 
-    /// <inheritdoc cref="ManagerRunner.RisksSecondCluster"/>
-    public bool RisksSecondCluster => _manager.RisksSecondCluster;
-
     /// <summary>Gets the replicated log of the running or starting manager, or null if there is none.</summary>
     public ManagerConsensus? Consensus => _manager.Consensus;
 
@@ -606,9 +603,9 @@ internal sealed class NodeLifecycleRunner : IDisposable
                 _context.Current.Role,
                 directory
             );
-            if (_context.Dependencies.LacksVolume && Manager?.Consensus.Members.All.Count == 1)
+            if (_context.Dependencies.Storage is { IsTemporary: true, IsDeployed: false } && Manager?.Consensus.Members.All.Count == 1)
             {
-                HostingLog.NoVolume(_context.Logger, directory, ContainerStorage.SingleHostRisk);
+                HostingLog.NoVolume(_context.Logger, directory, StateStorage.SingleHostRisk);
             }
         }
 

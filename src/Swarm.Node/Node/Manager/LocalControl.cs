@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
-using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Internal;
 
@@ -18,10 +17,10 @@ internal sealed class LocalControl : IAsyncDisposable
     private readonly (IAsyncDisposable Listener, IRpcConnector Connector) _critical;
     private readonly IRpcConnection _connection;
 
-    public LocalControl(SwarmManager manager, NodeCredentialsSource credentials, IMailboxFactory mailboxes)
+    public LocalControl(IReadOnlyList<ServerServiceDefinition> services, NodeCredentialsSource credentials, IMailboxFactory mailboxes)
     {
-        _regular = Listen(manager, credentials, mailboxes.Create);
-        _critical = Listen(manager, credentials, mailboxes.CreateDedicated);
+        _regular = Listen(services, credentials, mailboxes.Create);
+        _critical = Listen(services, credentials, mailboxes.CreateDedicated);
         _connection = Connect(isCritical: false);
     }
 
@@ -39,20 +38,14 @@ internal sealed class LocalControl : IAsyncDisposable
     }
 
     private static (IAsyncDisposable, IRpcConnector) Listen(
-        SwarmManager manager,
+        IReadOnlyList<ServerServiceDefinition> services,
         NodeCredentialsSource credentials,
         Func<string, Mailbox> createMailbox
     )
     {
         var network = new InMemoryNetwork(new InMemoryNetworkOptions { SkipSerialization = true });
         InMemoryHost host = network.AddHost("in-process", createMailbox("in-process/client"));
-        IAsyncDisposable listener = host.Listen(
-            Address,
-            manager.LocalServices,
-            credentials,
-            createMailbox("in-process/control"),
-            isLocal: true
-        );
+        IAsyncDisposable listener = host.Listen(Address, services, credentials, createMailbox("in-process/control"), isLocal: true);
         return (listener, host.CreateConnector(RpcTrust.Unverified));
     }
 }

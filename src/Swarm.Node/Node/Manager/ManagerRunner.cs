@@ -43,12 +43,6 @@ internal sealed class ManagerRunner(
     /// <summary>The name of the manager's listen address setting.</summary>
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Addresses.Listen)";
 
-    /// <summary>The warning for a manager for which <see cref="RisksSecondCluster"/> is true.</summary>
-    public const string SecondClusterRisk =
-        "this manager would create a second cluster if it lost its state directory. Restart it with --no-new-cluster (in C#: "
-        + "SwarmNodeOptions.Cluster.CanCreate = false), or with the other managers' --join-addr and the manager --join-token (in C#: "
-        + "Cluster.JoinAddress and JoinToken, or Peers and Secret on all hosts)";
-
     private const string Repairing =
         "this manager's log was corrupt. It will not vote until the log has been replicated to it again, "
         + "which requires a quorum of the other managers";
@@ -62,7 +56,6 @@ internal sealed class ManagerRunner(
     private StartedManager? _part;
     private volatile StartedManager? _running;
     private ulong _starts;
-    private bool _hasWarnedAboutSecondCluster;
 
     // Whether the previous manager instance had seen its demotion when it stopped.
     private bool _wasDemoted;
@@ -94,15 +87,6 @@ internal sealed class ManagerRunner(
     /// <summary>Gets whether this node's desired role is still manager according to the local log.</summary>
     public bool IsManagerInLocalLog =>
         _running?.Manager.Writer.Committed.Get<Node>(context.Current.NodeId)?.Spec?.DesiredRole == NodeRole.Manager;
-
-    /// <summary>Gets whether there are other managers, and this one would create a cluster on an empty state directory. Thread-safe.</summary>
-    public bool RisksSecondCluster =>
-        Dependencies.Identity is NodeStateDirectory
-        && context.Configured.Peers.Count == 0
-        && context.Configured.Cluster.CanCreate
-        && !context.Configured.Cluster.IsOptional
-        && string.IsNullOrEmpty(context.Configured.Cluster.JoinToken)
-        && _running?.Consensus.Members.All.Count > 1;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -178,7 +162,6 @@ internal sealed class ManagerRunner(
         }
 
         _running = part;
-        WarnAboutSecondCluster();
         part.Telemetry = taskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
         part.PeerChecks = context.Membership.WatchOtherClustersAsync(part.Manager, part.Stopping);
@@ -317,6 +300,7 @@ internal sealed class ManagerRunner(
     private Task<IAsyncDisposable> ServeAsync(SwarmManager manager, CancellationToken cancellationToken)
     {
         IReadOnlyList<ServerServiceDefinition> forPeers = context.Membership.CreateServices(manager, () => IsDemoted);
+        IReadOnlyList<ServerServiceDefinition> remote = TemporaryStateGuard.AddTo(manager.RemoteServices, manager, context);
         var options = new RpcServerOptions
         {
             RemoteAddress = address.Listen,
@@ -330,10 +314,10 @@ internal sealed class ManagerRunner(
             StartFailed = error => context.Mailbox.Observe(Task.FromException(error)),
 
             // Copying the list binds every method, which a host without peers can avoid.
-            RemoteServices = forPeers.Count == 0 ? manager.RemoteServices : [.. manager.RemoteServices, .. forPeers],
+            RemoteServices = forPeers.Count == 0 ? remote : [.. remote, .. forPeers],
             ControlSocketPath = context.ControlSocket is { Length: > 0 } socket ? socket : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.Addresses.ControlSocket)",
-            LocalServices = manager.LocalServices,
+            LocalServices = TemporaryStateGuard.AddTo(manager.LocalServices, manager, context),
             Roles = manager.GetAllowedCallers,
             CriticalFeatureMethods = context.CriticalFeatureMethods,
             RejectIfOverloaded = manager.RejectIfOverloaded,
@@ -344,7 +328,7 @@ internal sealed class ManagerRunner(
             HasNewerCertificate = manager.HasNewerCertificate,
             IsLatestCertificate = manager.IsLatestCertificate,
             WorkerClientRole = manager.GetWorkerClientRole,
-            CertificateRejected = manager.OnCertificateRejected,
+            UntrustedNodeCalled = manager.OnUntrustedNodeCalled,
             Time = context.Time,
             Mailboxes = Dependencies.Mailboxes,
         };
@@ -367,7 +351,11 @@ internal sealed class ManagerRunner(
             random.NextUInt64(),
             Dependencies.Loggers
         );
-        var local = new LocalControl(manager, context.Credentials, Dependencies.Mailboxes);
+        var local = new LocalControl(
+            TemporaryStateGuard.AddTo(manager.LocalServices, manager, context),
+            context.Credentials,
+            Dependencies.Mailboxes
+        );
         var part = new StartedManager(manager, consensus, local, new AddressAnnouncer(context, address, manager, consensus));
         consensus.Members.Removed += (_, _) => Post(part, OnMemberRemoved);
         consensus.Members.Changed += (_, _) => Post(part, OnMembersChanged);
@@ -395,16 +383,6 @@ internal sealed class ManagerRunner(
         else
         {
             part.Announcer.Check();
-            WarnAboutSecondCluster();
-        }
-    }
-
-    private void WarnAboutSecondCluster()
-    {
-        if (!_hasWarnedAboutSecondCluster && RisksSecondCluster)
-        {
-            _hasWarnedAboutSecondCluster = true;
-            HostingLog.SecondClusterRisk(context.Logger, SecondClusterRisk);
         }
     }
 

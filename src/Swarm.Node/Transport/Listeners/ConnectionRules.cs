@@ -112,7 +112,6 @@ internal sealed class ConnectionRules : IDisposable
         if (problem is not null)
         {
             RpcServerMeter.CertificateRejected();
-            _options.CertificateRejected(CertificateSubject.Read((X509Certificate2)certificate));
             RpcServerLog.CertificateRejected(_logger, certificate.Subject, problem);
         }
 

@@ -389,6 +389,9 @@ public sealed class RpcServer : IAsyncDisposable
 
         public void OnOverloaded() => RpcServerMeter.Overloaded();
 
+        public void OnUntrustedNode(IPEndPoint peer) =>
+            server._options.UntrustedNodeCalled((peer.Address.IsIPv4MappedToIPv6 ? peer.Address.MapToIPv4() : peer.Address).ToString());
+
         public void AcceptHttp2(Socket socket, Action release) =>
             port.Add(socket, EnterHandshake(socket.RemoteEndPoint, socket.Dispose), new HandshakeSlot(release, server._options.Time));
 

@@ -75,29 +75,6 @@ public sealed class PeerListTests
     public async Task GetAll_NameWithBothKindsOfAddresses_CountsEachMachineOnce() =>
         Assert.Equal(["127.0.0.1:4242", "192.0.2.201:4242"], await Create("all").GetAllAsync(TestContext.Current.CancellationToken));
 
-    [Theory]
-    [InlineData("/root/app", true)]
-    [InlineData("/data", false)]
-    [InlineData("/data/node", false)]
-    [InlineData("/database", true)]
-    [InlineData("/data/memory/node", true)]
-    [InlineData("/my data/node", false)]
-    [InlineData("/empty/node", true)]
-    public void StateDirectory_InAContainer_IsTemporaryWithoutAVolume(string directory, bool isTemporary) =>
-        Assert.Equal(
-            isTemporary,
-            ContainerStorage.IsTemporary(
-                directory,
-                [
-                    "1 0 0:1 / / rw - overlay overlay rw",
-                    "2 1 0:2 / /data/memory rw shared:1 - tmpfs tmpfs rw",
-                    "3 1 8:1 /volumes/data /data rw - ext4 /dev/a rw",
-                    @"4 1 8:2 / /my\040data rw - xfs /dev/b rw",
-                    "5 1 8:1 /var/lib/kubelet/pods/1/volumes/kubernetes.io~empty-dir/state /empty rw - ext4 /dev/a rw",
-                ]
-            )
-        );
-
     private static PeerList Create(string peers) => new(peers.Split(' '), new MachineNetwork { Resolve = Resolve }, TimeProvider.System);
 
     private static Task<IPAddress[]> Resolve(string name, CancellationToken cancellationToken) =>

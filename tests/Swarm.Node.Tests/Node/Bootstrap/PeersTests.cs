@@ -366,6 +366,33 @@ public sealed class PeersTests : IDisposable
             await WaitsAsync(second, "its clock differs from the local clock by ");
         });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void CanCreate_IsFalseOnOnePeer_NoClusterForms(int refusing) =>
+        _world.Run(async () =>
+        {
+            SwarmNode[] nodes =
+            [
+                .. Enumerable.Range(1, 2).Select(i => Start(i, Peers(2), configure: o => o.Cluster.CanCreate = i != refusing)),
+            ];
+
+            await Task.Delay(TimeSpan.FromSeconds(30), _world.Time);
+
+            await WaitsAsync(nodes[refusing - 1], "CanCreate is false");
+            Assert.All(nodes, static node => Assert.Equal("", node.ClusterId));
+        });
+
+    [Fact]
+    public void CanCreate_IsFalse_JoinsAnExistingCluster() =>
+        _world.Run(async () =>
+        {
+            SwarmNode first = Start(1, Peers(2));
+            await OneClusterAsync(first, Start(2, Peers(2)));
+
+            await OneClusterAsync(first, Start(3, Peers(3), configure: static options => options.Cluster.CanCreate = false));
+        });
+
     private static string[] Peers(int count) => [.. Enumerable.Range(1, count).Select(static number => $"10.0.0.{number}")];
 
     private static void NoVote(SwarmNodeOptions options) => options.Cluster.CanVote = false;

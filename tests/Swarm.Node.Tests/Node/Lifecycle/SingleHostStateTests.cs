@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -10,7 +8,7 @@ using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Tests.Lifecycle;
 
-/// <summary>Tests a single host's volume warning, backup and recovery, in simulated time.</summary>
+/// <summary>Tests a single host's backup and recovery, in simulated time.</summary>
 public sealed class SingleHostStateTests : IDisposable
 {
     private const string Log = "/state/raft";
@@ -28,27 +26,6 @@ public sealed class SingleHostStateTests : IDisposable
         _world.State.ResourcesByKind(ClaimRecords.ClaimKind).Count(static r => ClaimRecords.ReadClaim(r)?.Job is not null);
 
     public void Dispose() => _world.Dispose();
-
-    [Theory]
-    [InlineData(true, true, null, HealthStatus.Degraded)]
-    [InlineData(false, true, null, HealthStatus.Degraded)]
-    [InlineData(true, true, false, HealthStatus.Healthy)]
-    [InlineData(true, false, null, HealthStatus.Healthy)]
-    public void Start_NamesTheDirectory_AndWarnsWithoutAVolume(bool hasLocks, bool isTemporary, bool? isEphemeral, HealthStatus expected)
-    {
-        _world.Application = node =>
-        {
-            node.Services.AddSingleton(new StateStorage(isTemporary));
-            _ = hasLocks ? node.AddLocks() : node.UseExecutor(static _ => new EchoExecutor());
-        };
-
-        Start(options => options.Storage.IsEphemeral = isEphemeral);
-
-        Assert.Equal(expected, _host.Health.Status);
-        Assert.Equal(1, _world.Logged("with state directory /state"));
-        Assert.Equal(expected == HealthStatus.Degraded ? 1 : 0, _world.Logged("/state is not on a volume, so all jobs"));
-        Assert.Empty(_world.Call(0, static c => c.Services.GetRequiredService<NodeProbes>().FindReadinessProblemAsync(default)));
-    }
 
     [Fact]
     public void Backup_IsEncrypted_AndWrittenOnlyAfterChanges()

@@ -11,7 +11,7 @@ namespace Swarm.Hosting.Tests.Lifecycle;
 /// <summary>Managers of unrelated clusters play the attacker: to the node under test, their certificates are as good as forged.</summary>
 public sealed class UnauthenticatedPeerTests : IDisposable
 {
-    private const string Warning = "Warning: An unverified caller claims to be a manager of cluster";
+    private const string Warning = "claims to be a node of another cluster";
 
     private readonly NodeWorld _world = new();
 

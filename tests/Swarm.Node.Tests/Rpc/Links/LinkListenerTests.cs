@@ -46,6 +46,8 @@ public sealed class LinkListenerTests
 
         public void OnOverloaded() { }
 
+        public void OnUntrustedNode(IPEndPoint peer) { }
+
         public IDisposable EnterHandshake(EndPoint? peer, Action close) => Stream.Null;
 
         public void AcceptHttp2(Socket socket, Action release)

@@ -34,6 +34,17 @@ public sealed class RolloutTests : IDisposable
         Change(() => Platform.Template = first);
     }
 
+    [Fact]
+    public void HostsWithVolumes_AreRolledBack_RunTheOlderVersion()
+    {
+        Platform.HasVolumes = true;
+        Start(replicas: 3);
+        PodTemplate first = Platform.Template;
+
+        Change(() => Platform.Template = new PodTemplate(Revision: 2, Version: 2));
+        Change(() => Platform.Template = first);
+    }
+
     [Theory]
     [InlineData(5, 3, 1, 3)]
     [InlineData(3, 7, 1, 3)]
@@ -418,7 +429,6 @@ public sealed class RolloutTests : IDisposable
     [Theory]
     [InlineData(0, "", "MinPeers must be from 1 to 64")]
     [InlineData(1, "a,b,c", "MinPeers applies only when Peers is a single DNS name")]
-    [InlineData(3, "", "IsEphemeral requires Peers")]
     public void Options_ThatCannotWork_SayWhatToDo(int minPeers, string peers, string expected)
     {
         var options = new SwarmNodeOptions

@@ -105,7 +105,7 @@ public sealed class LinkAttackTests : IAsyncLifetime
         await using RpcServer server = await _cluster.ServeAsync(options =>
         {
             options.GetAddressRole = _ => busy.Task.IsCompleted ? CallerRole.Worker : CallerRole.None;
-            options.CertificateRejected = _ =>
+            options.UntrustedNodeCalled = _ =>
             {
                 busy.SetResult();
                 ended.Wait();

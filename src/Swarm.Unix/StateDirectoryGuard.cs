@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+using System.Security.Cryptography;
+using System.Text;
+
+namespace Swarm.Unix.Internal;
+
+/// <summary>
+/// Keeps an application from starting on the wrong state: another application's or environment's directory, or the one that an unmounted
+/// volume leaves behind. This class is thread-safe.
+/// </summary>
+/// <param name="directory">The absolute path of the state directory.</param>
+/// <param name="owner">The application and its environment from <see cref="GetOwner"/>, or null if they are unknown.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class StateDirectoryGuard(string directory, string? owner)
+{
+    private const string OwnerFile = "owner";
+    private const string IgnoreFile = ".gitignore";
+
+    /// <summary>Gets the names of the files that <see cref="Claim"/> adds to the directory.</summary>
+    public static IReadOnlyList<string> FileNames { get; } = [OwnerFile, IgnoreFile];
+
+    /// <summary>Gets the folder that remembers each directory's volume. It has to be elsewhere, to be there when the volume is not.</summary>
+    internal string Records { get; init; } = ApplicationFolders.GetDefault("mounts");
+
+    internal MountTable Mounts { get; init; } = MountTable.Read();
+
+    private string RecordPath => Path.Combine(Records, Hash(directory));
+
+    /// <summary>Formats the name under which an application owns its directories.</summary>
+    public static string GetOwner(string application, string environment) => $"{application} ({environment})";
+
+    /// <summary>
+    /// Gets the default directory for an application. A developer switches environments all the time, so in a development build, each
+    /// environment after the first gets its own directory.
+    /// </summary>
+    public static string GetDefault(string name, string application, string environment)
+    {
+        string shared = ApplicationFolders.GetDefault(name);
+        if (shared.Length == 0 || !ApplicationFolders.IsDevelopmentBuild)
+        {
+            return shared;
+        }
+
+        string separate = $"{shared}-{Uri.EscapeDataString(environment.ToLowerInvariant())}";
+        return Directory.Exists(separate) || FindOtherOwner(shared, GetOwner(application, environment)) is not null ? separate : shared;
+    }
+
+    /// <summary>Returns why the directory must not be opened, or null if it may be.</summary>
+    /// <param name="setting">The name of the setting that selects the directory.</param>
+    public string? FindProblem(string setting)
+    {
+        if (owner is not null && FindOtherOwner(directory, owner) is { } other)
+        {
+            return $"{directory} holds the state of {other}, but this is {owner}. Set a different {setting}. "
+                + $"To take the state over, for example after a rename, delete {Path.Combine(directory, OwnerFile)}.";
+        }
+
+        string volume = Records.Length > 0 ? ReadText(RecordPath) : "";
+        if (volume.StartsWith('/') && Mounts.Find(directory) is { } mount && mount.MountPoint.Length < volume.Length)
+        {
+            return $"{directory} was on the volume {volume} at the last start, but that volume is not mounted. Mount it. "
+                + $"To start without it, delete {RecordPath}.";
+        }
+
+        return null;
+    }
+
+    /// <summary>Records the owner and the volume of an existing directory, and hides it from Git. The caller must hold its lock.</summary>
+    public void Claim()
+    {
+        if (owner is not null)
+        {
+            WriteText(Path.Combine(directory, OwnerFile), $"{owner}\n{Hash(owner)}");
+        }
+
+        // In a repository's root, this would hide the sources too.
+        string ignore = Path.Combine(directory, IgnoreFile);
+        if (!File.Exists(ignore) && !Path.Exists(Path.Combine(directory, ".git")))
+        {
+            WriteText(ignore, "*");
+        }
+
+        // A record is useless on the volume itself, and the system's own file systems don't go missing.
+        if (Records.Length > 0 && Mounts.Find(directory) is { MountPoint: not "/" } mount)
+        {
+            if (mount != Mounts.Find(Records) && mount != Mounts.Find(Path.GetTempPath()))
+            {
+                WriteText(RecordPath, mount.MountPoint);
+            }
+        }
+    }
+
+    private static string? FindOtherOwner(string path, string name)
+    {
+        // A corrupt file must not lock the owner out.
+        if (ReadText(Path.Combine(path, OwnerFile)).Split('\n') is not [var stored, var checksum] || checksum != Hash(stored))
+        {
+            return null;
+        }
+
+        return stored.Equals(name, StringComparison.OrdinalIgnoreCase) ? null : stored;
+    }
+
+    private static string Hash(string text) => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)), 0, 8);
+
+    private static string ReadText(string path)
+    {
+        try
+        {
+            return File.Exists(path) ? File.ReadAllText(path).Trim() : "";
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return "";
+        }
+    }
+
+    private static void WriteText(string path, string text)
+    {
+        try
+        {
+            if (ReadText(path) != text)
+            {
+                Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+                File.WriteAllText(path, text + "\n");
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A full disk or a read-only home directory must not keep existing state from opening. The next start tries again.
+        }
+    }
+}
