@@ -20,13 +20,15 @@ spec:
     - port: 80
       targetPort: http
 ---
-# The state of a pod survives the restart of its container, but not the pod. If all pods end at once, the waiting jobs and the keys are lost.
+# Each pod has its own volume, so jobs and keys survive even if all pods stop at once.
 apiVersion: apps/v1
-kind: Deployment
+kind: StatefulSet
 metadata:
   name: dns-name
 spec:
   replicas: 3
+  serviceName: dns-name-peers
+  podManagementPolicy: Parallel # The first pod becomes ready only together with the others.
   selector:
     matchLabels:
       app: dns-name
@@ -44,10 +46,7 @@ spec:
           labelSelector:
             matchLabels:
               app: dns-name
-          matchLabelKeys: [pod-template-hash]
-      volumes:
-        - name: state
-          emptyDir: {}
+      securityContext: { fsGroup: 1654, fsGroupChangePolicy: OnRootMismatch } # The user of the .NET images.
       containers:
         - name: app
           image: dns-name:1.0.0
@@ -57,8 +56,9 @@ spec:
           env:
             - name: Swarm__Peers
               value: dns-name-peers
-            - name: Swarm__Storage__IsEphemeral
-              value: "true"
+            # No new cluster is created without these pods, whose volumes may hold an existing one.
+            - name: Swarm__Cluster__BootstrapHosts
+              value: dns-name-0,dns-name-1,dns-name-2
             # The last manager waits two thirds of this time for its successor, from which a cache of DNS can hide it for 30 s.
             - name: DOTNET_SHUTDOWNTIMEOUTSECONDS
               value: "60"
@@ -90,6 +90,13 @@ spec:
           lifecycle:
             preStop:
               sleep: { seconds: 3 }
+  volumeClaimTemplates:
+    - metadata:
+        name: state
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 1Gi }
 ---
 # The drain of a machine waits until each pod is replaced.
 apiVersion: policy/v1

@@ -50,18 +50,20 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
 
     public string Log => WithOutput(static output => string.Join('\n', output.Log));
 
-    /// <summary>Gets the template's manifest.</summary>
-    public static string Deployment => File.ReadAllText(Path.Combine(Tool.Root, "templates", "swarm-app", "kubernetes.yaml"));
+    /// <summary>Gets the template's manifest, changed to run without volumes as the guide describes.</summary>
+    public static string Deployment =>
+        StatefulSetSettings()
+            .Replace(Template, "")
+            .Replace("kind: StatefulSet", "kind: Deployment", StringComparison.Ordinal)
+            .Replace("      containers:", "      volumes: [{ name: state, emptyDir: {} }]\n      containers:", StringComparison.Ordinal)
+            .Replace("Cluster__BootstrapHosts", "Storage__IsEphemeral", StringComparison.Ordinal)
+            .Replace("dns-name-0,dns-name-1,dns-name-2", "'true'", StringComparison.Ordinal);
 
-    /// <summary>Gets the template's manifest with the guide's StatefulSet in place of the Deployment, plus five volumes.</summary>
+    /// <summary>Gets the template's manifest, plus five volumes.</summary>
     public static string StatefulSet
     {
         get
         {
-            string page = File.ReadAllText(Path.Combine(Tool.Root, "docs", "guides", "kubernetes.md"));
-            IEnumerable<string> others = Deployment
-                .Split("---\n")
-                .Where(static part => !part.Contains("kind: Deployment", StringComparison.Ordinal));
             IEnumerable<string> volumes = Enumerable
                 .Range(0, 5)
                 .Select(static i =>
@@ -73,16 +75,11 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
 
                         """
                 );
-            return string.Join(
-                "---\n",
-                [
-                    .. volumes,
-                    .. others,
-                    StatefulSetOfPage().Match(page).Groups[1].Value.Replace("my-app", "dns-name", StringComparison.Ordinal),
-                ]
-            );
+            return string.Join("---\n", [.. volumes, Template]);
         }
     }
+
+    private static string Template => File.ReadAllText(Path.Combine(Tool.Root, "templates", "swarm-app", "kubernetes.yaml"));
 
     /// <summary>Starts a lab, and applies a manifest.</summary>
     public static async Task<KubernetesShop> StartAsync(string manifest, int tenants = 1_000, string program = "Shop")
@@ -183,7 +180,7 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
         await Lab.RunAsync($"kubectl delete pods --force --ignore-not-found {string.Join(' ', pods)}");
     }
 
-    /// <summary>Gets a pod's response, even if it has an error status. Empty if the pod does not respond.</summary>
+    /// <summary>Gets a pod's response to a remote caller, even if it has an error status. Empty if the pod does not respond.</summary>
     public async Task<string> GetFromPodAsync(string pod, string path) =>
         await GetAsync($"http://{await Lab.RunAsync($"kubectl get pod {pod} -o jsonpath={{.status.podIP}}")}:8080/{path}");
 
@@ -304,6 +301,6 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     [GeneratedRegex(@"\s1/1\s+Running\s")]
     private static partial Regex ReadyPod();
 
-    [GeneratedRegex(@"```yaml\n(apiVersion: apps/v1\nkind: StatefulSet\n.*?)```", RegexOptions.Singleline)]
-    private static partial Regex StatefulSetOfPage();
+    [GeneratedRegex(@"^  (serviceName|podManagementPolicy|volumeClaimTemplates):.*\n(    .*\n)*", RegexOptions.Multiline)]
+    private static partial Regex StatefulSetSettings();
 }

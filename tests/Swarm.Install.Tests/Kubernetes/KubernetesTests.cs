@@ -156,7 +156,7 @@ public sealed class KubernetesTests
         await shop.UntilAsync("the log says what to do", () =>
             Task.FromResult(shop.Log.Contains("run 'swarmctl cluster recover'", StringComparison.Ordinal))
         );
-        Assert.StartsWith("Unhealthy\n", await shop.GetFromPodAsync(survivor, "health"), StringComparison.Ordinal);
+        Assert.Equal("Unhealthy", await shop.GetFromPodAsync(survivor, "health"));
         Assert.Equal("ready\n", await shop.GetFromPodAsync(survivor, "health/ready"));
         Assert.Contains("has a leader again", await shop.SwarmctlAsync(survivor, "cluster recover"), StringComparison.Ordinal);
         await shop.WaitForPodsAsync(3);
@@ -166,6 +166,32 @@ public sealed class KubernetesTests
         await shop.KillAsync(await shop.GetPodsAsync());
         await shop.WaitForPodsAsync(3);
         Assert.Equal(2, shop.Log.Split("its stored objects are lost and must be recreated").Length - 1);
+    }
+
+    [Fact]
+    public async Task Template_KeepsItsJobs_ThroughARollout_AndThroughScalingToZeroAndBack()
+    {
+        await using KubernetesShop shop = await KubernetesShop.StartAsync(KubernetesShop.StatefulSet, program: "Swarm.Overload.Host");
+        await shop.WaitForPodsAsync(3);
+        await shop.UntilAsync("the service responds", async () => await shop.GetAsync("trial?state=Waiting") == "0");
+        await shop.PostAsync("trial?count=100&delay=1.00:00:00");
+        await ExpectAsync("Waiting", 100);
+
+        await shop.Lab.RunAsync("kubectl rollout restart statefulset/shop && kubectl rollout status statefulset/shop --timeout 5m");
+        await shop.WaitForPodsAsync(3);
+        await ExpectAsync("Waiting", 100);
+
+        await shop.Lab.RunAsync("kubectl scale statefulset/shop --replicas 0");
+        await shop.UntilAsync("all pods have ended", async () => await shop.GetPodsAsync() is [""]);
+        await shop.Lab.RunAsync("kubectl scale statefulset/shop --replicas 3");
+        await shop.WaitForPodsAsync(3);
+        await ExpectAsync("Waiting", 100);
+
+        await shop.PostAsync("trial?count=10");
+        await ExpectAsync("Succeeded", 10);
+
+        Task ExpectAsync(string state, int count) =>
+            shop.UntilAsync($"{count} jobs are {state}", async () => await shop.GetAsync($"trial?state={state}") == $"{count}");
     }
 
     [Fact]
@@ -187,7 +213,7 @@ public sealed class KubernetesTests
     }
 
     [Fact]
-    public async Task StatefulSet_StartsItsPodsInOrder_TheProbeNamesTheSetting()
+    public async Task StatefulSet_StartsItsPodsInOrder_TheLogNamesTheSetting()
     {
         await using KubernetesShop shop = await KubernetesShop.StartAsync(
             KubernetesShop.StatefulSet.Replace("Parallel", "OrderedReady", StringComparison.Ordinal)
@@ -197,9 +223,7 @@ public sealed class KubernetesTests
             Task.FromResult(shop.Log.Contains("podManagementPolicy", StringComparison.Ordinal))
         );
 
-        await shop.UntilAsync("the probe says why", async () =>
-            (await shop.GetFromPodAsync("shop-0", "health/ready")).Contains("'podManagementPolicy: Parallel'", StringComparison.Ordinal)
-        );
+        await shop.UntilAsync("the probe fails", async () => await shop.GetFromPodAsync("shop-0", "health/ready") == "not ready\n");
     }
 
     // An interrupted join leaves an unnamed node behind for longer than this test waits.
