@@ -13,6 +13,8 @@ namespace Swarm.EndToEnd.Testing;
 /// </summary>
 public static partial class DocumentedCode
 {
+    private const string MainStart = "Main(string[] args)\n{";
+
     private const string ImplicitUsings = """
         global using System;
         global using System.Collections.Generic;
@@ -56,6 +58,10 @@ public static partial class DocumentedCode
     /// <param name="document">The document path, relative to the repository root.</param>
     public static string GetCompileErrors(string document) =>
         string.Join('\n', Block().Matches(Read(document)).SelectMany(m => Emit(Stream.Null, Program(document, m))));
+
+    /// <summary>Returns a substitution that gives an example's node a state directory in place of the default one.</summary>
+    public static (string From, string To) StateIn(string directory) =>
+        (MainStart, $"{MainStart} args = [.. args, @\"--Swarm:StateDirectory={directory}\"];");
 
     /// <summary>Runs a C# code block. One that keeps state, in a cluster or on disk, runs a second time on that state.</summary>
     /// <param name="document">The document path, relative to the repository root.</param>
@@ -143,9 +149,7 @@ public static partial class DocumentedCode
             .AppendJoin('\n', lines[..body])
             .AppendLine("\ninternal static class Program\n{")
             .AppendLine(given)
-            .AppendLine(
-                "private static async System.Threading.Tasks.Task Main(string[] args)\n{\nawait System.Threading.Tasks.Task.CompletedTask;"
-            )
+            .AppendLine($"private static async System.Threading.Tasks.Task {MainStart}\nawait System.Threading.Tasks.Task.CompletedTask;")
             .AppendJoin('\n', lines[body..types])
             .AppendLine("\n}") // The last line can be a comment.
             .AppendJoin('\n', lines[types..])

@@ -14,7 +14,7 @@ public sealed class DockerApiDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/docker-cli.md",
             "AddDockerEngineApi(",
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("api => api.SocketGroup = \"docker\"", ""),
             (
                 "await app.RunAsync(\"http://unix:/run/swarm/docker.sock\");",

@@ -33,7 +33,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "class FewerReplicasAtNight",
             (">= 22 or < 6", night),
             ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
-            ("swarm-state", Path.Combine(_home, "night"))
+            DocumentedCode.StateIn(Path.Combine(_home, "night"))
         );
 
         Assert.Equal(expected, printed.Trim());
@@ -46,7 +46,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "docs/guides/custom-resources.md",
             "class PagePublisher",
             ("/mnt/www", _home),
-            ("swarm-state", Path.Combine(_home, "pages"))
+            DocumentedCode.StateIn(Path.Combine(_home, "pages"))
         );
 
         Assert.Equal("Published 7 characters", printed.Trim());
@@ -58,7 +58,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/extend-managers.md",
             "class SeatFeature",
-            ("swarm-state", Path.Combine(_home, "seats"))
+            DocumentedCode.StateIn(Path.Combine(_home, "seats"))
         );
 
         Assert.Equal("held taken", printed.Trim().ReplaceLineEndings(" "));
@@ -69,7 +69,11 @@ public sealed class EmbeddingDocumentTests : IDisposable
     {
         string directory = Path.Combine(_home, "crashes");
 
-        string printed = await DocumentedCode.RunAsync("docs/guides/extend-managers.md", "class CrashDetector", ("swarm-state", directory));
+        string printed = await DocumentedCode.RunAsync(
+            "docs/guides/extend-managers.md",
+            "class CrashDetector",
+            DocumentedCode.StateIn(directory)
+        );
 
         Assert.Equal("False", printed.Trim());
         Assert.Equal("stopped\n", await File.ReadAllTextAsync(Path.Combine(directory, "feature-crash-detector")));
@@ -81,7 +85,7 @@ public sealed class EmbeddingDocumentTests : IDisposable
             "docs/guides/embedding.md",
             "AddReplicated<Report>",
             ("10.0.0.5:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
-            ("swarm-state", Path.Combine(_home, "node"))
+            DocumentedCode.StateIn(Path.Combine(_home, "node"))
         );
         return printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }

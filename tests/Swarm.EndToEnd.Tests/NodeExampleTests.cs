@@ -19,14 +19,14 @@ public sealed class NodeExampleTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("docs/guides/extend-managers.md", "ReadMode.Lease", "swarm-state")]
-    [InlineData("docs/guides/placement.md", "AddPlacementPlugin<CheapNodes>", "swarm-state")]
-    public async Task Node_WithItsOwnSettings_IsAManager(string document, string words, string directory)
+    [InlineData("docs/guides/extend-managers.md", "ReadMode.Lease")]
+    [InlineData("docs/guides/placement.md", "AddPlacementPlugin<CheapNodes>")]
+    public async Task Node_WithItsOwnSettings_IsAManager(string document, string words)
     {
         string printed = await DocumentedCode.RunAsync(
             document,
             words,
-            (directory, $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             (
                 "await builder.Build().RunAsync();",
                 """

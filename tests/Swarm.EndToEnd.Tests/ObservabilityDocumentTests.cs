@@ -14,10 +14,7 @@ public sealed class ObservabilityDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/monitoring.md",
             "AddPrometheusExporter",
-            (
-                "node => node.StateDirectory = \"swarm-state\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
-            ),
+            DocumentedCode.StateIn($"{_home}/node"),
             (
                 "await app.RunAsync(\"http://127.0.0.1:9323\");",
                 $$"""

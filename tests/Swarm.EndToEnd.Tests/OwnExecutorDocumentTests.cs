@@ -18,7 +18,7 @@ public sealed class OwnExecutorDocumentTests : IDisposable
             Document,
             "CreateApplicationBuilder",
             ("127.0.0.1:4242", $"127.0.0.1:{ProcessCluster.FreePort()}"),
-            ("swarm-state", Path.Combine(_home, "node")),
+            DocumentedCode.StateIn(Path.Combine(_home, "node")),
             ("task-folders", Path.Combine(_home, "folders")),
             ("/srv/site", source)
         );

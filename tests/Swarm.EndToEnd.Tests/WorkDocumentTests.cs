@@ -20,10 +20,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             document,
             words,
-            (
-                "node => node.StateDirectory = \"swarm-state\"",
-                $"node => {{ node.StateDirectory = \"{_home}/node\"; node.Addresses.Listen = \"127.0.0.1:{ProcessCluster.FreePort()}\"; }}"
-            ),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("await builder.Build().RunAsync();", RunUntil(expected))
         );
 
@@ -46,7 +43,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/background-services.md",
             "work.Secret(",
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             (
                 "await builder.Build().RunAsync();",
                 RunUntil(Expected).Replace("await host.StartAsync();", CreateSecret, StringComparison.Ordinal)
@@ -63,7 +60,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/keyed-work.md",
             "AddKeyedWork<Device>",
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("await app.StartAsync();", "app.Urls.Add(\"http://127.0.0.1:0\"); await app.StartAsync();")
         );
 
@@ -83,7 +80,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/schedules.md",
             "AddSchedule<Invoices>",
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("await builder.Build().RunAsync();", Run)
         );
 
@@ -100,7 +97,7 @@ public sealed class WorkDocumentTests : IDisposable
     [InlineData("docs/guides/locks-and-leader-election.md", "AddLocks()", "imports with the fencing token ")]
     public async Task QueueAndLock_DoWhatThePageSays(string page, string words, string expected)
     {
-        string printed = await DocumentedCode.RunAsync(page, words, ("swarm-state", $"{_home}/node"));
+        string printed = await DocumentedCode.RunAsync(page, words, DocumentedCode.StateIn($"{_home}/node"));
 
         Assert.StartsWith(expected, printed, StringComparison.Ordinal);
     }
@@ -112,7 +109,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/job-retries-and-monitoring.md",
             "IJobManager",
-            ("swarm-state", $"{_home}/node")
+            DocumentedCode.StateIn($"{_home}/node")
         );
 
         Assert.Matches(@"^backup:\w+ took \d+ ms on .+\n1 succeeded in 24 hours", printed);
@@ -134,14 +131,14 @@ public sealed class WorkDocumentTests : IDisposable
         string hub = await DocumentedCode.RunAsync(
             Page,
             "AddSwarmBackplane",
-            ("swarm-state", $"{_home}/1"),
+            DocumentedCode.StateIn($"{_home}/1"),
             ("await app.RunAsync();", StartAndStop)
         );
-        string cache = await DocumentedCode.RunAsync(Page, "WithSwarmBackplane", ("swarm-state", $"{_home}/2"));
+        string cache = await DocumentedCode.RunAsync(Page, "WithSwarmBackplane", DocumentedCode.StateIn($"{_home}/2"));
         string own = await DocumentedCode.RunAsync(
             Page,
             "AddBroadcast",
-            ("swarm-state", $"{_home}/3"),
+            DocumentedCode.StateIn($"{_home}/3"),
             ("await host.WaitForShutdownAsync();", StopAfter("reloads"))
         );
 
@@ -155,7 +152,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/job-retries-and-monitoring.md",
             "AddJobFailureHandler<Import, ImportFailed>",
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("await host.WaitForShutdownAsync();", StopAfter("tells the user"))
         );
 
@@ -170,7 +167,7 @@ public sealed class WorkDocumentTests : IDisposable
             "docs/guides/outbox.md",
             "AddJobOutbox<ShopDb>",
             ("shop.db", $"{_home}/shop.db"),
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("await host.RunAsync();", "await host.StartAsync();" + StopAfter("sends the mail"))
         );
 
@@ -268,7 +265,7 @@ public sealed class WorkDocumentTests : IDisposable
             DocumentedCode.RunAsync(
                 "docs/guides/keyed-work.md",
                 "AddKeyedWork<TenantSync>",
-                ("swarm-state", $"{_home}/node"),
+                DocumentedCode.StateIn($"{_home}/node"),
                 ("await host.WaitForShutdownAsync();", StopAfter("\\nacme.com imports page"))
             );
 
@@ -282,7 +279,7 @@ public sealed class WorkDocumentTests : IDisposable
         string printed = await DocumentedCode.RunAsync(
             "docs/guides/scale-out-aspnet-core.md",
             "AddSharedConfig",
-            ("swarm-state", $"{_home}/node"),
+            DocumentedCode.StateIn($"{_home}/node"),
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls=http://127.0.0.1:0\"])"),
             ("await host.WaitForShutdownAsync();", $"if (Console.IsFirstRun) {{ {StopAfter("sale: True")} }} else await host.StopAsync();")
         );

@@ -20,7 +20,7 @@ public sealed class WorkspaceGuideTests
                 Document,
                 "CreateApplicationBuilder",
                 Image,
-                ("swarm-state", lab.PathOf("state")),
+                DocumentedCode.StateIn(lab.PathOf("state")),
                 ("UseDockerExecutor()", $"UseDockerExecutor(o => o.Endpoint = new Uri(\"{engine.Endpoint}\"))"),
                 ("await host.StopAsync();", """await host.StopAsync(); AppContext.SetData("workspace-output", Console.Output);""")
             );
