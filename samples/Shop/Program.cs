@@ -29,11 +29,6 @@ builder.Services.AddSignalR().AddSwarmBackplane();
 builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services.AddHttpClient().AddServiceDiscovery().AddSwarmEndpoints();
 
-// Connecting to a dead host can hang. After this timeout, the request fails over to the tenant's next owner.
-builder.Services.ConfigureHttpClientDefaults(http =>
-    http.UseSocketsHttpHandler((handler, _) => handler.ConnectTimeout = TimeSpan.FromSeconds(2))
-);
-
 // Suppress per-request logging.
 builder
     .Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning)

@@ -137,7 +137,11 @@ public sealed class KeyOwnerHttpTests : IDisposable
         using var sockets = new SocketsHttpHandler();
         sockets.ConnectCallback = async (context, token) =>
         {
-            await Task.Delay(context.DnsEndPoint.Port == port && !wasSent ? Timeout.Infinite : 0, token);
+            if (context.DnsEndPoint.Port == port && !wasSent)
+            {
+                await new TaskCompletionSource().Task.WaitAsync(token);
+            }
+
             var client = new TcpClient();
             await client.ConnectAsync(IPAddress.Loopback, context.DnsEndPoint.Port, token);
             return client.GetStream();
