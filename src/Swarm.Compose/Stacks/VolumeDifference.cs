@@ -5,8 +5,8 @@ using Swarm.Core;
 namespace Swarm.Compose;
 
 /// <summary>
-/// Compares a stack's volumes with those of its running services. Nodes ignore the options for a volume that already exists, so tasks would
-/// silently get the old volume.
+/// Compares a stack's volumes with those of its running services. A node rejects a task whose volume exists with other options, but only
+/// after the update has stopped the old task.
 /// </summary>
 internal static class VolumeDifference
 {

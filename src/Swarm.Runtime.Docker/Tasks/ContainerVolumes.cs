@@ -82,6 +82,42 @@ internal static class ContainerVolumes
         }
     }
 
+    /// <summary>Verifies that existing volumes have the options that the mounts ask for. The engine would silently ignore them.</summary>
+    /// <exception cref="TaskControllerException">A volume was created with other options.</exception>
+    public static async Task RequireSameOptionsAsync(CreateContainerParameters container, EngineAccess access, CancellationToken stop)
+    {
+        foreach (Mount mount in (container.HostConfig?.Mounts ?? []).Where(static m => m is { Type: "volume", Source.Length: > 0 }))
+        {
+            // A mount without options accepts any volume, unless a stack defines it.
+            IDictionary<string, string> wanted = mount.VolumeOptions?.DriverConfig?.Options ?? new Dictionary<string, string>();
+            bool isFromStack = IsFromStack(mount.VolumeOptions?.Labels);
+            if (wanted.Count == 0 && !isFromStack)
+            {
+                continue;
+            }
+
+            VolumeResponse? volume = await access.CallIfExistsAsync(
+                (client, token) => client.Volumes.InspectAsync(mount.Source!, token),
+                stop
+            );
+            if (volume is null || (wanted.Count == 0 && !IsFromStack(volume.Labels)))
+            {
+                continue;
+            }
+
+            // The values can contain passwords.
+            if (FindChangedOptions(volume, wanted) is { Length: > 0 } names)
+            {
+                throw new TaskControllerException(
+                    $"the volume {mount.Source} already exists with different driver options ({string.Join(", ", names)}), and volumes "
+                        + "cannot be modified. Use a new volume name, restore the old options, or remove the volume on this node"
+                );
+            }
+        }
+
+        static bool IsFromStack(IDictionary<string, string>? labels) => labels?.ContainsKey(ObjectNaming.StackLabel) == true;
+    }
+
     /// <summary>Describes the volumes for the task status, or returns null if the engine cannot inspect them.</summary>
     public static async Task<string?> DescribeAsync(
         ClusterTask task,
@@ -128,6 +164,27 @@ internal static class ContainerVolumes
         }
 
         return found;
+    }
+
+    private static string[] FindChangedOptions(VolumeResponse volume, IDictionary<string, string> wanted)
+    {
+        // An engine doesn't know the options of a plugin's volume that was created on another machine.
+        var actual = new Dictionary<string, string>(volume.Options ?? new Dictionary<string, string>());
+        if (volume.Driver != LocalVolumes.Driver && actual.Count == 0)
+        {
+            return [];
+        }
+
+        // Podman adds options that it derives from these three.
+        string[] dropped = [.. actual.Keys.Intersect(["type", "device", "o"]).Except(wanted.Keys)];
+        return
+        [
+            .. wanted
+                .Where(o => actual.GetValueOrDefault(o.Key) != o.Value)
+                .Select(static o => o.Key)
+                .Concat(dropped)
+                .Order(StringComparer.Ordinal),
+        ];
     }
 
     private static bool IsLocal(MountPoint mount) => mount is { Name.Length: > 0, Driver: LocalVolumes.Driver };

@@ -197,6 +197,7 @@ internal sealed class TaskContainer(ClusterTask task, DockerServices services)
     public async Task CreateAsync(CreateContainerParameters parameters, CancellationToken stop)
     {
         await ContainerVolumes.RequireExpectedAsync(task, services.Access, services.Logger, stop);
+        await ContainerVolumes.RequireSameOptionsAsync(parameters, services.Access, stop);
         ContainerVolumes.Mark(task, parameters);
         if (services.BootId.Length > 0)
         {
