@@ -23,6 +23,7 @@ internal static class OrchestrationControllers
         return
         [
             () => new OtherClusterLabels(),
+            () => options.Admission.Capacity,
             () => new DataLocationController(),
             () => new ServiceRemoval(),
             () => new NodeRemoval(),

@@ -23,6 +23,8 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
 
     public ManagerStatusList Managers => managers;
 
+    public TaskCapacity Capacity { get; init; } = new();
+
     /// <summary>Runs the admission rules and writes the service.</summary>
     /// <returns>The written service.</returns>
     /// <exception cref="SwarmException">A rule rejected the spec.</exception>
@@ -67,6 +69,13 @@ internal sealed class ServiceAdmission(IReadOnlyList<ManagerFeature> features, M
         }
 
         violations.ThrowIfAny();
+
+        // The leader's own changes stay within what was admitted, and a failed update must always be able to roll back.
+        if (change.Cause is SpecCause.Create or SpecCause.Update or SpecCause.Rollback or SpecCause.Restore)
+        {
+            Capacity.Require(state, change.Spec, change.StoredSpec);
+        }
+
         return change;
     }
 

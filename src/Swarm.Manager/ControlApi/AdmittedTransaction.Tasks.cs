@@ -38,6 +38,13 @@ internal sealed partial class AdmittedTransaction
         ServiceSpec admitted = AdmitStandalone(task);
         task.Spec = admitted.Task;
         task.ServiceAnnotations = admitted.Annotations;
+
+        // A full cluster must not lock users out of their workspaces.
+        if (!adopts && TaskSettings.GetResumedTaskId(task) is null)
+        {
+            admission.Capacity.Require(tx, task);
+        }
+
         task.Endpoint = new Endpoint();
         task.LogDriver = task.Spec.LogDriver ?? tx.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.TaskDefaults?.LogDriver;
         task.Status = new ClusterTaskStatus

@@ -12,7 +12,8 @@ internal sealed class ControlApiFeature : BuiltInFeature
 
     public override void AddTo(BuiltInContext manager)
     {
-        var options = new ControlServiceOptions { Features = manager.Admission.Kinds.Features };
+        manager.Admission.Capacity.Own = Core.MemoryBudget.Of(manager.Mailboxes);
+        var options = new ControlServiceOptions { Features = manager.Admission.Kinds.Features, Capacity = manager.Admission.Capacity };
         var control = new ControlService(
             manager.Writer,
             manager.Issuer,

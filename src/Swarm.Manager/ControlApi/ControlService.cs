@@ -63,7 +63,7 @@ internal sealed class ControlService : Control.ControlBase
         _managers = managers ?? new ManagerStatusList();
         _state = new StateReader(writer, read ?? (_ => Task.FromResult(_writer.Committed)));
         _roots = new RootCaChanges(issuer, new ExternalSigner(external, issuer), time ?? TimeProvider.System);
-        _admission = new ServiceAdmission(_options.Features, _managers);
+        _admission = new ServiceAdmission(_options.Features, _managers) { Capacity = _options.Capacity };
         _options.Validate();
     }
 

@@ -16,6 +16,9 @@ internal sealed class ControlServiceOptions
     /// <summary>Gets or sets the features whose rules apply to requests. Defaults to all built-in features.</summary>
     public IReadOnlyList<ManagerFeature> Features { get; set; } = SwarmManager.DefaultFeatures;
 
+    /// <summary>Gets or sets the count of admitted tasks, which is shared with the manager's controllers.</summary>
+    public TaskCapacity Capacity { get; set; } = new();
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public void Validate()

@@ -134,6 +134,7 @@ public sealed class PartsTests
         Assert.Equal(
             [
                 "other-cluster",
+                "task-capacity",
                 "data-locations",
                 "service-removal",
                 "node-removal",

@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// <remarks>
 /// Deletes stopped tasks whose desired state is REMOVE, orphaned tasks with no service, and each slot's oldest tasks beyond the cluster's
 /// history limit. Batch jobs also limit the number of retained runs. A task that caused an update to fail is kept so that users can read
-/// its logs.
+/// its logs. While the managers are low on memory, the history limit is 1.
 /// </remarks>
 internal sealed class TaskReaper : IController
 {
@@ -178,6 +178,11 @@ internal sealed class TaskReaper : IController
         if (_limit is not { } limit || head.Get<Service>(address.ServiceId) is not { } service)
         {
             return [];
+        }
+
+        if (limit is not (0 or 1) && _options.Admission.Capacity.IsLow)
+        {
+            limit = 1;
         }
 
         ulong attempts = MaxAttempts(service);
