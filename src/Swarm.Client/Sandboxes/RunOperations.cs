@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -33,7 +34,7 @@ public class RunOperations
     /// </exception>
     public virtual async Task<RunHandle> StartAsync(RunBuilder run, string? id = null, CancellationToken cancellationToken = default)
     {
-        SandboxSession session = await CreateAsync(run, id ?? IIdGenerator.Default.NewId(), cancellationToken);
+        SandboxSession session = await CreateAsync(run, id ?? IIdGenerator.Default.NewId(), isChosen: id is not null, cancellationToken);
         try
         {
             if (run.HasInput)
@@ -76,7 +77,7 @@ public class RunOperations
         ArgumentNullException.ThrowIfNull(run);
         ArgumentNullException.ThrowIfNull(options);
         FileCollector.Check(options, run.CollectedPaths);
-        SandboxSession session = await CreateAsync(run, options.Id, cancellationToken);
+        SandboxSession session = await CreateAsync(run, options.Id, isChosen: options.Id is not null, cancellationToken);
         span?.SetTag(SandboxTelemetry.TaskIdTag, session.Info.TaskId);
         try
         {
@@ -97,7 +98,7 @@ public class RunOperations
         }
     }
 
-    private async Task<SandboxSession> CreateAsync(RunBuilder run, string? id, CancellationToken cancellationToken)
+    private async Task<SandboxSession> CreateAsync(RunBuilder run, string? id, bool isChosen, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(run);
         SandboxSpec spec = await _sandboxes.ResolveAsync(run.Build(hasId: id is not null), cancellationToken);
@@ -108,6 +109,12 @@ public class RunOperations
         }
 
         // Only the response identifies a run without an ID. A run with one must start even if its caller detaches at once.
-        return await _sandboxes.CreateAnywayAsync(new CreateSandboxRequest { Id = id ?? "", Spec = spec }, cancellationToken);
+        var request = new CreateSandboxRequest
+        {
+            Id = id ?? "",
+            Spec = spec,
+            JobResourceId = isChosen ? CurrentJob.ResourceId ?? "" : "",
+        };
+        return await _sandboxes.CreateAnywayAsync(request, cancellationToken);
     }
 }

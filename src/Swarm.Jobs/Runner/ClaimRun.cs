@@ -19,7 +19,11 @@ internal sealed class ClaimRun(string id, Claim claim, ClaimWork work)
     public static ClaimRun? Current
     {
         get => Running.Value;
-        set => Running.Value = value;
+        set
+        {
+            Running.Value = value;
+            Core.Internal.CurrentJob.ResourceId = value?.Id;
+        }
     }
 
     public string Id => id;

@@ -13,11 +13,9 @@ namespace Swarm.Manager;
 
 /// <summary>Keeps each sandbox record in step with its task, enforces its deadlines, and fills the pools. Not thread-safe.</summary>
 /// <remarks>Its indexes always match the store's head, so a transaction can claim from them without racing another one.</remarks>
-internal sealed partial class SandboxController(int maxRecords) : IController, IDisposable
+internal sealed partial class SandboxController(int maxRecords, UsedRunIds usedIds) : IController, IDisposable
 {
     private const long MaxSpecBytes = 64 << 20;
-
-    private static readonly TimeSpan TombstoneLifetime = TimeSpan.FromHours(24);
 
     // Nothing expires this soon after an election: clients and nodes must reconnect, and the managers must compare their clocks.
     private static readonly TimeSpan NewLeaderGrace = TimeSpan.FromSeconds(30);
@@ -25,7 +23,6 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     private readonly WorkQueue<string> _changed = new();
     private readonly Dictionary<string, string> _keysByTask = new(StringComparer.Ordinal);
     private readonly Dictionary<string, CancellationTokenSource> _watches = new(StringComparer.Ordinal);
-    private readonly SortedSet<Tombstone> _tombstones = new(Comparer<Tombstone>.Create(Tombstone.Compare));
 
     // Records that existed when this controller started.
     private readonly HashSet<string> _inherited = new(StringComparer.Ordinal);
@@ -38,6 +35,8 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
     public string Name => "swarm.sandboxes";
 
     public SandboxOwners Owners { get; } = new();
+
+    public UsedRunIds UsedIds => usedIds;
 
     public void Initialize(IControllerInitContext context)
     {
@@ -72,6 +71,13 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
                 break;
             case Resource { Kind: SandboxRecords.PoolKind }:
                 OnPoolChanged(change.Old as Resource, change.New as Resource);
+                break;
+            case Resource job when change.New is null:
+                foreach (string key in usedIds.GetKeys(job.Id))
+                {
+                    _changed.Add(key);
+                }
+
                 break;
             case ClusterTask { ServiceId.Length: 0 } task:
                 OnTaskChanged(TaskSettings.GetResumedTaskId(task) ?? task.Id, head);
@@ -226,7 +232,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         _specBytes += (after?.SpecBytes ?? 0) - (before?.SpecBytes ?? 0);
         if (before is { IsTombstone: true })
         {
-            _tombstones.Remove(new Tombstone(before.LifetimeSince.ToDateTimeOffset(), key));
+            usedIds.Remove(key, before);
         }
         else if (before is not null)
         {
@@ -240,7 +246,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         }
         else if (after.IsTombstone)
         {
-            _tombstones.Add(new Tombstone(after.LifetimeSince.ToDateTimeOffset(), key));
+            usedIds.Add(key, after);
         }
         else
         {
@@ -300,6 +306,12 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
         if (Find(context.Head, key) is not { } record)
         {
             return true;
+        }
+
+        if (record.IsTombstone && record.JobResourceId.Length > 0)
+        {
+            return context.Head.Get<Resource>(record.JobResourceId) is not null
+                || (context.TryUpdate(tx => usedIds.Save(tx, key, record)) && TryAdvance(context, key));
         }
 
         Timestamp now = context.Now.ToTimestamp();
@@ -388,25 +400,7 @@ internal sealed partial class SandboxController(int maxRecords) : IController, I
             return;
         }
 
-        if (_tombstones.Count >= maxRecords)
-        {
-            tx.Remove<Resource>(_tombstones.Min.Key);
-        }
-
-        var tombstone = new SandboxRecord
-        {
-            IsTombstone = true,
-            Info = new SandboxInfo { TaskId = record.Info.TaskId },
-            Limits = new SandboxSpec { Lifetime = TombstoneLifetime.ToDuration() },
-            LifetimeSince = tx.Now,
-        };
-        SandboxRecords.Save(tx, key, tombstone);
+        usedIds.Save(tx, key, record);
         SandboxRecords.StopTask(tx, record, TaskState.Remove);
-    }
-
-    private readonly record struct Tombstone(DateTimeOffset Since, string Key)
-    {
-        public static int Compare(Tombstone a, Tombstone b) =>
-            a.Since == b.Since ? string.CompareOrdinal(a.Key, b.Key) : a.Since.CompareTo(b.Since);
     }
 }

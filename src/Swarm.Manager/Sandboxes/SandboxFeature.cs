@@ -2,6 +2,7 @@
 using System.Diagnostics.Metrics;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -12,7 +13,7 @@ internal sealed class SandboxFeature : ManagerFeature
     public override string Name => "sandboxes";
 
     /// <summary>
-    /// Gets the maximum combined number of runs, sandboxes and pool instances. The same limit applies separately to tombstones.
+    /// Gets the maximum combined number of runs, sandboxes and pool instances. The same limit applies separately to tombstones without a job.
     /// </summary>
     public int MaxRecords { get; init; } = 50_000;
 
@@ -20,7 +21,11 @@ internal sealed class SandboxFeature : ManagerFeature
     {
         builder.AddKind(SandboxRecords.Kind, isBackedUp: false);
         builder.AddKind(SandboxRecords.PoolKind);
-        builder.AddController(_ => new SandboxController(MaxRecords));
+        builder.AddController(context =>
+        {
+            var own = MemoryBudget.Of(context.Mailboxes);
+            return new SandboxController(MaxRecords, new UsedRunIds(MaxRecords, state => TaskCapacity.GetLimit(own, state) / 4));
+        });
         builder.OnStarting = static context => context.AddService(Sandboxes.BindService(new SandboxService(context)));
         foreach ((string method, MethodPolicy policy) in MethodPolicy.Sandboxes)
         {

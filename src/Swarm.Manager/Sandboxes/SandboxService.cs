@@ -281,9 +281,15 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
 
         if (record.IsTombstone)
         {
+            string outcome = record.Info.Exit switch
+            {
+                null => "",
+                { Outcome: TaskExit.Types.Outcome.Exited } exit => $" with exit code {exit.ExitCode}",
+                { } exit => $" with the outcome {exit.Outcome}",
+            };
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
-                $"run '{request.Id}' has already finished, and its result has expired. Increase KeepResult to keep results longer. "
+                $"run '{request.Id}' has already finished{outcome}, and its result has expired. Increase KeepResult to keep results longer. "
                     + "To run it again, use a new ID or call Sandboxes.RemoveAsync first"
             );
         }
@@ -295,6 +301,13 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
                 $"{(record.Info.IsRun ? "run" : "sandbox")} '{request.Id}' already exists with a different spec, input or pool. "
                     + "Use another ID, call FindAsync to keep using it unchanged, or remove it with its files"
             );
+        }
+
+        // A job may attach to a run that a finished job or other code has started.
+        if (tx.Get<Resource>(request.JobResourceId) is not null && tx.Get<Resource>(record.JobResourceId) is null)
+        {
+            record.JobResourceId = request.JobResourceId;
+            SandboxRecords.Save(tx, SandboxRecords.GetKey(request.Id), record);
         }
 
         Renew(tx, record, lifetime: null);
@@ -313,6 +326,11 @@ internal sealed partial class SandboxService(FeatureContext manager) : Sandboxes
         if (request.Spec is { } spec)
         {
             record = controller.Start(tx, spec, specHash, pool: "", request.Id);
+            if (spec.IsRun && tx.Get<Resource>(request.JobResourceId) is not null)
+            {
+                controller.UsedIds.RequireRoom(tx);
+                record.JobResourceId = request.JobResourceId;
+            }
         }
         else
         {

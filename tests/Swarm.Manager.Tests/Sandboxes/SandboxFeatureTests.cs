@@ -303,6 +303,75 @@ public sealed class SandboxFeatureTests
     }
 
     [Fact]
+    public void ExpiredRun_OfAStoredJob_IsNeitherEvictedNorExpired()
+    {
+        _world.Write(static tx =>
+            tx.Create(
+                new Extension
+                {
+                    Id = "jobs",
+                    Annotations = new() { Name = "jobs" },
+                }
+            )
+        );
+        _world.Write(static tx =>
+            tx.Create(
+                new Resource
+                {
+                    Id = "job",
+                    Kind = "jobs",
+                    Annotations = new() { Name = "job" },
+                }
+            )
+        );
+        Finish("kept", "job");
+        _world.Write(static tx =>
+        {
+            string key = SandboxRecords.GetKey("kept");
+            SandboxRecord old = SandboxRecords.Find(tx, key)!;
+            old.LifetimeSince -= Seconds(30 * 24 * 3600);
+            SandboxRecords.Save(tx, key, old);
+        });
+        _world.StartNewTerm();
+        FinishOthers("a", "b", "c", "d");
+        AssertFails(StatusCode.FailedPrecondition, () => _world.Create("kept", RunSpec()));
+
+        _world.Write(static tx => tx.Remove<Resource>("job"));
+        FinishOthers("e", "f");
+        Assert.Equal(State.Starting, _world.Create("kept", RunSpec()).State);
+
+        void FinishOthers(params string[] ids) => Array.ForEach(ids, id => Finish(id, "finished-job"));
+
+        void Finish(string id, string job)
+        {
+            _world.Call(c =>
+                c.CreateSandboxAsync(
+                    new()
+                    {
+                        Id = id,
+                        Spec = RunSpec(),
+                        JobResourceId = job,
+                    }
+                )
+            );
+            _world.Report(TaskState.Complete);
+            _world.Wait(11);
+        }
+    }
+
+    [Fact]
+    public void UsedRunIds_AtTheirByteLimit_RefuseNewRunsUntilOneIsReleased()
+    {
+        var ids = new UsedRunIds(maxEvictable: 1, static _ => 100);
+        var tombstone = new SandboxRecord { IsTombstone = true, JobResourceId = "job" };
+
+        ids.Add("key", tombstone);
+        Assert.Equal(SwarmErrorCode.ResourceExhausted, Assert.Throws<SwarmException>(() => ids.RequireRoom(_world.World.State)).Code);
+        ids.Remove("key", tombstone);
+        ids.RequireRoom(_world.World.State);
+    }
+
+    [Fact]
     public void Backup_ContainsOnlyThePool()
     {
         _world.SetPool(Spec(), size: 1);

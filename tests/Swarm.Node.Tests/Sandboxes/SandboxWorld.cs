@@ -62,15 +62,7 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
     public static SandboxWorld Create(int managers = 1)
     {
         var world = new SandboxWorld(seed: 1, keepsLogs: true, managers);
-        SandboxMachine first = world.Machines[0];
-        foreach (SandboxMachine machine in world.Machines)
-        {
-            NodeRole role = machine == world.Worker ? NodeRole.Worker : NodeRole.Manager;
-            world.Start(machine, machine == first ? null : Join(first.Node, first.Endpoint, role));
-            world.Await(machine.Started);
-        }
-
-        world.RunFor(2);
+        world.StartAll();
         return world;
     }
 
@@ -180,6 +172,19 @@ internal class SandboxWorld : SimulatedWorld<SandboxMachine>
     {
         base.Configure(node, machine);
         AddContainers(node, machine);
+    }
+
+    protected void StartAll()
+    {
+        SandboxMachine first = Machines[0];
+        foreach (SandboxMachine machine in Machines)
+        {
+            NodeRole role = machine == Worker ? NodeRole.Worker : NodeRole.Manager;
+            Start(machine, machine == first ? null : Join(first.Node, first.Endpoint, role));
+            Await(machine.Started);
+        }
+
+        RunFor(2);
     }
 
     protected void AddContainers(ISwarmBuilder node, SandboxMachine machine)
