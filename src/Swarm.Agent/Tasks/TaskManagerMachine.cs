@@ -477,7 +477,8 @@ internal sealed class TaskManagerMachine
                 return Max(TaskState.Shutdown, _task.DesiredState);
             }
 
-            return _isHeld && _task.DesiredState is TaskState.Running or TaskState.Complete ? TaskState.Ready : _task.DesiredState;
+            bool mustWait = _isHeld || PinnedTasks.AwaitsLocation(_task);
+            return mustWait && _task.DesiredState is TaskState.Running or TaskState.Complete ? TaskState.Ready : _task.DesiredState;
         }
     }
 

@@ -125,7 +125,7 @@ public static class TaskSettings
 
     /// <summary>Gets whether a task keeps running while its node restarts, because nothing would replace it.</summary>
     public static bool OutlivesNode(ClusterTask task) =>
-        (IsStandalone(task) || task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)
+        (IsStandalone(task) || PinnedTasks.IsPinned(task) || task.Spec?.Restart?.Condition == RestartPolicy.Types.RestartCondition.None)
         && RuntimeNames.Get(task.Spec) is not (RuntimeNames.InProcess or RuntimeNames.NetworkCheck);
 
     /// <summary>Gets whether a task waits for a client to start it.</summary>

@@ -18,6 +18,7 @@ internal sealed class DataLocationController : IController
     public const int MaxUnused = 1_000;
 
     private readonly WorkQueue<string> _tasks = new();
+    private readonly WorkQueue<string> _pins = new();
     private readonly WorkQueue<string> _writers = new();
     private readonly WorkQueue<string> _readers = new();
     private readonly HashSet<string> _movedSources = new(StringComparer.Ordinal);
@@ -43,6 +44,13 @@ internal sealed class DataLocationController : IController
         if (change.New is Service changed)
         {
             EnqueueWriter(changed, change.Old as Service);
+            if (change.Old is Service before && changed.Spec.Task?.Container?.Mounts.Count > 0 && !PinsAlike(before.Spec, changed.Spec))
+            {
+                foreach (ClusterTask task in head.TasksByService(changed.Id))
+                {
+                    Enqueue(task);
+                }
+            }
         }
 
         switch (change.Old, change.New)
@@ -64,7 +72,12 @@ internal sealed class DataLocationController : IController
 
     public bool Reconcile(IControllerContext context)
     {
-        if (!_tasks.TryProcessAll(context, TryRecord) || !_writers.TryProcessAll(context, SharedVolumes.TryInherit))
+        // A task is released only after its location is in the log.
+        if (
+            !_tasks.TryProcessAll(context, TryRecord)
+            || !_pins.TryProcessAll(context, TryUpdatePin)
+            || !_writers.TryProcessAll(context, SharedVolumes.TryInherit)
+        )
         {
             return true;
         }
@@ -104,6 +117,31 @@ internal sealed class DataLocationController : IController
         task.DesiredState is TaskState.Running or TaskState.Complete
         && task.ObservedState() is TaskState.Starting or TaskState.Running or TaskState.Complete or TaskState.Failed;
 
+    private static bool IsAboutToStart(ClusterTask task) =>
+        task.DesiredState is TaskState.Running or TaskState.Complete
+        && task.ObservedState() == TaskState.Ready
+        && PinnedTasks.AwaitsLocation(task);
+
+    private static bool PinsAlike(ServiceSpec before, ServiceSpec after) =>
+        LocalVolumes.HasOneReplica(before) == LocalVolumes.HasOneReplica(after)
+        && LocalVolumes.StayLabel.Get(before.Annotations) == LocalVolumes.StayLabel.Get(after.Annotations);
+
+    // Also labels tasks that were placed by an earlier version, or whose service has been scaled since.
+    private static bool TryUpdatePin(IControllerContext context, string taskId)
+    {
+        IStoreReader head = context.Head;
+        if (head.Get<ClusterTask>(taskId) is not { } task || head.Get<Service>(task.ServiceId) is not { } service)
+        {
+            return true;
+        }
+
+        bool isPinned = head.Get<Node>(task.NodeId) is { } node && ExpectedData.IsPinned(service.Spec, task, node);
+        bool isCurrent = isPinned == PinnedTasks.IsPinned(task) && !PinnedTasks.AwaitsLocation(task);
+        return isCurrent
+            || !(HasStarted(task) || IsAboutToStart(task))
+            || context.TryUpdateOrSkip(task, tx => tx.Update(PinnedTasks.With(task, isPinned)));
+    }
+
     // The node's last volume report may predate the deletion, so check task rejections too.
     private static bool HasMissedData(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete
@@ -114,9 +152,15 @@ internal sealed class DataLocationController : IController
     {
         // Every status of a run or sandbox counts, because a short run may already be removed when the first one arrives.
         bool followsVolume = LocalVolumes.GetFollowedSources(task).Count > 0;
-        if (followsVolume || ((HasStarted(task) || HasMissedData(task)) && LocalVolumes.GetSources(task.Spec).Count > 0))
+        bool usesData = HasStarted(task) || IsAboutToStart(task);
+        if (followsVolume || ((usesData || HasMissedData(task)) && LocalVolumes.GetSources(task.Spec).Count > 0))
         {
             _tasks.Add(task.Id);
+        }
+
+        if (usesData && task.MustRun() && task.ServiceId.Length > 0 && task.Spec?.Container?.Mounts.Count > 0)
+        {
+            _pins.Add(task.Id);
         }
     }
 

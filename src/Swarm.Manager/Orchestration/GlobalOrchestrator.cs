@@ -42,7 +42,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
-        if (node.MustBeEmpty() && !Array.Exists(slot.Runnable, node.KeepsWhileDraining))
+        if (node.MustBeEmpty() && Array.TrueForAll(slot.Runnable, task => NodeDrain.MustLeave(task, node)))
         {
             return StopTasks(slot.Runnable, TaskState.Shutdown);
         }

@@ -154,7 +154,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         }
     }
 
-    // A volume's location is recorded when its task reports a start. A node can start the task and fail before that report arrives.
+    // A Docker Engine worker doesn't wait for the location to be recorded, so it can start a task and fail before reporting that.
     private void WarnIfDataMayBeLeft(Node old, Node? node, StoreView state)
     {
         if (node is not null && Equals(old.Status, node.Status))
@@ -165,7 +165,7 @@ internal sealed partial class RestartLog(ILogger logger) : IReactor
         foreach (ClusterTask task in state.TasksByNode(old.Id))
         {
             bool isNewlyLost = !old.HasLost(task) && (node is null || node.HasLost(task));
-            bool isUnreported = task.ObservedState() is < TaskState.Starting or TaskState.Orphaned;
+            bool isUnreported = task.ObservedState() is < TaskState.Starting or TaskState.Orphaned && !PinnedTasks.IsPinned(task);
             if (isNewlyLost && isUnreported && state.Get<Service>(task.ServiceId) is { } service && task.HasSlotNumber(service))
             {
                 WarnAboutUnrecordedVolumes(old, task, service, state);

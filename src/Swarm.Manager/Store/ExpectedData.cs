@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
 using Swarm.Store;
 
@@ -25,6 +26,29 @@ internal static class ExpectedData
             .. FindRead(state, service, task).Where(l => IsListed(l) || l.NodeId == node.Id),
         ];
     }
+
+    /// <summary>Gets whether a placed task can run only on its node, and that node's agent knows what this means.</summary>
+    public static bool IsPinned(ServiceSpec service, ClusterTask task, Node node)
+    {
+        if (node.Description?.Engine?.Labels.ContainsKey(NodeCapabilities.Label(NodeCapabilities.Supervision)) != true)
+        {
+            return false;
+        }
+
+        bool hasDataOnEachNode = service.Global is not null && !LocalVolumes.MayLoseData(service.Annotations);
+        return LocalVolumes.GetPinningVolumes(service, task, node).Count > 0
+            || (hasDataOnEachNode && LocalVolumes.GetSources(task.Spec).Any(source => !EngineVolumes.IsRemote(node, source)));
+    }
+
+    /// <summary>Gets whether a task would write to a volume that pins it, although no location names its node yet.</summary>
+    public static bool IsUnrecorded(IStoreReader state, Service service, ClusterTask task, Node node) =>
+        task.HasSlotNumber(service)
+        && LocalVolumes
+            .GetSources(task.Spec)
+            .Where(source => LocalVolumes.IsPinned(service.Spec, source))
+            .Any(source =>
+                DataLocationRecords.Read(state.Get<Resource>(DataLocationRecords.GetId(service.Spec, task, source)))?.NodeId != node.Id
+            );
 
     /// <summary>Finds the locations of the volumes that a task reads and other services write.</summary>
     public static IEnumerable<DataLocation> FindRead(IStoreReader state, ServiceSpec service, ClusterTask task) =>

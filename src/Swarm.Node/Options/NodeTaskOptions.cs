@@ -20,8 +20,9 @@ public sealed class NodeTaskOptions
     public bool StopOnShutdown { get; set; } = true;
 
     /// <summary>
-    /// Gets or sets whether runs, sandboxes and tasks that never restart keep running despite <see cref="StopOnShutdown"/>, so that they
-    /// survive an application restart. In-process work always stops, as do all tasks on a node that is ephemeral or leaves its cluster.
+    /// Gets or sets whether runs, sandboxes, tasks that stay with a local volume and tasks that never restart keep running despite
+    /// <see cref="StopOnShutdown"/>, so that they survive an application restart. In-process work always stops, as do all tasks on a node
+    /// that is ephemeral or leaves its cluster.
     /// </summary>
     /// <value>The default is true. If false, workspaces are suspended, and other sandboxes and runs are removed.</value>
     public bool KeepIrreplaceable { get; set; } = true;

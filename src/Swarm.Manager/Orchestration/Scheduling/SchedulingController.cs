@@ -157,10 +157,14 @@ internal sealed class SchedulingController : IController
             return task;
         }
 
-        DataLocation[] expected = tx.Get<Service>(task.ServiceId)?.Spec is { } service
-            ? ExpectedData.Find(tx, service, task, node)
-            : StandaloneVolumes.Place(tx, task, node);
-        return expected.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, expected);
+        Service? service = tx.Get<Service>(task.ServiceId);
+        DataLocation[] expected = service is null
+            ? StandaloneVolumes.Place(tx, task, node)
+            : ExpectedData.Find(tx, service.Spec, task, node);
+        task = expected.Length == 0 ? task : DataLocationRecords.WithExpectedVolumes(task, expected);
+        return service is not null && ExpectedData.IsPinned(service.Spec, task, node)
+            ? PinnedTasks.With(task, isPinned: true, awaitsLocation: ExpectedData.IsUnrecorded(tx, service, task, node))
+            : task;
     }
 
     // Requests that a volume be published on a node, unless it already has a publish status there.
