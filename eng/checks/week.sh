@@ -589,7 +589,7 @@ step_expired_certificate() {
 restore_cluster() {
   local n
   rm -f "$state/backup"
-  ctl backup "$state/backup" || die "the backup failed"
+  ctl backup --unencrypted "$state/backup" || die "the backup failed"
   died=$(now)
   for n in $(seq "$machines"); do "$1" "$n"; done
   create_cluster 2

@@ -18,14 +18,16 @@ internal static class BackupCommands
         Option<bool> force = new("--force", "-f") { Description = "Overwrite an existing file after the new backup is complete" };
         Option<bool> other = new("--other-cluster") { Description = "With --force, also overwrite a backup of a different cluster" };
         Option<string?> key = KeyFile("Encrypt the backup with the key in this file");
+        Option<bool> plain = new("--unencrypted") { Description = "Write the backup without a key, with all secrets in clear text" };
         const string Description = "Back up the configuration of a running cluster to a file";
-        return cli.CreateCommand("backup", Description, [file, force, other, key], async run =>
+        return cli.CreateCommand("backup", Description, [file, force, other, key, plain], async run =>
         {
             var options = new SaveBackupOptions
             {
                 Overwrite = run.Get(force),
                 OverwriteOtherCluster = run.Get(other),
                 Key = Key(run.Get(key)),
+                Unencrypted = run.Get(plain),
             };
             Print(run, await run.Client.Backups.SaveAsync(run.Get(file), options, run.Cancellation));
         });

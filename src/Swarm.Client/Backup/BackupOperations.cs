@@ -33,12 +33,13 @@ public class BackupOperations
     /// and then renamed, so the destination never holds a partial backup.
     /// </summary>
     /// <param name="path">The path of the file.</param>
-    /// <param name="options">The backup options, or null for the defaults.</param>
+    /// <param name="options">The backup options, with either a key or <see cref="SaveBackupOptions.Unencrypted"/>.</param>
     /// <param name="cancellationToken">Cancels the backup, leaving no file behind.</param>
     /// <returns>A summary of the backup.</returns>
     /// <exception cref="SwarmException">
-    /// AlreadyExists: the file exists, or may be another cluster's backup. ResourceExhausted: the file cannot be written. Unimplemented:
-    /// the manager does not support backups. Other codes: the call failed. No partial file is left behind.
+    /// InvalidArgument: the options have no key. AlreadyExists: the file exists, or may be another cluster's backup. ResourceExhausted: the
+    /// file cannot be written. Unimplemented: the manager does not support backups. Other codes: the call failed. No partial file is left
+    /// behind.
     /// </exception>
     public virtual async Task<BackupSummary> SaveAsync(
         string path,
@@ -47,7 +48,20 @@ public class BackupOperations
     )
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
-        options ??= new SaveBackupOptions();
+        if (options is null or { Key: null, Unencrypted: false })
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "a backup contains all secrets, so it needs a key (--key-file, or SaveBackupOptions.Key in C#). Generate one with "
+                    + "'openssl rand -base64 32', or write the secrets in clear text (--unencrypted, or SaveBackupOptions.Unencrypted)."
+            );
+        }
+
+        if (options is { Key: not null, Unencrypted: true })
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "an unencrypted backup cannot have a key. Choose one of the two.");
+        }
+
         return await new CallRetry(_calls.Time).RunAsync(() => SaveOnceAsync(path, options, cancellationToken), cancellationToken);
     }
 
@@ -184,7 +198,9 @@ public class BackupOperations
         string other;
         try
         {
-            other = (await BackupFile.CheckAsync(path, options.Key, cancellationToken)).ClusterId;
+            other = (
+                await BackupFile.CheckAsync(path, await IsEncryptedAsync(path, cancellationToken) ? options.Key : null, cancellationToken)
+            ).ClusterId;
         }
         catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
         {
@@ -207,6 +223,23 @@ public class BackupOperations
                 $"{path} is a backup of cluster {other}, but this is cluster {created.ClusterId}. {Advice}"
             );
         }
+    }
+
+    // A scheduled backup that gains a key must still be able to replace its unencrypted predecessor.
+    private static async Task<bool> IsEncryptedAsync(string path, CancellationToken cancellationToken)
+    {
+        await using FileStream file = BackupFile.Open(path);
+        using var reader = new BackupFileReader(file, path, key: null);
+        try
+        {
+            await reader.ReadAsync(cancellationToken);
+        }
+        catch (SwarmException)
+        {
+            // Checking the whole file reports this again.
+        }
+
+        return reader.IsEncrypted;
     }
 
     private static FileStream Create(string path) =>

@@ -18,9 +18,11 @@ public sealed class SaveBackupOptions
     /// <value>The default is false.</value>
     public bool OverwriteOtherCluster { get; set; }
 
-    /// <summary>
-    /// Gets or sets the encryption key. Without encryption, anyone who can read the file can read all the cluster's secrets.
-    /// </summary>
-    /// <value>The default is null, for no encryption.</value>
+    /// <summary>Gets or sets the encryption key, which is required unless <see cref="Unencrypted"/> is set.</summary>
+    /// <value>The default is null.</value>
     public BackupKey? Key { get; set; }
+
+    /// <summary>Gets or sets whether to write the backup without a key, so that anyone who can read it can read all secrets.</summary>
+    /// <value>The default is false.</value>
+    public bool Unencrypted { get; set; }
 }

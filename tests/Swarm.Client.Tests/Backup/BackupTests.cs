@@ -18,6 +18,8 @@ public sealed class BackupTests : IDisposable
 
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-backup-").FullName;
 
+    private static SaveBackupOptions Plain => new() { Unencrypted = true };
+
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     private string Path => System.IO.Path.Combine(_directory, "cluster.backup");
@@ -29,7 +31,7 @@ public sealed class BackupTests : IDisposable
         await using TestManager to = await NewClusterAsync();
         static SwarmClient Connect(TestManager manager) => new(manager.Invoker.Intercept(new InterruptingInterceptor(1, streams: 1)));
 
-        await Connect(from).Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        await Connect(from).Backups.SaveAsync(Path, Plain, Cancellation);
         RestoreSummary summary = await Connect(to).Backups.RestoreAsync(Path, cancellationToken: Cancellation);
 
         Assert.Equal(RandomStore.Content(from.Writer.Committed).Count, (int)summary.Restored);
@@ -41,7 +43,7 @@ public sealed class BackupTests : IDisposable
     {
         await using TestManager from = await OldClusterAsync(1);
         await using TestManager to = await NewClusterAsync();
-        await from.Client.Backups.SaveAsync(Path, null, Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         var client = new SwarmClient(to.Invoker.Intercept(new InterruptingInterceptor(1, streams: 1) { IsNoticedLate = true }));
 
         RestoreSummary summary = await client.Backups.RestoreAsync(Path, cancellationToken: Cancellation);
@@ -57,7 +59,7 @@ public sealed class BackupTests : IDisposable
         await from.PutAsync(
             TestObjects.Service(0).WithUpdateStatus(new() { State = Api.UpdateStatus.Types.UpdateState.RollbackCompleted })
         );
-        await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
 
         await to.Client.Backups.RestoreAsync(Path, cancellationToken: Cancellation);
 
@@ -71,7 +73,7 @@ public sealed class BackupTests : IDisposable
         await using TestManager from = await OldClusterAsync(1);
         await using TestManager to = await NewClusterAsync();
         await from.Client.Services.CreateAsync(ServiceBuilder.From(TestObjects.Spec("db")).Constraint("node.labels.rack==4"), Cancellation);
-        await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         await to.WriteAsync(static tx => tx.All<Node>().ToList().ForEach(n => tx.Update(n.WithSpec(new()))));
 
         MessageAssert.Mentions((await to.CtlAsync("restore", Path)).Error, "service db", "node.labels.rack==4", "host-1", "not restored");
@@ -90,7 +92,11 @@ public sealed class BackupTests : IDisposable
         await using TestManager to = await NewClusterAsync();
         BackupKey? key = isSealed ? Key : null;
 
-        BackupSummary saved = await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Key = key }, Cancellation);
+        BackupSummary saved = await from.Client.Backups.SaveAsync(
+            Path,
+            new SaveBackupOptions { Key = key, Unencrypted = !isSealed },
+            Cancellation
+        );
         RestoreSummary restored = await to.Client.Backups.RestoreAsync(Path, new RestoreBackupOptions { Key = key }, Cancellation);
 
         Assert.Equal(RandomStore.Content(from.Writer.Committed), RandomStore.Content(to.Writer.Committed));
@@ -114,7 +120,7 @@ public sealed class BackupTests : IDisposable
     {
         await using TestManager from = await TestManager.StartAsync();
         await from.WriteAsync(tx => RandomStore.Fill(tx, RandomStore.Cluster("old-one"), []));
-        await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         byte[] whole = await File.ReadAllBytesAsync(Path, Cancellation);
         Assert.InRange(whole.Length, 300, 2000);
 
@@ -164,7 +170,16 @@ public sealed class BackupTests : IDisposable
         await using TestManager from = await OldClusterAsync(3);
         await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Key = Key }, Cancellation);
         byte[] isSealed = await File.ReadAllBytesAsync(Path, Cancellation);
-        await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Overwrite = true, OverwriteOtherCluster = true }, Cancellation);
+        await from.Client.Backups.SaveAsync(
+            Path,
+            new SaveBackupOptions
+            {
+                Unencrypted = true,
+                Overwrite = true,
+                OverwriteOtherCluster = true,
+            },
+            Cancellation
+        );
         byte[] plain = await File.ReadAllBytesAsync(Path, Cancellation);
 
         SwarmException wrong = await CheckCorruptAsync(isSealed, new BackupKey("another long text"), SwarmErrorCode.PermissionDenied);
@@ -180,7 +195,7 @@ public sealed class BackupTests : IDisposable
     public async Task Check_OfAnotherVersionOrAnotherFile_SaysSo()
     {
         await using TestManager from = await OldClusterAsync(3);
-        await from.Client.Backups.SaveAsync(Path, cancellationToken: Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         byte[] newer = await File.ReadAllBytesAsync(Path, Cancellation);
         newer[8] = 2;
         RecomputeHashes(newer);
@@ -202,21 +217,43 @@ public sealed class BackupTests : IDisposable
         await using TestManager from = await OldClusterAsync(3);
         await File.WriteAllTextAsync(Path, "precious", Cancellation);
 
-        SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, null, Cancellation));
+        SwarmException rejected = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, Plain, Cancellation));
         Assert.Equal(SwarmErrorCode.AlreadyExists, rejected.Code);
         await Assert.ThrowsAsync<SwarmException>(() =>
-            Cut(from, 2).SaveAsync(Path, new SaveBackupOptions { Overwrite = true }, Cancellation)
+            Cut(from, 2).SaveAsync(Path, new SaveBackupOptions { Unencrypted = true, Overwrite = true }, Cancellation)
         );
         Assert.Equal("precious", await File.ReadAllTextAsync(Path, Cancellation));
         OnlyTheFile();
 
-        await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Overwrite = true }, Cancellation);
+        await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Unencrypted = true, Overwrite = true }, Cancellation);
         await BackupFile.CheckAsync(Path, null, Cancellation);
         OnlyTheFile();
         SwarmException directory = await Assert.ThrowsAsync<SwarmException>(() =>
-            from.Client.Backups.SaveAsync(_directory, null, Cancellation)
+            from.Client.Backups.SaveAsync(_directory, Plain, Cancellation)
         );
         Assert.Contains("is a directory", directory.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Save_NeedsAKeyOrAnExplicitChoice_AndCanReplaceAnUnencryptedBackup()
+    {
+        await using TestManager from = await OldClusterAsync(3);
+
+        (await from.CtlAsync("backup", Path)).FailedWith("--key-file");
+        foreach (
+            SaveBackupOptions? options in (SaveBackupOptions?[])[null, new() { Overwrite = true }, new() { Key = Key, Unencrypted = true }]
+        )
+        {
+            SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
+                from.Client.Backups.SaveAsync(Path, options, Cancellation)
+            );
+            Assert.Equal(SwarmErrorCode.InvalidArgument, error.Code);
+        }
+
+        Assert.Empty(Directory.GetFiles(_directory));
+        (await from.CtlAsync("backup", Path, "--unencrypted")).Succeeded();
+        Assert.False((await BackupFile.CheckAsync(Path, null, Cancellation)).IsEncrypted);
+        Assert.True((await from.Client.Backups.SaveAsync(Path, new() { Key = Key, Overwrite = true }, Cancellation)).IsEncrypted);
     }
 
     /// <summary>A machine that lost its state directory and created a new cluster must not replace the only good backup.</summary>
@@ -227,16 +264,20 @@ public sealed class BackupTests : IDisposable
     {
         await using TestManager from = await OldClusterAsync(3);
         await using TestManager other = await NewClusterAsync();
-        await from.Client.Backups.SaveAsync(Path, new SaveBackupOptions { Key = isEncrypted ? Key : null }, Cancellation);
+        await from.Client.Backups.SaveAsync(
+            Path,
+            new SaveBackupOptions { Key = isEncrypted ? Key : null, Unencrypted = !isEncrypted },
+            Cancellation
+        );
         byte[] good = await File.ReadAllBytesAsync(Path, Cancellation);
 
-        (await other.CtlAsync("backup", Path, "--force")).FailedWith("--other-cluster");
+        (await other.CtlAsync("backup", Path, "--unencrypted", "--force")).FailedWith("--other-cluster");
         Assert.Equal(good, await File.ReadAllBytesAsync(Path, Cancellation));
         OnlyTheFile();
 
-        (await other.CtlAsync("backup", Path, "--force", "--other-cluster")).Succeeded();
+        (await other.CtlAsync("backup", Path, "--unencrypted", "--force", "--other-cluster")).Succeeded();
         Assert.NotEqual("old-one", (await BackupFile.CheckAsync(Path, null, Cancellation)).ClusterId);
-        (await other.CtlAsync("backup", Path, "--force")).Succeeded();
+        (await other.CtlAsync("backup", Path, "--unencrypted", "--force")).Succeeded();
     }
 
     [Theory]
@@ -249,7 +290,7 @@ public sealed class BackupTests : IDisposable
         await using TestManager from = await OldClusterAsync(3);
         var backups = new BackupOperations(new ApiCalls(from.Invoker)) { CreateFile = path => new FullDisk(path, room) };
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => backups.SaveAsync(Path, null, Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => backups.SaveAsync(Path, Plain, Cancellation));
 
         Assert.Contains("No space left on device", error.Message, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
@@ -268,7 +309,7 @@ public sealed class BackupTests : IDisposable
             Cancellation
         );
 
-        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, null, Cancellation));
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => from.Client.Backups.SaveAsync(Path, Plain, Cancellation));
 
         Assert.StartsWith("the backup cannot be restored: the config large is", error.Message, StringComparison.Ordinal);
         Assert.Empty(Directory.EnumerateFileSystemEntries(_directory));
@@ -286,7 +327,7 @@ public sealed class BackupTests : IDisposable
         await using TestManager from = await OldClusterAsync(3, new BackupOptions { MaxPartBytes = 1024 });
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() =>
-            Cut(from, parts, quietly).SaveAsync(Path, null, Cancellation)
+            Cut(from, parts, quietly).SaveAsync(Path, Plain, Cancellation)
         );
 
         Assert.Contains(
@@ -305,7 +346,7 @@ public sealed class BackupTests : IDisposable
     {
         await using TestManager from = await OldClusterAsync(3, new BackupOptions { MaxPartBytes = 1024 });
         await using TestManager to = await NewClusterAsync();
-        await from.Client.Backups.SaveAsync(Path, null, Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         StoreView before = to.Writer.Committed;
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => Cut(to, parts).RestoreAsync(Path, null, Cancellation));
@@ -336,7 +377,7 @@ public sealed class BackupTests : IDisposable
     {
         await using TestManager from = await OldClusterAsync(3);
         await using TestManager to = await NewClusterAsync();
-        await from.Client.Backups.SaveAsync(Path, null, Cancellation);
+        await from.Client.Backups.SaveAsync(Path, Plain, Cancellation);
         byte[] bytes = await File.ReadAllBytesAsync(Path, Cancellation);
         bytes[^40] ^= 1;
         await File.WriteAllBytesAsync(Path, bytes, Cancellation);
@@ -362,7 +403,7 @@ public sealed class BackupTests : IDisposable
         Assert.Contains("By                   : test 1.0\n", saved, StringComparison.Ordinal);
         Assert.Contains("Encrypted            : yes\n", saved, StringComparison.Ordinal);
         Assert.Matches(@"Objects              : \d extensions?, .*\d services?\n", saved);
-        (await from.CtlAsync("backup", Path)).FailedWith("--force");
+        (await from.CtlAsync("backup", Path, "--key-file", key)).FailedWith("--force");
         (await from.CtlAsync("restore", Path, "--check")).FailedWith("--key-file");
         string check = (await from.CtlAsync("restore", Path, "--check", "--key-file", key)).Succeeded().Output;
         Assert.StartsWith(saved, check, StringComparison.Ordinal);

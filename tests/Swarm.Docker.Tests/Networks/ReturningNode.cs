@@ -93,7 +93,7 @@ public sealed class ReturningNode : IAsyncLifetime
         );
         await Eventually.TrueAsync("the engine has the network", () => _containers.HasNetworkAsync("back"));
         await _containers.RunAlwaysAsync(Users, "back");
-        await CtlAsync("backup", Backup);
+        await CtlAsync("backup", Backup, "--unencrypted");
     }
 
     public async ValueTask DisposeAsync()

@@ -168,7 +168,7 @@ public sealed class SharedKeysTests
         string[] logins = [Of(first.Leader).Protect("ann"), Of(second.Leader).Protect("bob")];
         Assert.Throws<CryptographicException>(() => Of(second.Leader).Unprotect(logins[0]));
 
-        await first.Client.Backups.SaveAsync(directory.At("backup"));
+        await first.Client.Backups.SaveAsync(directory.At("backup"), new() { Unencrypted = true });
         await second.Client.Backups.RestoreAsync(directory.At("backup"));
         await second.SettleAsync();
 
