@@ -94,7 +94,9 @@ internal sealed class ClusterReader(SwarmClient client)
 
         ChangeRow CreateRow(Resource resource, ChangeRecord change)
         {
-            IReadOnlyList<SettingChange> changes = IsUpdate(change) ? Compare(revisions[change.ObjectId], change.SpecVersion) : [];
+            IReadOnlyList<SettingChange> changes = IsUpdate(change)
+                ? Compare(revisions[change.ObjectId], change.SpecVersion, showsValues)
+                : [];
             return new ChangeRow(
                 resource.Id,
                 resource.Meta?.CreatedAt.ToTime(),
@@ -103,7 +105,7 @@ internal sealed class ClusterReader(SwarmClient client)
                 change.Kind,
                 change.ObjectId,
                 change.Name,
-                showsValues ? changes : SettingChanges.WithoutValues(changes)
+                changes
             )
             {
                 Summary = RowText.OrNull(change.Summary),
@@ -221,7 +223,7 @@ internal sealed class ClusterReader(SwarmClient client)
 
     private static bool IsUpdate(ChangeRecord change) => change.Action == ChangeRecord.Types.Action.Changed && change.SpecVersion > 0;
 
-    private static IReadOnlyList<SettingChange> Compare(IEnumerable<ServiceRevision?> revisions, ulong specVersion)
+    private static IReadOnlyList<SettingChange> Compare(IEnumerable<ServiceRevision?> revisions, ulong specVersion, bool showsValues)
     {
         ServiceRevision? revision = revisions.FirstOrDefault(r => r?.SpecVersion == specVersion);
         if (revision?.Spec is null)
@@ -232,7 +234,7 @@ internal sealed class ClusterReader(SwarmClient client)
         ServiceRevision? previous = revisions.FirstOrDefault(r =>
             r?.Number == (revision.BasedOn > 0 ? revision.BasedOn : revision.Number - 1)
         );
-        return previous?.Spec is null ? [] : SettingChanges.Between(previous.Spec, revision.Spec);
+        return previous?.Spec is null ? [] : SettingChanges.Between(previous.Spec, revision.Spec, showsValues);
     }
 
     private static DateTimeOffset? GetExpiry(ByteString? pem)

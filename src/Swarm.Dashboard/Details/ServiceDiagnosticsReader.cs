@@ -78,14 +78,9 @@ internal sealed class ServiceDiagnosticsReader(SwarmClient client, LiveFeed feed
             // A revision made after a rollback is based on an earlier revision, not its immediate predecessor.
             before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
             IReadOnlyList<SettingChange> changes =
-                before?.Spec is { } old && revision.Spec is { } spec ? SettingChanges.Between(old, spec) : [];
+                before?.Spec is { } old && revision.Spec is { } spec ? SettingChanges.Between(old, spec, showsValues) : [];
             revisions.Add(
-                new Revision(
-                    revision.Number,
-                    revision.Number == history.Current,
-                    revision.CreatedAt.ToTime(),
-                    showsValues ? changes : SettingChanges.WithoutValues(changes)
-                )
+                new Revision(revision.Number, revision.Number == history.Current, revision.CreatedAt.ToTime(), changes)
                 {
                     Author = RowText.OrNull(revision.Author),
                     RestoredBy = RowText.OrNull(revision.RestoredBy),

@@ -9,28 +9,43 @@ namespace Swarm.Dashboard.Details;
 /// <summary>Compares service specs.</summary>
 internal static class SettingChanges
 {
-    private const string Environment = ".env";
-
     /// <summary>Gets the differences between two specs.</summary>
-    public static IReadOnlyList<SettingChange> Between(ServiceSpec before, ServiceSpec after) =>
-        [.. SpecDifference.Between(before, after).Select(static c => new SettingChange(c.Path, c.Before, c.After))];
-
-    /// <summary>Lists a service's non-empty settings, excluding registry credentials.</summary>
-    /// <param name="showsValues">True to show the values of environment variables.</param>
-    public static IReadOnlyList<Setting> Read(ServiceSpec spec, bool showsValues)
+    /// <param name="showsValues">True to show <see cref="HiddenValues"/>.</param>
+    public static IReadOnlyList<SettingChange> Between(ServiceSpec before, ServiceSpec after, bool showsValues = true)
     {
-        IReadOnlyList<SettingChange> all = Between(new ServiceSpec(), ServiceRevisions.Redact(spec)!);
-        return [.. (showsValues ? all : WithoutValues(all)).Select(static s => new Setting(s.Name, s.After ?? ""))];
+        IEnumerable<SettingChange> changes = SpecDifference
+            .Between(before, after)
+            .Select(static c => new SettingChange(c.Path, c.Before, c.After));
+        if (showsValues)
+        {
+            return [.. changes];
+        }
+
+        // Comparing the redacted specs instead would lose the fact that a hidden value has changed.
+        ServiceSpec visibleBefore = HiddenValues.Remove(before)!;
+        ServiceSpec visibleAfter = HiddenValues.Remove(after)!;
+        HashSet<(string Name, string? Value)> hidden =
+        [
+            .. SpecDifference
+                .Between(before, visibleBefore)
+                .Concat(SpecDifference.Between(after, visibleAfter))
+                .Select(static c => (c.Path, c.Before)),
+        ];
+        return [.. changes.Select(c => c with { Before = Show(c.Name, c.Before), After = Show(c.Name, c.After) })];
+
+        string? Show(string name, string? value)
+        {
+            if (value is null || !hidden.Contains((name, value)))
+            {
+                return value;
+            }
+
+            return name.EndsWith(".env", StringComparison.Ordinal) ? value.Split('=')[0] : HiddenValues.Placeholder;
+        }
     }
 
-    /// <summary>Strips environment variable values, which often contain passwords.</summary>
-    /// <returns>The changes, with variables reduced to their names.</returns>
-    public static IReadOnlyList<SettingChange> WithoutValues(IReadOnlyList<SettingChange> changes) =>
-        [
-            .. changes.Select(static c =>
-                c.Name.EndsWith(Environment, StringComparison.Ordinal) ? c with { Before = NameOf(c.Before), After = NameOf(c.After) } : c
-            ),
-        ];
-
-    private static string? NameOf(string? variable) => variable?.Split('=')[0];
+    /// <summary>Lists a service's non-empty settings, excluding registry credentials.</summary>
+    /// <param name="showsValues">True to show <see cref="HiddenValues"/>.</param>
+    public static IReadOnlyList<Setting> Read(ServiceSpec spec, bool showsValues) =>
+        [.. Between(new ServiceSpec(), ServiceRevisions.Redact(spec)!, showsValues).Select(static s => new Setting(s.Name, s.After ?? ""))];
 }

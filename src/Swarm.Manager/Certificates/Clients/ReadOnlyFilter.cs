@@ -3,6 +3,8 @@ using Google.Protobuf.Collections;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
 using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Internal;
 using Swarm.Api.Objects;
 using Swarm.Core.Internal;
 using Swarm.Rpc;
@@ -11,8 +13,8 @@ using Swarm.Rpc.Internal;
 namespace Swarm.Manager;
 
 /// <summary>
-/// A server interceptor that redacts join tokens, registry credentials and private payloads from responses to read-only clients. A join
-/// token would let such a client add a manager, and credentials would let it replace service images. Thread-safe.
+/// A server interceptor that redacts join tokens, <see cref="HiddenValues"/> and private payloads from responses to read-only clients. A
+/// join token would let such a client add a manager, and specs often contain passwords. Thread-safe.
 /// </summary>
 internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
 {
@@ -34,6 +36,11 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
     private async Task<T> FilterAsync<T>(Task<T> call)
     {
         T response = await call;
+        if (response is SandboxInfo sandbox)
+        {
+            return (T)(object)HiddenValues.Remove(sandbox);
+        }
+
         Filter(response);
         return response;
     }
@@ -44,10 +51,10 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
         switch (response)
         {
             case GetClusterResponse one:
-                one.Cluster = WithoutTokens(one.Cluster);
+                one.Cluster = WithoutCredentials(one.Cluster);
                 break;
             case ListClustersResponse many:
-                ReplaceAll(many.Clusters, WithoutTokens);
+                ReplaceAll(many.Clusters, WithoutCredentials);
                 break;
             case GetServiceResponse one:
                 one.Service = WithoutCredentials(one.Service);
@@ -67,6 +74,15 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
             case ListResourcesResponse many:
                 ReplaceAll(many.Resources, WithoutPrivateData);
                 break;
+            case GetVolumeResponse one:
+                one.Volume = WithoutCredentials(one.Volume);
+                break;
+            case ListVolumesResponse many:
+                ReplaceAll(many.Volumes, WithoutCredentials);
+                break;
+            case ListSandboxesResponse many:
+                ReplaceAll(many.Sandboxes, HiddenValues.Remove);
+                break;
             case WatchMessage watch:
                 foreach (WatchMessage.Types.Event change in watch.Events)
                 {
@@ -82,7 +98,7 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
     {
         if (o?.Cluster is { } cluster)
         {
-            o.Cluster = WithoutTokens(cluster);
+            o.Cluster = WithoutCredentials(cluster);
         }
         else if (o?.Service is { } service)
         {
@@ -92,13 +108,27 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
         {
             o.Task = WithoutCredentials(task);
         }
+        else if (o?.Volume is { } volume)
+        {
+            o.Volume = WithoutCredentials(volume);
+        }
         else if (o?.Resource is { } resource)
         {
             o.Resource = WithoutPrivateData(resource);
         }
     }
 
-    private Resource WithoutPrivateData(Resource resource) => manager.Kinds.WithoutPrivateData(manager.Writer.Committed, resource);
+    private Resource WithoutPrivateData(Resource resource)
+    {
+        if (resource.Kind != ServiceRevisions.Kind)
+        {
+            return manager.Kinds.WithoutPrivateData(manager.Writer.Committed, resource);
+        }
+
+        ServiceRevision? revision = ServiceRevisions.Read(resource)?.Clone();
+        revision?.Spec = HiddenValues.Remove(revision.Spec);
+        return resource.WithPayload(revision is null ? null : Payloads.Pack(revision));
+    }
 
     private static void ReplaceAll<T>(RepeatedField<T> objects, Func<T, T> replace)
     {
@@ -108,15 +138,21 @@ internal sealed class ReadOnlyFilter(SwarmManager manager) : Interceptor
         }
     }
 
-    private static Cluster WithoutTokens(Cluster cluster) =>
-        cluster.RootCa is { } root ? cluster.WithRootCa(root.WithJoinTokens(null)) : cluster;
+    private static Cluster WithoutCredentials(Cluster cluster)
+    {
+        TaskDefaults? defaults = cluster.Spec?.TaskDefaults;
+        return cluster
+            .WithRootCa(cluster.RootCa?.WithJoinTokens(null))
+            .WithSpec(cluster.Spec?.WithTaskDefaults(defaults?.WithLogDriver(HiddenValues.Remove(defaults.LogDriver))));
+    }
 
     private static Service WithoutCredentials(Service service) =>
-        service.WithSpec(WithoutCredentials(service.Spec)).WithPreviousSpec(WithoutCredentials(service.PreviousSpec));
+        service.WithSpec(HiddenValues.Remove(service.Spec)).WithPreviousSpec(HiddenValues.Remove(service.PreviousSpec));
 
-    private static ServiceSpec? WithoutCredentials(ServiceSpec? spec) => spec?.WithTask(SpecNormalizer.WithoutPullOptions(spec.Task));
+    private static Volume WithoutCredentials(Volume volume) => volume.WithSpec(HiddenValues.Remove(volume.Spec));
 
-    private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(SpecNormalizer.WithoutPullOptions(task.Spec));
+    private static ClusterTask WithoutCredentials(ClusterTask task) =>
+        task.WithSpec(HiddenValues.Remove(task.Spec)).WithLogDriver(HiddenValues.Remove(task.LogDriver));
 
     private sealed class FilteredWriter<T>(ReadOnlyFilter filter, IServerStreamWriter<T> inner) : IServerStreamWriter<T>
     {

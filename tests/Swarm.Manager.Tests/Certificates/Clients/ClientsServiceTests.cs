@@ -4,8 +4,11 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Rpc;
+using static Google.Protobuf.MessageExtensions;
+using IMessage = Google.Protobuf.IMessage;
 
 namespace Swarm.Manager.Tests.Clients;
 
@@ -339,6 +342,112 @@ public sealed class ClientsServiceTests
             Assert.Equal(3, seen.Length);
             Assert.All(seen, s => Assert.Equal(isReadOnly ? null : "password", s.Container.PullOptions?.RegistryAuth));
         }
+    }
+
+    [Fact]
+    public void Passwords_InAnySpec_AreOnlyForClientsThatMayWrite()
+    {
+        const string Password = "TOP-SECRET";
+        var admin = new Control.ControlClient(_world.Connect(_world.Create("admin")));
+        ServiceSpec container = ServiceBuilder.Replicated("container", 1).Image("web:1").Build();
+        container.Task.Container.Env.Add("PASSWORD=" + Password);
+        container.Task.LogDriver = new Driver { Name = "splunk", Options = { ["splunk-token"] = Password } };
+        container.Task.Container.Mounts.Add(
+            new Mount
+            {
+                Type = Mount.Types.Type.Volume,
+                Source = "share",
+                Target = "/share",
+                VolumeOptions = new()
+                {
+                    DriverConfig = new Driver { Name = "local", Options = { ["o"] = "password=" + Password } },
+                },
+            }
+        );
+        foreach (
+            ServiceSpec spec in (ServiceSpec[])
+                [
+                    container,
+                    Generic("process", RuntimeNames.Process, new ProcessSpec { Command = "db", Env = { "PASSWORD=" + Password } }),
+                    Generic("work", RuntimeNames.InProcess, new InProcessSpec { Name = "work", Settings = { ["PASSWORD"] = Password } }),
+                ]
+        )
+        {
+            Service service = _world
+                .Manager.Ask(async () => await admin.CreateServiceAsync(new CreateServiceRequest { Spec = spec }))
+                .Service;
+            spec.Task.ForceUpdate++;
+            var update = new UpdateServiceRequest
+            {
+                ServiceId = service.Id,
+                ServiceVersion = service.Meta.Version,
+                Spec = spec,
+            };
+            _world.Manager.Ask(async () => await admin.UpdateServiceAsync(update));
+        }
+
+        var volume = new VolumeSpec
+        {
+            Annotations = new Annotations { Name = "disk" },
+            Driver = new Driver { Name = "csi", Options = { ["PASSWORD"] = Password } },
+            AccessMode = new VolumeAccessMode { Block = new() },
+        };
+        _world.Manager.Ask(async () => await admin.CreateVolumeAsync(new CreateVolumeRequest { Spec = volume }));
+        string id = _world.Manager.State.GetByName<Service>("container")!.Id;
+        foreach (bool isReadOnly in new[] { true, false })
+        {
+            CallInvoker client = _world.Connect(_world.Create("client-" + isReadOnly, isReadOnly));
+            var control = new Control.ControlClient(client);
+            IMessage[] seen =
+            [
+                _world.Manager.Ask(async () => await control.GetServiceAsync(new GetServiceRequest { ServiceId = id })),
+                _world.Manager.Ask(async () => await control.ListServicesAsync(new ListServicesRequest())),
+                _world.Manager.Ask(async () => await control.ListTasksAsync(new ListTasksRequest())),
+                _world.Manager.Ask(async () => await control.ListResourcesAsync(new ListResourcesRequest())),
+                _world.Manager.Ask(async () => await control.ListVolumesAsync(new ListVolumesRequest())),
+                _world.Manager.Ask(async () =>
+                {
+                    var request = new WatchRequest
+                    {
+                        Entries =
+                        {
+                            new WatchRequest.Types.WatchEntry { Kind = "service", Action = WatchActionKind.WatchActionUpdate },
+                        },
+                        IncludeOldObject = true,
+                    };
+                    using AsyncServerStreamingCall<WatchMessage> watch = new Api.Watch.WatchClient(client).Watch(request);
+                    await watch.ResponseStream.MoveNext(default);
+                    Service service = _world.Manager.State.Get<Service>(id)!;
+                    await admin.UpdateServiceAsync(
+                        new()
+                        {
+                            ServiceId = id,
+                            ServiceVersion = service.Meta.Version,
+                            Spec = service.Spec,
+                        }
+                    );
+                    await watch.ResponseStream.MoveNext(default);
+                    return watch.ResponseStream.Current;
+                }),
+            ];
+
+            foreach (string bytes in seen.Select(static message => message.ToByteString().ToStringUtf8()))
+            {
+                Assert.Contains("PASSWORD", bytes, StringComparison.Ordinal);
+                Assert.True(isReadOnly != bytes.Contains(Password, StringComparison.Ordinal), bytes);
+            }
+        }
+
+        static ServiceSpec Generic(string name, string kind, IMessage payload) =>
+            new()
+            {
+                Annotations = new Annotations { Name = name },
+                Replicated = new ReplicatedService { Replicas = 1 },
+                Task = new TaskSpec
+                {
+                    Generic = new GenericRuntimeSpec { Kind = kind, Payload = Api.Internal.Payloads.Pack(payload) },
+                },
+            };
     }
 
     [Fact]
