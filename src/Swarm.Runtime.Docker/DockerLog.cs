@@ -180,14 +180,6 @@ internal static partial class DockerLog
     public static partial void VolumeDiscarded(ILogger logger, string taskId, string path);
 
     [LoggerMessage(
-        EventId = 629,
-        Level = LogLevel.Warning,
-        Message = "Containers on Docker network {Network} can send packets into the cluster's networks, because the node doesn't filter "
-            + "its bridge {Bridge}. Recreate the network with a bridge name that starts with 'br-'."
-    )]
-    public static partial void BridgeNotFiltered(ILogger logger, string network, string bridge);
-
-    [LoggerMessage(
         EventId = 630,
         Level = LogLevel.Warning,
         Message = "The log driver of task {TaskId} keeps only one file, so each rotation drops all earlier output without a notice. "

@@ -28,7 +28,7 @@ internal sealed class EgressNetworks(
     ILogger logger
 ) : IAsyncDisposable
 {
-    private const string OwnerLabel = EngineNetworks.EgressOwnerLabel;
+    private const string OwnerLabel = "swarm.owner.egress.node.id";
     private const string SlotLabel = "swarm.owner.egress.slot";
     private const string MtuOption = "com.docker.network.driver.mtu";
 

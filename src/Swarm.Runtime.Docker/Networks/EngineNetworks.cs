@@ -18,7 +18,6 @@ namespace Swarm.Runtime.Docker.Networks;
 internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILogger logger) : IDisposable
 {
     public const string BridgeNameOption = "com.docker.network.bridge.name";
-    public const string EgressOwnerLabel = "swarm.owner.egress.node.id";
 
     // Until a container has joined the network, the engine lists it as this prefix plus the endpoint ID.
     private const string UnknownContainer = "ep-";
@@ -32,7 +31,6 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     private readonly UserContainers _userContainers = new(access, logger);
     private readonly MonotonicClock _clock = new(time);
     private volatile string _problem = "";
-    private HashSet<string> _unfilteredNetworkIds = [];
 
     /// <summary>A one-line explanation of why containers cannot join a network, or an empty string if all networks are healthy.</summary>
     public string Problem => _problem;
@@ -150,7 +148,6 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         {
             List<NetworkResponse> remaining = [];
             List<NetworkResponse> allNetworks = await ListAsync(cancellationToken);
-            WarnAboutUnfilteredBridges(allNetworks);
             IEnumerable<NetworkResponse> ownNetworks = allNetworks.Where(n =>
                 EngineNetworkPlanner.IsOwnedBy(n, nodeId) || (n.Driver == driver && driver.Length > 0)
             );
@@ -223,37 +220,6 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
                 cancellationToken
             ),
         ];
-
-    // The host's tunnel filter recognizes Docker's bridges by these name prefixes. Egress policies filter their own bridges.
-    private void WarnAboutUnfilteredBridges(List<NetworkResponse> networks)
-    {
-        HashSet<string> unfiltered = [];
-        foreach (NetworkResponse network in networks)
-        {
-            if (
-                network.Options is null
-                || !network.Options.TryGetValue(BridgeNameOption, out string bridge)
-                || string.IsNullOrEmpty(bridge)
-            )
-            {
-                continue;
-            }
-
-            bool isFiltered = bridge.StartsWith("docker", StringComparison.Ordinal) || bridge.StartsWith("br-", StringComparison.Ordinal);
-            if (isFiltered || network.Driver != NetworkObjects.Bridge || network.Labels?.ContainsKey(EgressOwnerLabel) == true)
-            {
-                continue;
-            }
-
-            unfiltered.Add(network.ID);
-            if (!_unfilteredNetworkIds.Contains(network.ID))
-            {
-                DockerLog.BridgeNotFiltered(logger, network.Name, bridge);
-            }
-        }
-
-        _unfilteredNetworkIds = unfiltered;
-    }
 
     private async Task<string> EnsureOrReportAsync(
         ContainerNetwork network,

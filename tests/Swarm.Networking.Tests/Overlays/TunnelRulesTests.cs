@@ -2,6 +2,8 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
+using Swarm.Networking.Links;
 using Swarm.Networking.Overlays;
 using Swarm.Tests.Overlays;
 
@@ -110,6 +112,65 @@ public sealed class TunnelRulesTests
             Assert.Equal(hasNftables, new NftClient(host).Read(new NftTable(NftFamily.IPv4, "swarm-esp", [])) is not null);
             string chains = FirewallTool.Run(host, iptables == IptablesBackend.Nft ? "iptables-nft-save" : "iptables-legacy-save", []);
             Assert.Equal(!hasNftables, chains.Contains("SWARM_ESP-", StringComparison.Ordinal));
+        }
+    }
+
+    [Theory]
+    [Level(TestLevel.Smoke)]
+    [InlineData(null)]
+    [InlineData(IptablesBackend.Nft)]
+    public void Container_OnACustomNamedBridge_CannotSendToTunnels_ButToOtherPorts(IptablesBackend? iptables)
+    {
+        using NetworkNamespace host = NetworkNamespace.Create();
+        using NetworkNamespace container = NetworkNamespace.Create();
+        using NetworkNamespace peer = NetworkNamespace.Create();
+        var rules = new TunnelRules(host, hasNftables: iptables is null, iptables);
+        HostNetworks desired = Desired(Host, (4097, [], false));
+        Connect(host, "uplink", "192.168.50", peer);
+        rules.Apply(desired, readKernel: true);
+        Connect(host, "shop0", "172.30.0", container);
+        host.Run(static () => File.WriteAllText("/proc/sys/net/ipv4/ip_forward", "1"));
+        var tunnel = new IPEndPoint(IPAddress.Parse("192.168.50.2"), desired.TunnelPort);
+        var other = new IPEndPoint(tunnel.Address, 53);
+        using Socket atTunnel = Open(peer, tunnel);
+        using Socket atOther = Open(peer, other);
+        using Socket sender = Open(container, new IPEndPoint(IPAddress.Any, 0));
+        sender.SendTo([1], tunnel);
+        Assert.Equal(1, Receive(atTunnel));
+
+        Assert.False(rules.Apply(desired, readKernel: true));
+        sender.SendTo([2], tunnel);
+        sender.SendTo([3], other);
+        Assert.Equal(3, Receive(atOther));
+
+        // Packets arrive in order, so the second one must have been dropped.
+        rules.Apply(Desired(Host), readKernel: false);
+        sender.SendTo([4], tunnel);
+        Assert.Equal(4, Receive(atTunnel));
+        using LinkClient links = host.Run(static () => new LinkClient());
+        Assert.Equal(["shop0"], TunnelFilter.FindBridges(desired, links.GetLinks(), links.GetAddresses()));
+
+        static Socket Open(NetworkNamespace place, IPEndPoint address)
+        {
+            Socket socket = place.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
+            socket.ReceiveTimeout = (int)TestLimits.Hang.TotalMilliseconds;
+            socket.Bind(address);
+            return socket;
+        }
+
+        static void Connect(NetworkNamespace host, string bridge, string subnet, NetworkNamespace guest)
+        {
+            using LinkClient links = host.Run(static () => new LinkClient());
+            links.Apply(b => b.AddLink(bridge + "-port", new VethLink("eth0") { PeerNamespace = guest }));
+            string outside =
+                $"link add {bridge} up type bridge\naddr add {subnet}.1/24 dev {bridge}\nlink set {bridge}-port master {bridge} up\n";
+            FirewallTool.Run(host, "ip", ["-batch", "-"], outside);
+            FirewallTool.Run(
+                guest,
+                "ip",
+                ["-batch", "-"],
+                $"addr add {subnet}.2/24 dev eth0\nlink set eth0 up\nroute add default via {subnet}.1\n"
+            );
         }
     }
 

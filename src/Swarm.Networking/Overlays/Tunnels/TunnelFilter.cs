@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
 using Swarm.Networking.Ipsec;
 
 namespace Swarm.Networking.Overlays;
@@ -21,11 +22,12 @@ namespace Swarm.Networking.Overlays;
 /// used instead.
 /// </para>
 /// </remarks>
-internal sealed class TunnelFilter(HostNetworks desired)
+/// <param name="desired">The host's networks.</param>
+/// <param name="bridges">The container bridges with other names than Docker's default ones. See <see cref="FindBridges"/>.</param>
+internal sealed class TunnelFilter(HostNetworks desired, params IReadOnlyList<string> bridges)
 {
     // Docker Engine's bridge name prefixes. Containers can spoof other hosts' addresses, and Docker masquerades their traffic as this host.
-    // The Docker executor warns about bridges with other names.
-    private static readonly string[] ContainerLinks = ["docker", "br-"];
+    private static readonly string[] DockerPrefixes = ["docker", "br-"];
     private const int MaxRules = 16;
     private readonly VxlanEncryption _encryption = new(desired.Address, [], []) { Port = desired.TunnelPort };
 
@@ -41,6 +43,27 @@ internal sealed class TunnelFilter(HostNetworks desired)
     public string Prefix => desired.Owner.ToUpperInvariant() + "_ESP-";
 
     private IEnumerable<uint> Encrypted => desired.Networks.Where(static n => n.IsEncrypted).Select(static n => n.Id).Order();
+
+    /// <summary>Finds the bridges that carry only containers, whatever their engine or user has named them.</summary>
+    /// <remarks>A bridge that has the host's address, a physical port or a virtual machine can lead to other hosts.</remarks>
+    public static string[] FindBridges(HostNetworks desired, IReadOnlyList<Link> links, IEnumerable<LinkAddress> addresses)
+    {
+        HashSet<int> uplinks =
+        [
+            .. addresses.Where(a => a.Address.Equals(desired.Address)).Select(static a => a.Link),
+            .. links.Where(static link => link.Kind != "veth").Select(static link => link.Master),
+        ];
+        string[] covered = [.. DockerPrefixes, desired.Owner + "-"];
+        return
+        [
+            .. links
+                .Where(link => link.Kind == "bridge" && !uplinks.Contains(link.Index))
+                .Select(static link => link.Name)
+                .Where(name => !covered.Any(prefix => name.StartsWith(prefix, StringComparison.Ordinal)))
+                .Where(static name => name[0] != '-' && name.All(static c => char.IsLetterOrDigit(c) || c is '-' or '_' or '.' or '@'))
+                .Order(StringComparer.Ordinal),
+        ];
+    }
 
     /// <summary>Creates the script for <c>nft</c>.</summary>
     public string ToScript()
@@ -61,7 +84,10 @@ internal sealed class TunnelFilter(HostNetworks desired)
         {
             Chains =
             [
-                new NftChain("arriving", [.. ContainerLinks.Select(l => $"iifname \"{l}*\" {port} fib saddr . iif oif missing drop")])
+                new NftChain(
+                    "arriving",
+                    [.. GetContainerLinks('*').Select(l => $"iifname \"{l}\" {port} fib saddr . iif oif missing drop")]
+                )
                 {
                     Hook = new NftHook("filter", "prerouting", -150),
                 },
@@ -79,7 +105,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
                     "forward",
                     [
                         $"iifname \"{desired.Owner}-*\" {port} drop",
-                        .. ContainerLinks.Select(l => $"iifname \"{l}*\" oifname != \"{l}*\" {port} drop"),
+                        .. GetContainerLinks('*').Select(l => $"iifname \"{l}\" oifname != \"{l}\" {port} drop"),
                     ]
                 )
                 {
@@ -116,7 +142,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
         return
         [
             .. chains,
-            Create("ARRIVING", "PREROUTING", ContainerLinks.Select(l => $"-i {l}+ {port} -m rpfilter --invert -j DROP")),
+            Create("ARRIVING", "PREROUTING", GetContainerLinks('+').Select(l => $"-i {l} {port} -m rpfilter --invert -j DROP")),
             Create(
                 "IN",
                 "INPUT",
@@ -125,7 +151,7 @@ internal sealed class TunnelFilter(HostNetworks desired)
             Create(
                 "FORWARD",
                 "FORWARD",
-                [$"-i {desired.Owner}-+ {port} -j DROP", .. ContainerLinks.Select(l => $"-i {l}+ ! -o {l}+ {port} -j DROP")]
+                [$"-i {desired.Owner}-+ {port} -j DROP", .. GetContainerLinks('+').Select(l => $"-i {l} ! -o {l} {port} -j DROP")]
             ),
             Create("OUT", "OUTPUT", outgoing.Select(static match => $"{match} -m owner --socket-exists -j DROP")),
         ];
@@ -138,6 +164,8 @@ internal sealed class TunnelFilter(HostNetworks desired)
                 .Distinct()
                 .OrderBy(static a => Convert.ToHexString(a.GetAddressBytes()), StringComparer.Ordinal),
         ];
+
+    private IEnumerable<string> GetContainerLinks(char wildcard) => DockerPrefixes.Select(prefix => prefix + wildcard).Concat(bridges);
 
     // Adds a chain that drops packets from anyone but the given peers. Long lists are split into subchains by address range.
     private string Add(List<IptablesChain> chains, OverlayNetwork network, IPAddress[] peers, string suffix)

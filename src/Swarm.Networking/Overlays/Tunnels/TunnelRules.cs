@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Networking.Firewall;
+using Swarm.Networking.Internal;
 using Swarm.Networking.State;
 
 namespace Swarm.Networking.Overlays;
@@ -17,17 +18,41 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
     private bool _hasNftables = hasNftables;
     private string? _desired;
     private string _applied = "";
+    private string[] _bridges = [];
     private uint? _generation;
     private bool _hasRemovedObsolete;
 
     /// <summary>Applies the rules if they have changed.</summary>
     /// <param name="desired">The host's networks. If there are none, the rules are removed.</param>
-    /// <param name="readKernel">Whether to check that the rules still exist.</param>
-    /// <returns>Whether anything changed.</returns>
+    /// <param name="readKernel">Whether to check that the rules still exist, and to look for new container bridges.</param>
+    /// <returns>Whether anything changed, other than the list of bridges.</returns>
     /// <exception cref="FirewallException">The rules were rejected, or no firewall tool is available.</exception>
     public bool Apply(HostNetworks desired, bool readKernel)
     {
-        var filter = new TunnelFilter(desired);
+        bool hasChanged = Apply(desired, readKernel, string.IsNullOrEmpty(_desired) ? ReadBridges(desired) : _bridges);
+        if (readKernel)
+        {
+            // Bridges come and go with containers, which is not a repair.
+            Apply(desired, readKernel: false, ReadBridges(desired));
+        }
+
+        return hasChanged;
+    }
+
+    private string[] ReadBridges(HostNetworks desired)
+    {
+        if (desired.Networks.Count == 0)
+        {
+            return [];
+        }
+
+        using LinkClient links = host.Run(static () => new LinkClient());
+        return TunnelFilter.FindBridges(desired, links.GetLinks(), links.GetAddresses());
+    }
+
+    private bool Apply(HostNetworks desired, bool readKernel, string[] bridges)
+    {
+        var filter = new TunnelFilter(desired, bridges);
         string text;
         if (desired.Networks.Count == 0)
         {
@@ -62,7 +87,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
                 // propagates and the next call retries.
                 _hasNftables = false;
                 _desired = null;
-                return Apply(desired, readKernel);
+                return Apply(desired, readKernel, bridges);
             }
         }
         else if (before.Length > 0)
@@ -75,6 +100,7 @@ internal sealed class TunnelRules(NetworkNamespace host, bool hasNftables, Iptab
         _applied = Read(filter);
         _generation = generation;
         _desired = text;
+        _bridges = bridges;
         RemoveObsolete(filter);
         return !isFirst || _applied != before;
     }

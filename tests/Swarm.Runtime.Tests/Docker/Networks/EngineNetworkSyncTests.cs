@@ -394,29 +394,6 @@ public class EngineNetworkSyncTests
         Assert.Equal(" [swarm.names=renamed,aaaaaaaaaaaa,box,pg]", sync.Containers.Find("t")!.Names);
     }
 
-    [Fact]
-    public async Task Update_BridgeWithACustomName_LogsOneWarning()
-    {
-        const string Listed = """
-            [
-              {"Id":"1","Name":"bridge","Driver":"bridge","Options":{"com.docker.network.bridge.name":"docker0"}},
-              {"Id":"2","Name":"unnamed","Driver":"bridge"},
-              {"Id":"3","Name":"prefixed","Driver":"bridge","Options":{"com.docker.network.bridge.name":"br-shop"}},
-              {"Id":"4","Name":"shop","Driver":"bridge","Options":{"com.docker.network.bridge.name":"shop0"}},
-              {"Id":"5","Name":"egress","Driver":"bridge","Options":{"com.docker.network.bridge.name":"eg0123"},
-               "Labels":{"swarm.owner.egress.node.id":"node"}}
-            ]
-            """;
-        await using var fake = new FakeEngine(static call => call.JsonAsync(call.Path == "/networks" ? Listed : "[]"));
-        var log = new FakeLogger();
-
-        await UpdateAsync(fake, new ClusterNetworks { Networks = [] }, times: 2, log);
-
-        FakeLogRecord warning = Assert.Single(log.Collector.GetSnapshot());
-        Assert.Equal(nameof(DockerLog.BridgeNotFiltered), warning.Id.Name);
-        MessageAssert.Mentions(warning.Message, "network shop", "bridge shop0");
-    }
-
     private static async Task UpdateAsync(FakeEngine engine, ClusterNetworks networks, int times = 1, ILogger? log = null)
     {
         using var access = new EngineAccess(engine.Options(), TimeProvider.System);
