@@ -27,7 +27,7 @@ internal sealed class RunFlags
     private readonly Option<string?> _pull = Flag.OneOf("--pull", "When to pull the image. Default: missing", "always", "missing", "never");
     private readonly Option<string?> _runtime = Flag.Text("--runtime", "Container runtime, such as runsc", "name");
     private readonly Option<bool> _internet = Switch("--allow-internet", "Let the container reach the public internet");
-    private readonly Option<string[]> _egress = Flag.Texts("--allow-egress", "Let the container reach an address or range", "cidr");
+    private readonly Option<string[]> _egress = Flag.Texts("--allow-egress", "Let the container reach an address or range", "cidr[:port]");
     private readonly Option<string[]> _domains = Flag.Texts(
         "--allow-domain",
         "Let the container reach a domain, such as *.pypi.org",

@@ -25,7 +25,7 @@ public sealed class AllowedDomains
     private const int MaxLabelLength = 63;
 
     private readonly List<(string Pattern, int? Port)> _names = [];
-    private readonly List<IPNetwork> _ranges = [];
+    private readonly List<EgressRange> _ranges = [];
     private readonly SortedSet<string> _entries = new(StringComparer.Ordinal);
 
     private AllowedDomains() { }
@@ -113,9 +113,8 @@ public sealed class AllowedDomains
     /// <summary>Gets whether an entry other than <c>*</c> covers a name, so that the application has chosen to trust its domain.</summary>
     public bool Mentions(string name) => _names.Exists(entry => entry.Pattern != "*" && Matches(entry.Pattern, name));
 
-    /// <summary>Gets whether an address is in a listed range.</summary>
-    public bool Allows(IPAddress address) =>
-        _ranges.Exists(range => range.BaseAddress.AddressFamily == address.AddressFamily && range.Contains(address));
+    /// <summary>Gets whether an address and port are in a listed range.</summary>
+    public bool Allows(IPAddress address, int port) => _ranges.Exists(range => range.Contains(address, port));
 
     /// <summary>Returns the label value.</summary>
     public override string ToString() => string.Join(',', _entries);
@@ -149,9 +148,9 @@ public sealed class AllowedDomains
 
     private void Add(string entry)
     {
-        if (IPAddress.TryParse(entry.Split('/')[0], out _))
+        if (EgressRange.IsAddress(entry))
         {
-            IPNetwork range = EgressPolicy.ParseRange(entry);
+            var range = EgressRange.Parse(entry);
             _ranges.Add(range);
             _entries.Add(range.ToString());
             return;

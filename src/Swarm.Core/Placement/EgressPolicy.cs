@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.ComponentModel;
-using System.Net;
-using System.Net.Sockets;
 using Swarm.Api;
 
 namespace Swarm.Core.Internal;
@@ -10,7 +8,7 @@ namespace Swarm.Core.Internal;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class EgressPolicy
 {
-    /// <summary>The container label: <c>none</c>, or a comma-separated list of <c>internet</c>, IP addresses and CIDR ranges.</summary>
+    /// <summary>The container label: <c>none</c>, or a comma-separated list of <c>internet</c> and <see cref="EgressRange"/> entries.</summary>
     public const string Label = "swarm.ext.v1.egress";
 
     /// <summary>The label value, and the network name, that leaves a container with only a loopback interface.</summary>
@@ -19,7 +17,7 @@ public sealed class EgressPolicy
     internal const string InternetText = "internet";
     private const int MaxEntries = 256;
 
-    private EgressPolicy(bool allowsInternet, IReadOnlyList<IPNetwork> ranges)
+    private EgressPolicy(bool allowsInternet, IReadOnlyList<EgressRange> ranges)
     {
         AllowsInternet = allowsInternet;
         Ranges = ranges;
@@ -29,7 +27,7 @@ public sealed class EgressPolicy
     public bool AllowsInternet { get; }
 
     /// <summary>Gets the explicitly allowed ranges.</summary>
-    public IReadOnlyList<IPNetwork> Ranges { get; }
+    public IReadOnlyList<EgressRange> Ranges { get; }
 
     /// <summary>Gets the node capability that a container's policy requires, or null if it has no policy. Never throws.</summary>
     public static string? GetRequiredCapability(ContainerSpec? container) =>
@@ -54,7 +52,10 @@ public sealed class EgressPolicy
             throw Invalid($"an egress policy can list at most {MaxEntries} destinations, but this one has {entries.Length}");
         }
 
-        return new EgressPolicy(entries.Contains(InternetText), [.. entries.Where(static e => e != InternetText).Select(ParseRange)]);
+        return new EgressPolicy(
+            entries.Contains(InternetText),
+            [.. entries.Where(static e => e != InternetText).Select(EgressRange.Parse)]
+        );
     }
 
     /// <summary>Converts the network <c>none</c>, which is not a cluster object, to the label. Leaves conflicts for validation.</summary>
@@ -70,25 +71,6 @@ public sealed class EgressPolicy
             container.Labels[Label] = NoneText;
             task.Networks.Clear();
         }
-    }
-
-    internal static IPNetwork ParseRange(string text)
-    {
-        // .NET also accepts "10.1", octal numbers, ports and host bits, all of which would allow something other than what was meant.
-        string host = text.Split('/')[0];
-        if (IPAddress.TryParse(host, out IPAddress? address) && !address.IsIPv4MappedToIPv6)
-        {
-            bool isIPv4 = address.AddressFamily == AddressFamily.InterNetwork;
-            bool isPlain = isIPv4 ? host == address.ToString() : host.All(static c => char.IsAsciiHexDigit(c) || c is ':' or '.');
-            string fullLength = isIPv4 ? "/32" : "/128";
-            string cidr = host == text ? host + fullLength : text;
-            if (isPlain && IPNetwork.TryParse(cidr, out IPNetwork range) && range.BaseAddress.Equals(address))
-            {
-                return range;
-            }
-        }
-
-        throw Invalid($"'{text}' is not a valid egress destination: use an IP address or a CIDR range, such as 10.1.2.3 or 10.1.0.0/16");
     }
 
     /// <summary>Rejects an invalid policy, and settings that would defeat it.</summary>

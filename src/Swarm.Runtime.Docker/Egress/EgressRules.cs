@@ -75,6 +75,14 @@ internal sealed record EgressRules(
     private static IEnumerable<IPNetwork> InFamily(IEnumerable<IPNetwork> ranges, bool isIPv6) =>
         ranges.Where(range => IsIPv6(range.BaseAddress) == isIPv6);
 
+    private static string[] Match(EgressRange range)
+    {
+        string addresses = $"-m conntrack --ctorigdst {range.Network}";
+        return range.Port is { } port
+            ? [$"-p tcp {addresses} --ctorigdstport {port}", $"-p udp {addresses} --ctorigdstport {port}"]
+            : [addresses];
+    }
+
     private static string[] NeighborDiscovery(bool isIPv6) =>
         isIPv6 ? ["-p ipv6-icmp --icmpv6-type 135", "-p ipv6-icmp --icmpv6-type 136"] : [];
 
@@ -116,9 +124,9 @@ internal sealed record EgressRules(
         yield return $"-A {Prefix}-check -m conntrack --ctstate ESTABLISHED --ctdir REPLY -j RETURN";
         foreach (EgressLink link in Links)
         {
-            foreach (IPNetwork range in InFamily(link.Policy.Ranges, isIPv6))
+            foreach (string match in link.Policy.Ranges.Where(range => IsIPv6(range.Network.BaseAddress) == isIPv6).SelectMany(Match))
             {
-                yield return $"-A {Prefix}-check -s {link.GetContainer(isIPv6)} -m conntrack --ctorigdst {range} -j RETURN";
+                yield return $"-A {Prefix}-check -s {link.GetContainer(isIPv6)} {match} -j RETURN";
             }
 
             if (link.Policy.AllowsInternet)

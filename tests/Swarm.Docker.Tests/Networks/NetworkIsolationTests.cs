@@ -49,7 +49,11 @@ public sealed class NetworkIsolationTests : IAsyncLifetime
 
         // The name resolves to 11.0.0.2, so it is missing only because the query never leaves.
         Assert.Equal("11.0.0.2 fd00::1", await RunAsync(Box.AllowEgress("11.0.0.2", "fd00::/64"), Probe(Everything)));
-        ContainerRunBuilder withDns = Box.AllowEgress("11.0.0.2", "10.1.0.1").Container(static c => c.Dns("10.1.0.1"));
+        Assert.Equal(
+            "11.0.0.2 fd00::1",
+            await RunAsync(Box.AllowEgress("11.0.0.2:8080", "fd00::/64:8080", "10.1.0.1:53"), Probe(Everything))
+        );
+        ContainerRunBuilder withDns = Box.AllowEgress("11.0.0.2", "10.1.0.1:53").Container(static c => c.Dns("10.1.0.1"));
         Assert.Equal(Name, await RunAsync(withDns, Probe(Name)));
         await UntilCleanAsync();
     }

@@ -26,7 +26,7 @@ public sealed class NetworkIsolationRuleTests
     [Fact]
     public void NetworkIsolation_Rejected()
     {
-        string[] labels = ["", "example.com", "10.1", "010.0.0.1", "10.1.2.3/8", "[fd00::1]:80", "none,internet", "::/0 -j ACCEPT"];
+        string[] labels = ["", "example.com", "10.1", "010.0.0.1", "10.1.2.3/8", "[fd00::1]:0", "none,internet", "::/0 -j ACCEPT"];
         ServiceBuilder[] invalid =
         [
             .. labels.Select(static label => Box.Configure(s => s.Task.Container.Labels[EgressPolicy.Label] = label)),

@@ -17,7 +17,10 @@ public sealed partial class ContainerBuilder
     /// <summary>
     /// Limits outbound traffic to specific addresses. Calls are cumulative and can be combined with <see cref="AllowInternet"/>.
     /// </summary>
-    /// <param name="ranges">IPv4 or IPv6 addresses or CIDR ranges, up to 256 in total. They can be private.</param>
+    /// <param name="ranges">
+    /// IPv4 or IPv6 addresses or CIDR ranges, up to 256 in total. They can be private. Add a port to allow only that one, as in
+    /// <c>10.1.2.3:443</c>, <c>10.1.0.0/16:443</c> or <c>[fd00::5]:443</c>.
+    /// </param>
     /// <returns>This builder.</returns>
     /// <remarks>Without internet access, names resolve only if you set a server with <see cref="Dns"/> and list it here.</remarks>
     /// <exception cref="ArgumentException">The list is empty.</exception>
@@ -30,7 +33,7 @@ public sealed partial class ContainerBuilder
             throw new ArgumentException("Specify at least one range. To allow nothing, use the network 'none'.", nameof(ranges));
         }
 
-        return AddEgress([.. ranges.Select(static range => EgressPolicy.ParseRange(range ?? "").ToString())]);
+        return AddEgress([.. ranges.Select(static range => EgressRange.Parse(range ?? "").ToString())]);
     }
 
     private ContainerBuilder AddEgress(string[] entries)

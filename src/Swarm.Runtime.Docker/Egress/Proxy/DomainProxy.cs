@@ -110,13 +110,13 @@ internal sealed class DomainProxy(ProxyHost host)
 
         IReadOnlyList<IPNetwork> cluster = await host.GetClusterRangesAsync(stop);
         IPAddress[] internet = [.. resolved.Where(address => !Contains(IpRanges.NonPublic.Concat(cluster), address))];
-        IPAddress[] listed = [.. resolved.Except(internet).Where(_allowed.Allows)];
+        IPAddress[] listed = [.. resolved.Except(internet).Where(address => _allowed.Allows(address, target.Port))];
         if (internet.Length + listed.Length < (isDelegated ? resolved.Length : 1))
         {
             throw ProxyException.Refused(Reason.PrivateAddress, $"{target.Host} resolves to a private address that is not allowed");
         }
 
-        Admit(connection, target, allowed => IsListed(allowed, target) && listed.All(allowed.Allows));
+        Admit(connection, target, allowed => IsListed(allowed, target) && listed.All(address => allowed.Allows(address, target.Port)));
 
         // A host with a broken IPv6 route is more common than one without IPv4.
         return [.. internet.Concat(listed).OrderBy(static address => address.AddressFamily)];
@@ -143,7 +143,7 @@ internal sealed class DomainProxy(ProxyHost host)
     }
 
     private static bool IsListed(AllowedDomains allowed, Destination target) =>
-        target.Address is null ? allowed.Allows(target.Host, target.Port) : allowed.Allows(target.Address);
+        target.Address is null ? allowed.Allows(target.Host, target.Port) : allowed.Allows(target.Address, target.Port);
 
     private static bool Contains(IEnumerable<IPNetwork> ranges, IPAddress address) =>
         ranges.Any(range => range.BaseAddress.AddressFamily == address.AddressFamily && range.Contains(address));

@@ -143,6 +143,23 @@ public sealed class DomainProxyTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData("10.2.0.1:443", "a.test:443", 200)]
+    [InlineData("10.2.0.1:443", "10.2.0.1:443", 200)]
+    [InlineData("10.2.0.1:443", "a.test:80", 403)]
+    [InlineData("10.2.0.1:443", "10.2.0.1:22", 403)]
+    [InlineData("10.2.0.0/16:443", "10.2.9.9:443", 200)]
+    [InlineData("[fd00::5]:443", "[fd00::5]:443", 200)]
+    [InlineData("fd00::/64:443", "[fd00::5]:22", 403)]
+    [InlineData("fd00::5:443", "[fd00::5]:443", 403)]
+    public async Task Range_WithAPort_AllowsOnlyThatPort(string range, string target, int status)
+    {
+        _resolve = Answer("10.2.0.1");
+        await AllowAsync([.. AllowedDomains.Create(["a.test", range]).Entries]);
+
+        Assert.Equal($"HTTP/1.1 {status}", await ReadAsync(await SendAsync($"CONNECT {target} HTTP/1.1\r\n\r\n"), 12));
+    }
+
+    [Theory]
     [InlineData("a.test", false, true)]
     [InlineData("A.TEST", true, true)]
     [InlineData("evil.test", false, false)]
@@ -409,8 +426,14 @@ public sealed class DomainProxyTests : IAsyncDisposable
     [InlineData("*a.test")]
     [InlineData("a.*.test")]
     [InlineData("10.1")]
-    [InlineData("10.0.0.1:80")]
-    [InlineData("[::1]:80")]
+    [InlineData("10.1:80")]
+    [InlineData("10.0.0.1:0")]
+    [InlineData("10.0.0.1:")]
+    [InlineData("10.0.0.1:65536")]
+    [InlineData("10.0.0.1:80/32")]
+    [InlineData("10.0.0.1/8:80")]
+    [InlineData("[::1]")]
+    [InlineData("[::1]:")]
     public void List_InvalidEntry_IsRejected(string entry) =>
         Assert.Equal(SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => AllowedDomains.Create([entry])).Code);
 
