@@ -114,18 +114,7 @@ api.MapDelete("/sandbox", async (HttpContext http, SwarmClient swarm, Cancellati
     await swarm.Sandboxes.RemoveAsync(UserOf(http), stop) ? "Your sandbox was deleted." : "You have no sandbox."
 );
 
-// A sandbox's pages are untrusted. This policy gives them an opaque origin, so their scripts can't call the API as the visitor.
-// That suits self-contained pages. Serve a full web application from a separate domain instead.
-app.MapSandboxProxy("/site", UserOf, WebPort)
-    .RequireAuthorization()
-    .DisableCookieRedirect()
-    .AddEndpointFilter(
-        (context, next) =>
-        {
-            context.HttpContext.Response.Headers.ContentSecurityPolicy = "sandbox allow-scripts";
-            return next(context);
-        }
-    );
+app.MapSandboxProxy("/site", UserOf, WebPort).RequireAuthorization().DisableCookieRedirect();
 
 // Only an API key is accepted here, because anyone can get a guest cookie.
 var apiKey = new AuthorizeAttribute { AuthenticationSchemes = ApiKeyHandler.Name };

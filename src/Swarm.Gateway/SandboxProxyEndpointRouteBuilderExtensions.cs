@@ -11,7 +11,10 @@ using Swarm.Gateway.Sandboxes;
 
 namespace Microsoft.AspNetCore.Builder;
 
-/// <summary>Proxies HTTP and WebSockets to sandboxes. Serve untrusted content from its own origin.</summary>
+/// <summary>Proxies HTTP and WebSockets to sandboxes.</summary>
+/// <remarks>
+/// Pages get an opaque origin, without cookies or storage, unless you give the endpoint its own host name with <c>RequireHost</c>.
+/// </remarks>
 public static class SandboxProxyEndpointRouteBuilderExtensions
 {
     /// <summary>Proxies every request under a path to an existing sandbox, without the application's credentials.</summary>

@@ -21,6 +21,7 @@ internal sealed class SandboxProxy : IDisposable
     private const int MaxCachedSandboxes = 10_000;
     private const int MaxIdLength = 256;
     private const string ServiceWorkerHeader = "Service-Worker";
+    private const string OpaqueOrigin = "sandbox allow-scripts allow-forms allow-modals allow-popups allow-downloads";
     private const string NotFoundMessage = "There is no such sandbox.";
 
     // The handler pools connections by host. With the task ID as the host, a new sandbox never inherits its predecessor's connections.
@@ -122,6 +123,12 @@ internal sealed class SandboxProxy : IDisposable
             // Relative links only resolve under the prefix if it has a trailing slash.
             context.Response.Redirect($"{prefix}/{request.QueryString}");
             return;
+        }
+
+        // Without a host name of its own, a page would share the application's origin, and could act as its visitor.
+        if (endpoint.Metadata.GetMetadata<IHostMetadata>() is not { Hosts.Count: > 0 })
+        {
+            context.Response.Headers.Append("Content-Security-Policy", OpaqueOrigin);
         }
 
         try
@@ -228,6 +235,12 @@ internal sealed class SandboxProxy : IDisposable
             || origin.Equals($"{request.Scheme}://{request.Host}", StringComparison.OrdinalIgnoreCase)
             || origin.Equals($"https://{request.Host}", StringComparison.OrdinalIgnoreCase)
             || _options.AllowedOrigins.Contains(origin);
+        if (!isAllowed && origin == "null")
+        {
+            return "This page is isolated from the application's origin. To let it send requests, serve the proxy from its own host name, "
+                + "and call RequireHost on it.";
+        }
+
         return isAllowed ? null : "Cross-origin requests are disabled. To allow an origin, add it to SandboxProxyOptions.AllowedOrigins.";
     }
 

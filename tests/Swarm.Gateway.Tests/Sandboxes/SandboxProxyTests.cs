@@ -255,6 +255,26 @@ public sealed class SandboxProxyTests(SandboxSite site) : IClassFixture<SandboxS
         Assert.Equal(status, await GetStatusAsync("/"));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Page_HasAnOpaqueOrigin_UnlessTheProxyHasItsOwnHost(bool hasOwnHost)
+    {
+        _http.BaseAddress = await site.StartAsync(app =>
+        {
+            IEndpointConventionBuilder proxy = app.MapSandboxProxy("/lab", _ => "a", CreateAsync, port: 80).AllowAnonymous();
+            _ = hasOwnHost ? proxy.RequireHost("127.0.0.1") : proxy;
+        });
+
+        using HttpResponseMessage response = await _http.GetAsync("/lab/?Content-Security-Policy=img-src%20*");
+
+        string[] policies = [.. response.Headers.GetValues("Content-Security-Policy")];
+        Assert.Equal(HttpStatusCode.OK, response.StatusCode);
+        Assert.Contains("img-src *", policies);
+        Assert.Equal(!hasOwnHost, policies.Any(static p => p.StartsWith("sandbox ", StringComparison.Ordinal)));
+        Assert.DoesNotContain(policies, static p => p.Contains("allow-same-origin", StringComparison.Ordinal));
+    }
+
     private Task<Sandbox> CreateAsync(string id, CancellationToken token = default) =>
         site.Client.Sandboxes.GetOrCreateAsync(id, SandboxSite.Web, token).WaitAsync(TestLimits.Hang, token);
 
