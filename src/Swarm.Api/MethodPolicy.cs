@@ -166,6 +166,7 @@ public sealed record MethodPolicy(AllowedCallers Callers)
         Add(table, Read(Nodes), "/swarm.ext.v1.SharedData/", "Read");
         Add(table, new(Nodes), "/swarm.ext.v1.SharedKeys/", "Add");
         Add(table, new(Writers | AllowedCallers.SandboxClient), "/swarm.ext.v1.TaskStreams/", "Open");
+        Add(table, new(Readers), "/swarm.ext.v1.TaskStreams/", "OpenBackend");
         Add(table, new(AllowedCallers.Manager), "/swarm.ext.v1.TaskStreams/", "Relay");
         Add(table, new(AllNodes), "/swarm.ext.v1.TaskStreams/", "Listen", "Serve");
         Add(table, Read(Readers | AllowedCallers.SandboxClient), "/swarm.ext.v1.Usage/", "Read");

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Gateway.Proxying;
 using Swarm.Gateway.Publishing;
 using Swarm.ServiceDiscovery;
 using Yarp.ReverseProxy.Configuration;
+using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Health;
 using Yarp.ReverseProxy.Transforms.Builder;
 
@@ -22,7 +24,8 @@ public static class SwarmReverseProxyBuilderExtensions
     /// <param name="configure">An optional delegate that configures the cluster connection.</param>
     /// <remarks>
     /// Connects to the cluster in the same way as <see cref="SwarmEndpointsServiceCollectionExtensions.AddSwarmEndpoints"/>. Application
-    /// endpoints, other than fallback endpoints, take precedence over published services.
+    /// endpoints, other than fallback endpoints, take precedence over published services. Published services have their own HTTP clients,
+    /// so call <c>ConfigureHttpClient</c>, which applies to your other clusters, before this method.
     /// </remarks>
     public static IReverseProxyBuilder LoadFromSwarm(this IReverseProxyBuilder builder, Action<SwarmEndpointsOptions>? configure = null)
     {
@@ -37,8 +40,35 @@ public static class SwarmReverseProxyBuilderExtensions
             services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, GatewayMatcherPolicy>());
             services.TryAddEnumerable(ServiceDescriptor.Singleton<IPassiveHealthCheckPolicy, ConnectionFailurePolicy>());
             services.TryAddEnumerable(ServiceDescriptor.Singleton<ITransformProvider, SendOnceTransform>());
+            services.AddSingleton(CreateDialer);
+            ServiceDescriptor? others = services.LastOrDefault(static s =>
+                s.ServiceType == typeof(IForwarderHttpClientFactory) && !s.IsKeyedService
+            );
+            services.AddSingleton<IForwarderHttpClientFactory>(s => new BackendClientFactory(
+                s.GetRequiredService<BackendDialer>(),
+                CreateFactory(s, others)
+            ));
         }
 
         return builder;
+    }
+
+    private static BackendDialer CreateDialer(IServiceProvider services)
+    {
+        SwarmClient? client = (services.GetRequiredService<ISwarmEndpoints>() as SwarmEndpoints)?.Client
+            ?? services.GetService<SwarmClient>();
+        return new BackendDialer(
+            services.GetRequiredService<GatewayConfigProvider>().FindBackend,
+            client?.Invoker,
+            services.GetRequiredService<TimeProvider>()
+        );
+    }
+
+    private static IForwarderHttpClientFactory CreateFactory(IServiceProvider services, ServiceDescriptor? registered)
+    {
+        object? factory = registered?.ImplementationType is { } type
+            ? ActivatorUtilities.CreateInstance(services, type)
+            : registered?.ImplementationInstance ?? registered?.ImplementationFactory?.Invoke(services);
+        return factory as IForwarderHttpClientFactory ?? new ForwarderHttpClientFactory();
     }
 }

@@ -147,7 +147,7 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
             string[] networks = await _services.Egress.IsSupportedAsync(either.Token)
                 ? [NodeCapabilities.NoNetwork, NodeCapabilities.Domains, NodeCapabilities.Egress]
                 : [NodeCapabilities.NoNetwork, NodeCapabilities.Domains];
-            foreach (string capability in capabilities.Concat(networks))
+            foreach (string capability in capabilities.Concat(networks).Append(PublishedService.LoopbackCapability))
             {
                 described.Engine.Labels[NodeCapabilities.Label(capability)] = "true";
             }

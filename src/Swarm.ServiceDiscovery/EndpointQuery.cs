@@ -23,4 +23,9 @@ public sealed record EndpointQuery(string Service, string? Port = null)
     /// <remarks>Intended for use by other Swarm packages only.</remarks>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool PreferTasks { get; init; }
+
+    /// <summary>Gets whether the caller is a gateway, which can also reach ports on a node's loopback interface.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsGateway { get; init; }
 }

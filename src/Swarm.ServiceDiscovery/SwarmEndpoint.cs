@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.ComponentModel;
+
 namespace Swarm.ServiceDiscovery;
 
 /// <summary>An immutable address at which a service can be reached.</summary>
@@ -6,4 +8,18 @@ namespace Swarm.ServiceDiscovery;
 /// <param name="Host">An IP address or a node's host name.</param>
 /// <param name="Port">The port, or 0 if the service does not define one, in which case use the protocol's default port.</param>
 /// <param name="IsHttps">Whether the port is named <c>https</c> or targets port 443 in the task.</param>
-public sealed record SwarmEndpoint(string Id, string Host, int Port, bool IsHttps = false);
+public sealed record SwarmEndpoint(string Id, string Host, int Port, bool IsHttps = false)
+{
+    /// <summary>Gets the task's port that a gateway can reach through a tunnel, or 0 if it must connect directly.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public int TunnelPort { get; init; }
+
+    /// <summary>
+    /// Gets whether <see cref="Port"/> is known to be open only on the loopback interface of <see cref="Host"/>. If it is 0, only the
+    /// tunnel reaches the task.
+    /// </summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public bool IsLoopbackOnly { get; init; }
+}

@@ -41,12 +41,18 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(client);
         options ??= new SwarmEndpointsOptions();
         options.Validate();
+        Client = client;
         _startTimeout = options.StartTimeout;
         _time = time ?? TimeProvider.System;
         _tables = new ClusterTables(LocalAddresses.Read(), [.. options.Networks]);
         _logger = logger ?? NullLogger<SwarmEndpoints>.Instance;
         _follower = new EndpointFollower(client, Apply, _time, _logger);
     }
+
+    /// <summary>Gets the client that queries the managers.</summary>
+    /// <remarks>Intended for use by other Swarm packages only.</remarks>
+    [System.ComponentModel.EditorBrowsable(System.ComponentModel.EditorBrowsableState.Never)]
+    public SwarmClient Client { get; }
 
     /// <summary>Gets the client to dispose along with this instance, if any.</summary>
     internal SwarmClient? OwnedClient { get; init; }

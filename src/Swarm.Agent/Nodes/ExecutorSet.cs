@@ -188,6 +188,7 @@ internal sealed partial class ExecutorSet(
         }
 
         own.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.Supervision)] = "true";
+        own.Engine.Labels[NodeCapabilities.Label(PublishedService.TunnelCapability)] = "true";
         own.Engine.Labels[NodeCapabilities.Label(NodeCapabilities.ConfirmsRemoval)] = "true";
         string problem = Problem();
         if (problem.Length == 0 && Array.Find(_entries, static entry => entry.Problem is { Length: > 0 }) is { } failed)

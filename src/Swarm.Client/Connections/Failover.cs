@@ -119,7 +119,7 @@ internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvok
         CallOptions options
     )
     {
-        if (method.FullName != "/swarm.ext.v1.TaskStreams/Open")
+        if (!method.FullName.StartsWith("/swarm.ext.v1.TaskStreams/Open", StringComparison.Ordinal))
         {
             return cluster.Connect(cluster.GetOrder()[0]).AsyncDuplexStreamingCall(method, host, options);
         }

@@ -70,7 +70,7 @@ public static class GatewayLabels
     public const string MaxBody = Prefix + "max-body";
 
     /// <summary>
-    /// Whether the node maps a free host port to a container's unpublished <see cref="Port"/>. Set to <c>false</c> if the gateways share a
+    /// Whether the node maps a free loopback port to a container's unpublished <see cref="Port"/>. Set to <c>false</c> if the gateways share a
     /// network with the containers. Default: <c>true</c>.
     /// </summary>
     internal const string OpenPort = Prefix + "open-port";

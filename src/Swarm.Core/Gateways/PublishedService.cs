@@ -32,6 +32,21 @@ public sealed partial record PublishedService(
     string? Certificate = null
 )
 {
+    private static readonly string[] PrivateDomains =
+    [
+        ".example",
+        ".example.com",
+        ".example.net",
+        ".example.org",
+        ".test",
+        ".invalid",
+        ".localhost",
+        ".local",
+        ".internal",
+        ".lan",
+        ".arpa",
+    ];
+
     /// <summary>Gets the comma-separated subset of <see cref="Hosts"/> that redirects to the first host name.</summary>
     public string RedirectedHosts { get; init; } = "";
 
@@ -40,6 +55,11 @@ public sealed partial record PublishedService(
 
     /// <summary>Gets the value of <see cref="GatewayLabels.MaxBody"/> in bytes, or null for no limit.</summary>
     public long? MaxBody { get; init; }
+
+    /// <summary>Checks whether a host name is reserved for private use or for examples, so that no public CA certifies it.</summary>
+    public static bool IsPrivateName(string host) =>
+        !host.Contains('.', StringComparison.Ordinal)
+        || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Gets the distinct host names. An empty sequence matches any host.</summary>
     public IEnumerable<string> GetHosts() => Hosts.Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal);

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
@@ -35,6 +36,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private volatile GatewayConfig _config;
     private volatile RouteTable<GatewayRoute> _routes = new([]);
     private volatile SavedRoute[]? _saved;
+    private volatile Dictionary<(string Host, int Port), SwarmEndpoint> _backends = [];
 
     // Accessed only by the update loop.
     private SwarmServiceList? _services;
@@ -72,6 +74,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
 
     /// <summary>Gets the routes to save for <see cref="Restore"/>, oldest service first, or null if they haven't loaded yet.</summary>
     public SavedRoute[]? Saved => _saved;
+
+    /// <summary>Finds the endpoint behind a destination's address, if a tunnel can reach it.</summary>
+    public SwarmEndpoint? FindBackend(DnsEndPoint address) => _backends.GetValueOrDefault(GetKey(address.Host, address.Port));
 
     /// <summary>Serves the routes saved by the previous process until the cluster state is available.</summary>
     public void Restore(SavedRoute[] routes) => _restored.TrySetResult(routes);
@@ -146,6 +151,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         if (_restored.Task.IsCompleted && !listed.IsCompletedSuccessfully)
         {
             SavedRoute[] saved = await _restored.Task;
+            IndexBackends(saved);
             await ApplyAsync([.. saved.Select(static r => YarpClusterFactory.Create(r.Service, r.Endpoints, r.IsBalanced))]);
             _routes = new RouteTable<GatewayRoute>(saved.Select(static r => (r.Service, new GatewayRoute(r.Service))));
             _saved = saved;
@@ -181,12 +187,31 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
 
         if (_mustApply)
         {
+            SavedRoute[] saved = [.. _publications.Values.Select(static p => p.Save())];
+            IndexBackends(saved);
             await ApplyAsync([.. _publications.Values.Select(static p => p.Cluster!)]);
-            _saved = [.. _publications.Values.Select(static p => p.Save())];
+            _saved = saved;
             _routes = _nextRoutes;
             _mustApply = false;
             Applied?.Invoke();
         }
+    }
+
+    private static (string Host, int Port) GetKey(string host, int port) => (host.Trim('[', ']').ToLowerInvariant(), port);
+
+    // The previous routes are included, because a request may already have picked one of their destinations.
+    private void IndexBackends(SavedRoute[] routes)
+    {
+        var backends = new Dictionary<(string Host, int Port), SwarmEndpoint>();
+        foreach (
+            SwarmEndpoint endpoint in (_saved ?? []).Concat(routes).SelectMany(static r => r.Endpoints).Where(static e => e.TunnelPort > 0)
+        )
+        {
+            (string host, int port) = YarpClusterFactory.GetAuthority(endpoint);
+            backends[GetKey(host, port)] = endpoint;
+        }
+
+        _backends = backends;
     }
 
     // YARP applies the new configuration while the old token is being canceled, so destinations exist before the routes that use them.

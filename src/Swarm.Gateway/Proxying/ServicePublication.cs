@@ -36,6 +36,7 @@ internal sealed class ServicePublication(GatewayRoute route)
         {
             Schemes = service.Protocol is null ? [] : [service.Protocol == Uri.UriSchemeHttps ? Uri.UriSchemeHttps : Uri.UriSchemeHttp],
             PreferTasks = service.IsSticky,
+            IsGateway = true,
         };
         SwarmEndpointList? before = _found;
         _found = await endpoints.FindAsync(query, cancellationToken);

@@ -19,6 +19,7 @@ internal static class YarpClusterFactory
     /// <summary>The metadata key that marks clusters that need new connections to spread requests across tasks.</summary>
     public const string NeedsNewConnections = "swarm.needs-new-connections";
 
+    private const string IdPrefix = "swarm/";
     private const int DefaultPort = -1;
     private const string Http2WithoutTls = "h2c";
 
@@ -36,7 +37,14 @@ internal static class YarpClusterFactory
     };
 
     /// <summary>Gets the cluster and route ID, which is prefixed to avoid collisions with the application's IDs.</summary>
-    public static string GetId(PublishedService service) => "swarm/" + service.Name;
+    public static string GetId(PublishedService service) => IdPrefix + service.Name;
+
+    /// <summary>Determines whether a cluster belongs to a published service.</summary>
+    public static bool IsPublished(string clusterId) => clusterId.StartsWith(IdPrefix, StringComparison.Ordinal);
+
+    /// <summary>Gets the host and port of a destination. A loopback port gets a name that only <c>BackendDialer</c> resolves.</summary>
+    public static (string Host, int Port) GetAuthority(SwarmEndpoint endpoint) =>
+        endpoint.IsLoopbackOnly ? ($"{endpoint.Id}.task.invalid", endpoint.TunnelPort) : (endpoint.Host, endpoint.Port);
 
     /// <summary>Determines whether a cluster's destinations are node load balancers. Only those clusters have metadata.</summary>
     public static bool IsBalanced(IReadOnlyDictionary<string, string>? metadata) => metadata is not null;
@@ -48,7 +56,7 @@ internal static class YarpClusterFactory
         {
             ClusterId = GetId(service),
             Destinations = endpoints
-                .Where(static e => Uri.CheckHostName(e.Host) != UriHostNameType.Unknown)
+                .Where(static e => Uri.CheckHostName(GetAuthority(e).Host) != UriHostNameType.Unknown)
                 .ToDictionary(
                     static e => e.Id,
                     e => new DestinationConfig { Address = GetAddress(service, e) },
@@ -102,6 +110,7 @@ internal static class YarpClusterFactory
     {
         bool isHttps = service.Protocol is null ? endpoint.IsHttps : service.Protocol == Uri.UriSchemeHttps;
         string scheme = isHttps ? Uri.UriSchemeHttps : Uri.UriSchemeHttp;
-        return new UriBuilder(scheme, endpoint.Host, endpoint.Port > 0 ? endpoint.Port : DefaultPort).Uri.AbsoluteUri;
+        (string host, int port) = GetAuthority(endpoint);
+        return new UriBuilder(scheme, host, port > 0 ? port : DefaultPort).Uri.AbsoluteUri;
     }
 }

@@ -18,7 +18,11 @@ namespace Swarm.Gateway.Serving;
 /// <param name="Source">Where the certificate comes from.</param>
 /// <param name="Pem">The certificate and its key, as received.</param>
 /// <param name="Certificate">The TLS certificate, or null if there is none.</param>
-internal sealed record ServedHost(HostStatus.Types.Source Source, ByteString Pem, SslStreamCertificateContext? Certificate);
+internal sealed record ServedHost(HostStatus.Types.Source Source, ByteString Pem, SslStreamCertificateContext? Certificate)
+{
+    /// <summary>Gets whether the leader is going to order the first certificate.</summary>
+    public bool AwaitsCertificate { get; init; }
+}
 
 /// <summary>
 /// Watches the cluster's certificates. Their validity is never checked against this node's clock. This class is thread-safe.
@@ -153,7 +157,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
             ServedHost? known = _hosts.GetValueOrDefault(host.Host);
             if (host.Pem.IsEmpty)
             {
-                next[host.Host] = new ServedHost(host.Source, host.Pem, null);
+                next[host.Host] = new ServedHost(host.Source, host.Pem, null) { AwaitsCertificate = host.AwaitsCertificate };
                 continue;
             }
 
@@ -178,6 +182,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
                     Host = h.Key,
                     Source = h.Value.Source,
                     Pem = h.Value.Pem,
+                    AwaitsCertificate = h.Value.AwaitsCertificate,
                 })
             );
             _saved = all.ToByteArray();

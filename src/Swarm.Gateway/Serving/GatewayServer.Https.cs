@@ -1,10 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Gateway.Publishing;
 
 namespace Swarm.Gateway.Serving;
@@ -71,6 +74,44 @@ internal sealed partial class GatewayServer
         {
             await forward(context);
         }
+    }
+
+    // Runs after routing, because a route can arrive before its host name's certificate status.
+    private Task RequireHttpsAsync(HttpContext context, RequestDelegate next)
+    {
+        PublishedService service = context.GetEndpoint()!.Metadata.GetRequiredMetadata<PublishedService>();
+        string name = context.Request.Host.Host.TrimEnd('.');
+        if (context.Request.IsHttps || AllowsHttp(service, name))
+        {
+            return next(context);
+        }
+
+        context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+        context.Response.ContentType = "text/plain; charset=utf-8";
+        context.Response.Headers.RetryAfter = "5";
+        context.Response.Headers.CacheControl = "no-store";
+        return context.Response.WriteAsync(
+            "This site is waiting for its HTTPS certificate. If you run it, see 'swarmctl host ls', or allow plain HTTP with the service "
+                + $"label {GatewayLabels.Certificate}={GatewayLabels.NoCertificate}.\n"
+        );
+    }
+
+    private bool AllowsHttp(PublishedService service, string name)
+    {
+        ServedHost? host = _certificates.Find(name);
+        if (host is null ? service.Certificate == GatewayLabels.NoCertificate : host.Source == HostStatus.Types.Source.None)
+        {
+            return true;
+        }
+
+        // A route without host names has no certificate to wait for.
+        if (host is null && service.Hosts.Length == 0)
+        {
+            return true;
+        }
+
+        bool hasOwn = host is null ? service.Certificate is not null : host.Source == HostStatus.Types.Source.Own;
+        return !hasOwn && host?.AwaitsCertificate != true && (PublishedService.IsPrivateName(name) || IPAddress.TryParse(name, out _));
     }
 
     // It is safe to answer any token, because the response is valid only for the cluster's ACME account (RFC 8555, section 8.3).

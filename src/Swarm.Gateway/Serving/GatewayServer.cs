@@ -203,7 +203,7 @@ internal sealed partial class GatewayServer(
             .AddTransforms(static route =>
                 route.AddRequestTransform(RequestTarget.ApplyAsync).AddResponseTransform(FlushEventStreamHeadersAsync)
             );
-        services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory(time));
+        services.AddSingleton<IForwarderHttpClientFactory>(s => new TaskClientFactory(s.GetRequiredService<BackendDialer>(), time));
 
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();
@@ -234,6 +234,7 @@ internal sealed partial class GatewayServer(
         routes.NotBefore = _nodeStarted.Task;
         routes.Applied += traffic.Notify;
         _routesLoaded = routes.Loaded;
+        traffic.UseDialer(app.Services.GetRequiredService<BackendDialer>());
         ClientHeaders.UseTrustedProxies(app, options.ParseTrustedProxies());
         app.Use(TrackRequestAsync);
         app.Use(_recorder.InvokeAsync);
@@ -245,6 +246,7 @@ internal sealed partial class GatewayServer(
             proxy.Use(LimitRequestsAsync);
             proxy.Use(ClientHeaders.RemoveForgedAsync);
             proxy.Use(StopLoopAsync);
+            proxy.Use(RequireHttpsAsync);
             proxy.Use(traffic.InvokeAsync);
             proxy.UseSessionAffinity().UseLoadBalancing();
         });

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Gateway.Proxying;
 using Swarm.Gateway.Publishing;
 using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Model;
@@ -37,8 +38,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         """.ReplaceLineEndings("\n");
 
     private readonly Lock _lock = new();
-    private readonly ReachableTasks _reachable = new(time, new TaskConnector(time, TaskConnector.OpenAsync));
     private readonly Dictionary<string, Clients> _clients = new(StringComparer.Ordinal);
+    private ReachableTasks _reachable = new(time, new TaskConnector(time, BackendDialer.OpenSocketAsync));
     private Dictionary<string, ScaledService> _scaled = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Action? _onClientWaiting;
@@ -76,6 +77,9 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
             }
         }
     }
+
+    /// <summary>Sets how tasks are probed. Must be called before the first request.</summary>
+    public void UseDialer(BackendDialer dialer) => _reachable = new ReachableTasks(time, new TaskConnector(time, dialer.OpenAsync));
 
     public void WatchClients(Action onClientWaiting) => _onClientWaiting = onClientWaiting;
 

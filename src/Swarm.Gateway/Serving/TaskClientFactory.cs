@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Swarm.Core.Internal;
+using Swarm.Gateway.Proxying;
 using Swarm.Gateway.Publishing;
 using Yarp.ReverseProxy.Forwarder;
 
 namespace Swarm.Gateway.Serving;
 
 /// <summary>Creates the per-service HTTP clients that the gateway uses to reach tasks. This class is thread-safe.</summary>
-internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClientFactory
+internal sealed class TaskClientFactory(BackendDialer dialer, TimeProvider time) : ForwarderHttpClientFactory
 {
     private const int MaxResponseHeadersKiB = 1024;
 
@@ -27,7 +28,7 @@ internal sealed class TaskClientFactory(TimeProvider time) : ForwarderHttpClient
     {
         base.ConfigureHandler(context, handler);
         handler.ConnectTimeout = TaskConnector.Timeout;
-        var connector = new TaskConnector(time, TaskConnector.OpenAsync);
+        var connector = new TaskConnector(time, dialer.OpenAsync);
         bool isBalanced = YarpClusterFactory.IsBalanced(context.NewMetadata);
         handler.ConnectCallback = async (connection, stop) => await connector.ConnectAsync(connection.DnsEndPoint, isBalanced, stop);
 

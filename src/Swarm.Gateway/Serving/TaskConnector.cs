@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using System.Net.Sockets;
-using Swarm.Rpc.Internal;
 
 namespace Swarm.Gateway.Serving;
 
@@ -17,25 +15,6 @@ internal sealed class TaskConnector(TimeProvider time, Func<DnsEndPoint, Cancell
 
     private const int MaxAttempts = 20;
     private static readonly TimeSpan AttemptDelay = Timeout / MaxAttempts;
-
-    // Longer than the connect timeout, because an established connection may be carrying a long-lived stream.
-    private static readonly TimeSpan DeadConnectionTimeout = TimeSpan.FromSeconds(10);
-
-    /// <summary>Opens one TCP connection.</summary>
-    public static async Task<Stream> OpenAsync(DnsEndPoint address, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            await socket.ConnectAsync(address, cancellationToken);
-            return new MonitoredTcpStream(socket, DeadConnectionTimeout);
-        }
-        catch
-        {
-            socket.Dispose();
-            throw;
-        }
-    }
 
     /// <summary>Connects to a task or load balancer. The caller is responsible for enforcing <see cref="Timeout"/>.</summary>
     public async Task<Stream> ConnectAsync(DnsEndPoint address, bool isBalancer, CancellationToken cancellationToken)

@@ -21,6 +21,9 @@ internal sealed class GatewayFeature : BuiltInFeature
             .Select(ManagerRecords.ReadHost)
             .Any(static host => host?.Source == Api.Ext.HostStatus.Types.Source.Automatic && host.SecretId.Length > 0);
 
+    public override IReadOnlyList<Func<IController>> GetControllers(ServiceAdmission admission) =>
+        [static () => new OpenBackendReplacement()];
+
     // Keep the current gateway labels if another service has claimed an address that the failed update released. The rest of the spec still
     // rolls back.
     public override SpecRequest AdjustSpec(IStoreReader state, SpecRequest change)

@@ -124,6 +124,7 @@ internal sealed class GatewayService(StoreWriter writer, bool canOrder) : Api.Ex
                     Host = s.Host,
                     Source = s.Source,
                     Pem = state.Get<Secret>(s.SecretId)?.Spec?.Data ?? ByteString.Empty,
+                    AwaitsCertificate = s.SecretId.Length == 0 && s.NextAttemptAt is not null,
                 })
                 .ToDictionary(static h => h.Host, StringComparer.Ordinal);
             var message = new HostChanges { Removed = { sent.Keys.Where(h => !hosts.ContainsKey(h)) } };

@@ -40,21 +40,6 @@ internal sealed class HostCertificatePlanner(bool canOrder)
     private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
 
-    private static readonly string[] PrivateDomains =
-    [
-        ".example",
-        ".example.com",
-        ".example.net",
-        ".example.org",
-        ".test",
-        ".invalid",
-        ".localhost",
-        ".local",
-        ".internal",
-        ".lan",
-        ".arpa",
-    ];
-
     // Parsed certificates. Each plan carries over only the entries it uses, which evicts the rest. Stored secrets are immutable, so
     // reference equality is enough to validate an entry.
     private Dictionary<string, (Secret Secret, ValidityPeriod? Validity)> _previousCache = new(StringComparer.Ordinal);
@@ -285,14 +270,12 @@ internal sealed class HostCertificatePlanner(bool canOrder)
     {
         const string Advice =
             $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
-        bool isPrivate =
-            !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
         if (host.StartsWith('*') || IPAddress.TryParse(host, out _))
         {
             return $"the cluster does not request certificates for wildcard names or IP addresses. {Advice}";
         }
 
-        if (isPrivate && caUrl == AcmeSettings.LetsEncrypt)
+        if (PublishedService.IsPrivateName(host) && caUrl == AcmeSettings.LetsEncrypt)
         {
             return $"Let's Encrypt does not issue certificates for private or example domains. {Advice}";
         }

@@ -88,7 +88,7 @@ internal static class TransactionExtensions
             (task.Annotations ??= new Annotations()).Labels[TaskQueries.OrderLabel] = (last + 1).ToString(CultureInfo.InvariantCulture);
         }
 
-        tx.Create(NetworkAllocator.Prepare(SlotCrashes.Inherit(task, replaced ?? newest, tx), service));
+        tx.Create(NetworkAllocator.Prepare(SlotCrashes.Inherit(task, replaced ?? newest, tx), service, tx));
     }
 
     // SwarmKit tasks have no fields for these values, but SwarmKit managers preserve labels.

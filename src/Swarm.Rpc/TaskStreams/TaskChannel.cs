@@ -94,6 +94,14 @@ public sealed partial class TaskChannel : IAsyncDisposable
         CancellationToken cancellationToken
     ) => StartAsync(new TaskStreams.TaskStreamsClient(manager).Open(default(CallOptions)), request, time, cancellationToken);
 
+    /// <summary>Opens a gateway's end of a tunnel to a task's backend port. The first frame confirms the connection.</summary>
+    public static Task<TaskChannel> OpenBackendAsync(
+        CallInvoker manager,
+        TaskRequest request,
+        TimeProvider time,
+        CancellationToken cancellationToken
+    ) => StartAsync(new TaskStreams.TaskStreamsClient(manager).OpenBackend(default(CallOptions)), request, time, cancellationToken);
+
     /// <summary>Opens a manager's end on a call that already reaches the node. The channel disposes the call when it closes.</summary>
     public static TaskChannel Open(
         IAsyncStreamReader<TaskFrame> fromNode,

@@ -197,7 +197,12 @@ internal static partial class ContainerPlanner
             }
 
             bindings.Add(
-                new PortBinding { HostPort = port.PublishedPort == 0 ? "" : port.PublishedPort.ToString(CultureInfo.InvariantCulture) }
+                PublishedService.IsPrivate(task, port)
+                    ? new PortBinding { HostIP = "127.0.0.1", HostPort = "" }
+                    : new PortBinding
+                    {
+                        HostPort = port.PublishedPort == 0 ? "" : port.PublishedPort.ToString(CultureInfo.InvariantCulture),
+                    }
             );
         }
     }

@@ -24,10 +24,13 @@ internal sealed class EgressHost
     public static bool CanFilter(Uri engine) =>
         OperatingSystem.IsLinux()
         && Environment.IsPrivilegedProcess
-        && engine.Scheme == "unix"
         && ReadFields("/proc/self/status").Any(static f => f is ["CapEff:", _] && (Convert.ToUInt64(f[1], 16) & NetAdminCapability) != 0)
         && Tools.All(static tool => FindProgram(tool + "-restore") is not null)
-        && IsListeningLocally(Uri.UnescapeDataString(engine.AbsolutePath));
+        && SharesNetworkWith(engine);
+
+    /// <summary>Checks whether an engine is known to run in this process's network namespace. Only reads files.</summary>
+    public static bool SharesNetworkWith(Uri engine) =>
+        engine.Scheme == "unix" && IsListeningLocally(Uri.UnescapeDataString(engine.AbsolutePath));
 
     public static bool HasInterface(string prefix) =>
         Directory.Exists(Interfaces) && Directory.EnumerateDirectories(Interfaces, prefix + "*").Any();

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using PortConfig = Swarm.Api.PortConfig;
 using PortStatus = Swarm.Api.PortStatus;
 
@@ -10,7 +11,8 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <summary>Gets the host ports that forward to a container.</summary>
 internal static class ContainerPorts
 {
-    public static PortStatus? Of(ContainerInspectResponse container, ClusterTask task)
+    /// <param name="sharesLoopback">Whether the engine's loopback interface is known to be this process's.</param>
+    public static PortStatus? Of(ContainerInspectResponse container, ClusterTask task, bool sharesLoopback = false)
     {
         var status = new PortStatus();
         IDictionary<string, IList<PortBinding>> ports = container.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>();
@@ -30,13 +32,14 @@ internal static class ContainerPorts
             {
                 if (uint.TryParse(host, NumberStyles.None, CultureInfo.InvariantCulture, out uint published))
                 {
+                    bool isPrivate = FindPrivate(container, task, target) == published && protocol == PortConfig.Types.Protocol.Tcp;
                     status.Ports.Add(
                         new PortConfig
                         {
-                            Name = NameOf(task, target, protocol, published),
+                            Name = isPrivate ? PublishedService.LoopbackPortName : NameOf(task, target, protocol, published),
                             Protocol = protocol,
                             TargetPort = target,
-                            PublishedPort = published,
+                            PublishedPort = isPrivate && !sharesLoopback ? 0 : published,
                             PublishMode = PortConfig.Types.PublishMode.Host,
                         }
                     );
@@ -45,6 +48,22 @@ internal static class ContainerPorts
         }
 
         return status.Ports.Count > 0 ? status : null;
+    }
+
+    /// <summary>Gets the loopback port that forwards to a container's gateway port, or null if <paramref name="target"/> has none.</summary>
+    public static uint? FindPrivate(ContainerInspectResponse? container, ClusterTask task, uint target)
+    {
+        string key = string.Create(CultureInfo.InvariantCulture, $"{target}/tcp");
+        if (
+            task.Endpoint?.Ports.Any(p => p.TargetPort == target && PublishedService.IsPrivate(task, p)) != true
+            || container?.NetworkSettings?.Ports?.ContainsKey(key) != true
+        )
+        {
+            return null;
+        }
+
+        string? port = container.NetworkSettings.Ports[key]?.FirstOrDefault(static b => b.HostIP == "127.0.0.1")?.HostPort;
+        return uint.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) ? number : null;
     }
 
     // A container port can be published more than once. Match an engine-assigned host port to an entry that has no fixed port.

@@ -4,8 +4,10 @@ using System.Runtime.CompilerServices;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Guest;
 using Swarm.Runtime.Docker.Archives;
+using Swarm.Runtime.Docker.Egress;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Exec;
 using Swarm.Runtime.Docker.Guest;
@@ -18,6 +20,10 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
 {
     private readonly SemaphoreSlim _startingRelay = new(1);
     private volatile GuestConnection? _relay;
+    private bool? _sharesLoopback;
+
+    private bool SharesLoopback =>
+        _sharesLoopback ??= PublishedService.GetGatewayPort(_task) > 0 && EgressHost.SharesNetworkWith(services.Access.Endpoint);
 
     public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {
@@ -45,6 +51,13 @@ internal sealed partial class DockerTaskController : ITaskFileSource, ITaskConne
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(port);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(port, IPEndPoint.MaxPort);
         CheckOpen();
+
+        // A gateway port needs no relay, and its requests should not look to the container as if they came from its own loopback interface.
+        if (SharesLoopback && ContainerPorts.FindPrivate(_container.LastState, _task, (uint)port) is { } mapped)
+        {
+            return await SocketTaskConnection.ConnectAsync((int)mapped, cancellationToken);
+        }
+
         await _startingRelay.WaitAsync(cancellationToken);
         try
         {

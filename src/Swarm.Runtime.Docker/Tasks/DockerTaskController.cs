@@ -342,7 +342,7 @@ internal sealed partial class DockerTaskController(ClusterTask task, ITaskDepend
     public async Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default)
     {
         CheckOpen();
-        return await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task) : null;
+        return await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task, SharesLoopback) : null;
     }
 
     public async ValueTask DisposeAsync()

@@ -2,7 +2,9 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Core.Internal;
+using Swarm.Runtime.Internal;
 
 namespace Swarm.Runtime;
 
@@ -12,7 +14,7 @@ internal sealed class InProcessTaskController(
     ClusterTask task,
     ITaskDependencies dependencies,
     InProcessRun run
-) : ITaskController, ITaskLogSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier
+) : ITaskController, ITaskLogSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier, ITaskConnectionSource
 {
     private ClusterTask _task = task;
     private bool _closed;
@@ -111,6 +113,14 @@ internal sealed class InProcessTaskController(
         Task.FromResult(run.ContainerStatus());
 
     public Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default) => Task.FromResult(run.PortStatus());
+
+    // The loopback interface is shared with the whole machine, so only reported ports count as the task's.
+    public Task<TaskConnection> ConnectAsync(int port, CancellationToken cancellationToken = default) =>
+        run.PortStatus()?.Ports.Any(p => p.TargetPort == port && p.Protocol == PortConfig.Types.Protocol.Tcp) == true
+            ? SocketTaskConnection.ConnectAsync(port, cancellationToken)
+            : Task.FromException<TaskConnection>(
+                new SwarmException(SwarmErrorCode.FailedPrecondition, $"task {_task.Id} has not reported port {port}. Call ReportPort")
+            );
 
     public ValueTask DisposeAsync()
     {

@@ -11,7 +11,7 @@ namespace Swarm.ServiceDiscovery.Selection;
 /// Finds the addresses at which the caller can reach a service's tasks. For each task, the first matching rule applies:
 /// <list type="number">
 /// <item>If the caller shares a cluster network with the task, use the task's address on that network.</item>
-/// <item>If the port is open on the task's node, use that node's address.</item>
+/// <item>If the port is open on the task's node, use that node's address. Only gateways get ports on its loopback interface.</item>
 /// <item>If the port is published on all nodes, use every node's address.</item>
 /// </list>
 /// The result depends only on the inputs.
@@ -80,6 +80,22 @@ internal sealed class EndpointSelector(
             return;
         }
 
+        if (PublishedService.FindLoopbackPort(task) is { } hidden)
+        {
+            if (query.IsGateway)
+            {
+                bool isHttps = ports.Exists(p => p.TargetPort == hidden.TargetPort && PortSelection.IsHttps(p));
+                _found[task.Id] = new SwarmEndpoint(task.Id, node.GetAdvertisedAddress(), (int)hidden.PublishedPort, isHttps)
+                {
+                    TunnelPort = (int)hidden.TargetPort,
+                    IsLoopbackOnly = true,
+                };
+                return;
+            }
+
+            ports.RemoveAll(p => p.PublishMode == hidden.PublishMode && p.PublishedPort == hidden.PublishedPort);
+        }
+
         if (PortSelection.Select([.. ports.Where(static p => p.PublishedPort != 0)], query) is not { } published)
         {
             // Most applications don't report their port. A process with no networks listens on its node's address.
@@ -91,6 +107,7 @@ internal sealed class EndpointSelector(
             )
             {
                 Add(task.Id, node.GetAdvertisedAddress(), requested, null);
+                AllowTunnel(task, requested);
             }
 
             return;
@@ -111,6 +128,7 @@ internal sealed class EndpointSelector(
         if (published.PublishMode == PortConfig.Types.PublishMode.Host)
         {
             Add(task.Id, GetHost(node, options), published.PublishedPort, published);
+            AllowTunnel(task, published.TargetPort);
         }
         else if (options.IsLocal)
         {
@@ -120,6 +138,20 @@ internal sealed class EndpointSelector(
         {
             _publishedEverywhere = published;
             AddAllNodes(published, options);
+        }
+    }
+
+    // A process or C# code picks its own address, which may be loopback.
+    private void AllowTunnel(ClusterTask task, uint port)
+    {
+        if (
+            query.IsGateway
+            && task.Spec?.Container is null
+            && _found.TryGetValue(task.Id, out SwarmEndpoint? endpoint)
+            && endpoint.Port == port
+        )
+        {
+            _found[task.Id] = endpoint with { TunnelPort = (int)port };
         }
     }
 

@@ -52,6 +52,7 @@ public sealed class MethodPolicyTests
             ("NodeCA" or "Formation", _) => Joining,
             ("Gateways", "Follow") or ("ResourceAllocator", "AttachNetwork") => Nodes,
             ("TaskStreams", "Listen" or "Serve") or ("ClusterAddresses", "List") => AllNodes,
+            ("TaskStreams", "OpenBackend") => Readers,
             ("TaskStreams", "Relay") => AllowedCallers.Manager,
             ("BroadcastRelay", _) => Writers,
             ("SharedData" or "SharedKeys", _) => Nodes,

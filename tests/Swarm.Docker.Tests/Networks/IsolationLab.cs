@@ -90,13 +90,13 @@ internal sealed class IsolationLab : IAsyncDisposable
     }
 
     /// <summary>Starts or restarts a single-node cluster on the host.</summary>
-    public async Task<(NodeProcess Process, SwarmClient Client)> StartNodeAsync(string name, int port)
+    public async Task<(NodeProcess Process, SwarmClient Client)> StartNodeAsync(string name, int port, string flags = "")
     {
         string socket = Path.Combine(_home, name + ".sock");
         File.Delete(socket);
         string script =
             $"mount --bind {_home}/resolv.conf /etc/resolv.conf && exec '{Tool.Path("swarmd")}' --state-dir {_home}/{name} "
-            + $"--engine-addr {_engine.Endpoint.OriginalString} --listen-control-api {socket} --listen-remote-api 11.0.0.1:{port}";
+            + $"--engine-addr {_engine.Endpoint.OriginalString} --listen-control-api {socket} --listen-remote-api 11.0.0.1:{port} {flags}";
         string[] command = _engine.CommandInNetwork("unshare", "--mount", "--propagation", "slave", "sh", "-c", script);
         NodeProcess process = NodeProcess.StartProgram(command[0], [], command[1..]);
         _owned.Push(process);
@@ -108,6 +108,20 @@ internal sealed class IsolationLab : IAsyncDisposable
         );
         return (process, client);
     }
+
+    /// <summary>Starts a node without a Docker Engine on the other machine.</summary>
+    public void StartOutsideNode(string name, params string[] flags) =>
+        _owned.Push(
+            NodeProcess.StartProgram(
+                "nsenter",
+                [],
+                [
+                    .. (string[])["--target", $"{_outside}", "--net", Tool.Path("swarmd"), "--executor", "process", "--networks", "off"],
+                    .. (string[])["--hostname", name, "--state-dir", $"{_home}/{name}", "--listen-control-api", $"{_home}/{name}.sock"],
+                    .. flags,
+                ]
+            )
+        );
 
     /// <summary>Runs a script on the host. Commands that start with <c>$outside</c> run in the other namespace.</summary>
     public async Task<string> ShellAsync(string script)

@@ -67,6 +67,38 @@ public sealed class GatewayServerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Http_HostWithoutItsCertificate_IsNotForwarded_UnlessItIsPrivateOrOptedOut()
+    {
+        SwarmEndpoint task = await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task"));
+        _gateway.Cluster.Put("names", [(GatewayLabels.Host, "shop.com,new.com,*.any.com,ordered.internal,shop.internal,192.0.2.1")], task);
+        _gateway.Cluster.Put("own", [(GatewayLabels.Host, "own.internal"), (GatewayLabels.Certificate, "missing")], task);
+        _gateway.Cluster.Put("plain", [(GatewayLabels.Host, "plain.com"), (GatewayLabels.Certificate, "none")], task);
+        _gateway.Cluster.Put("path", [(GatewayLabels.Path, "/path")], task);
+        _gateway.SendHost("ordered.internal", hasCertificate: false, isOrdered: true);
+        _gateway.SendHost("shop.com", hasCertificate: false);
+        await _gateway.StartAsync();
+
+        foreach (string host in (string[])["shop.com", "SHOP.com.", "new.com", "a.any.com", "ordered.internal", "own.internal"])
+        {
+            using HttpResponseMessage response = await _gateway.Http.GetAsync($"http://{host}/");
+            Assert.Equal(HttpStatusCode.ServiceUnavailable, response.StatusCode);
+            Assert.Contains(GatewayLabels.Certificate, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+        }
+
+        foreach (string address in (string[])["shop.internal", "192.0.2.1", "plain.com", "other.com/path"])
+        {
+            Assert.Equal("task", await _gateway.Http.GetStringAsync($"http://{address}"));
+        }
+
+        Assert.Equal("token.account", await _gateway.Http.GetStringAsync("http://shop.com/.well-known/acme-challenge/token"));
+        _gateway.SendHost("shop.com");
+        await Eventually.TrueAsync("the redirect", async () =>
+            await _gateway.GetStatusAsync("http://shop.com/") == HttpStatusCode.PermanentRedirect
+        );
+        Assert.Equal("task", await _gateway.Http.GetStringAsync("https://shop.com/"));
+    }
+
+    [Fact]
     public async Task Wildcard_WithACertificate_ProtectsTheNamesBelowIt()
     {
         SwarmEndpoint task = await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task"));

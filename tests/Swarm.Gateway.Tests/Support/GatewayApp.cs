@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Swarm.Client;
 using Swarm.ServiceDiscovery;
 
 namespace Swarm.Gateway.Tests.Support;
@@ -29,13 +30,23 @@ internal sealed class GatewayApp : IAsyncDisposable
     /// <summary>Starts a gateway.</summary>
     /// <param name="configure">Adds the application's own endpoints.</param>
     /// <param name="ready">The task that the initial cluster state waits for.</param>
-    public static async Task<GatewayApp> StartAsync(Action<WebApplication>? configure = null, Task? ready = null)
+    /// <param name="client">The client for tunnels.</param>
+    public static async Task<GatewayApp> StartAsync(
+        Action<WebApplication>? configure = null,
+        Task? ready = null,
+        SwarmClient? client = null
+    )
     {
         var gateway = new GatewayApp();
         gateway.Cluster.Ready = ready ?? Task.CompletedTask;
         WebApplicationBuilder builder = CreateBuilder();
         builder.Logging.AddProvider(gateway.Log);
         builder.Services.AddSingleton<ISwarmEndpoints>(gateway.Cluster);
+        if (client is not null)
+        {
+            builder.Services.AddSingleton(client);
+        }
+
         builder.Services.AddReverseProxy().LoadFromSwarm();
         WebApplication app = builder.Build();
         app.MapReverseProxy();

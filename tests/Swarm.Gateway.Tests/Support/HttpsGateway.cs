@@ -117,7 +117,12 @@ internal sealed class HttpsGateway : IAsyncDisposable
     }
 
     /// <summary>Sends a host name, with or without a new certificate, and returns the certificate's thumbprint.</summary>
-    public string SendHost(string host, HostStatus.Types.Source source = HostStatus.Types.Source.Automatic, bool hasCertificate = true)
+    public string SendHost(
+        string host,
+        HostStatus.Types.Source source = HostStatus.Types.Source.Automatic,
+        bool hasCertificate = true,
+        bool isOrdered = false
+    )
     {
         using X509Certificate2 certificate = _authority.Issue(host);
         string pem = hasCertificate
@@ -128,6 +133,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
             Host = host,
             Source = source,
             Pem = ByteString.CopyFromUtf8(pem),
+            AwaitsCertificate = isOrdered,
         };
         _manager.Messages.Writer.TryWrite(
             new HostChanges

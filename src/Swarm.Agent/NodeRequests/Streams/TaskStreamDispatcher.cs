@@ -102,6 +102,13 @@ internal sealed class TaskStreamDispatcher(
         };
     }
 
+    private static bool IsForGateway(TaskRunner task, TaskChannel channel) =>
+        PublishedService.IsBackendPort(
+            task.Machine.Task.ServiceAnnotations,
+            task.Machine.Task.WithStatus(task.Machine.Status),
+            channel.Request.Connect
+        );
+
     private static bool IsSuspending(TaskRunner task) =>
         TaskSettings.IsSuspendable(task.Machine.Task) && (task.Machine.MustStop || task.Machine.Status.State.IsTerminal());
 
@@ -154,7 +161,7 @@ internal sealed class TaskStreamDispatcher(
     {
         closed.ThrowIfCancellationRequested();
         Kind kind = channel.Request.OperationCase;
-        if (options.MaxExecs == 0 && (kind == Kind.Exec || !TaskSettings.IsStandalone(task.Machine.Task)))
+        if (options.MaxExecs == 0 && (kind == Kind.Exec || !TaskSettings.IsStandalone(task.Machine.Task)) && !IsForGateway(task, channel))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,

@@ -202,7 +202,7 @@ internal sealed class NetworkAllocator : IController
     /// <param name="task">A task that has not been stored yet. It may be modified.</param>
     /// <param name="service">The task's service.</param>
     /// <returns>The task to store.</returns>
-    internal static ClusterTask Prepare(ClusterTask task, Service service)
+    internal static ClusterTask Prepare(ClusterTask task, Service service, IStoreReader state)
     {
         if (NeedsNetworks(task) || PortAndVipPlanner.HasNetworks(service.Spec))
         {
@@ -212,7 +212,7 @@ internal sealed class NetworkAllocator : IController
         task.Status.State = TaskState.Pending;
         task.Status.Message = SwarmKitTexts.TaskPending;
         task = WithHostPorts(task);
-        task.Endpoint = PublishedService.AddGatewayPort(task.Endpoint, task);
+        task.Endpoint = PublishedService.AddGatewayPort(task.Endpoint, task, () => state.All<Node>());
         return task;
     }
 

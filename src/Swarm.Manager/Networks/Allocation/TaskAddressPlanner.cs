@@ -86,7 +86,7 @@ internal sealed class TaskAddressPlanner(NetworkIndex networks, AddressPlanner a
                         Timestamp = tx.Now,
                     }
                 );
-            next.Endpoint = PublishedService.AddGatewayPort(endpoint, task);
+            next.Endpoint = PublishedService.AddGatewayPort(endpoint, task, () => tx.All<Node>());
             tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
         });
 

@@ -28,7 +28,13 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
         IAsyncStreamReader<TaskFrame> requestStream,
         IServerStreamWriter<TaskFrame> responseStream,
         ServerCallContext context
-    ) => RunAsync(context, (caller, closed) => OpenAsync(caller, requestStream, responseStream, closed));
+    ) => RunAsync(context, (caller, closed) => OpenAsync(caller, isGateway: false, requestStream, responseStream, closed));
+
+    public override Task OpenBackend(
+        IAsyncStreamReader<TaskFrame> requestStream,
+        IServerStreamWriter<TaskFrame> responseStream,
+        ServerCallContext context
+    ) => RunAsync(context, (caller, closed) => OpenAsync(caller, isGateway: true, requestStream, responseStream, closed));
 
     public override Task Relay(
         IAsyncStreamReader<TaskFrame> requestStream,
@@ -71,6 +77,7 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
 
     private async Task OpenAsync(
         ICallerIdentity caller,
+        bool isGateway,
         IAsyncStreamReader<TaskFrame> fromClient,
         IServerStreamWriter<TaskFrame> toClient,
         CancellationToken closed
@@ -91,7 +98,11 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             }
 
             ClusterTask task = await FindTaskAsync(request.TaskId, owner, closed);
-            if (
+            if (isGateway)
+            {
+                RequireBackendPort(task, request.Connect);
+            }
+            else if (
                 caller.Role == CallerRole.Client
                 && store.Committed.Get<Node>(caller.NodeId) is not null
                 && !TaskSettings.IsStandalone(task)
@@ -107,13 +118,28 @@ internal sealed partial class TaskStreamService(StoreWriter store, NodeSwitchboa
             string nodeName = CheckNode(task.NodeId, store.Committed.Get<Node>(task.NodeId)?.Description);
             using NodePipe pipe = await nodes.ReachAsync(task.NodeId, askOthers: true, closed)
                 ?? throw new SwarmException(SwarmErrorCode.Unavailable, $"the task's node {nodeName} is not responding. Try again later");
-            Audit(caller, request, task);
+            if (!isGateway)
+            {
+                Audit(caller, request, task);
+            }
+
             pipe.Send(new TaskFrame { Request = request });
             await pipe.RelayAsync(fromClient, toClient, closed);
         }
         finally
         {
             CountOf(request)--;
+        }
+    }
+
+    private void RequireBackendPort(ClusterTask task, uint port)
+    {
+        if (!PublishedService.IsBackendPort(store.Committed.Get<Service>(task.ServiceId)?.Spec?.Annotations, task, port))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                $"a gateway can only connect to the port that the service of task {task.Id} publishes through gateways"
+            );
         }
     }
 

@@ -124,7 +124,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             Cluster? cluster = tx.GetByName<Cluster>(SwarmDefaults.ClusterName);
             ClusterTask task = TaskFactory.Create(tx.Ids.NewId(), service, cluster, move.Slot, move.ToNodeId, TaskState.Running, tx.Now);
             task.Annotations = new Annotations { Labels = { [RebalanceLabels.Replaces] = move.TaskId } };
-            tx.Create(NetworkAllocator.Prepare(task, service));
+            tx.Create(NetworkAllocator.Prepare(task, service, tx));
             status.InProgress.Add(new TaskMoveInProgress { Move = move, NewTaskId = task.Id });
         }
 

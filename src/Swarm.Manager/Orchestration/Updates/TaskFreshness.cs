@@ -32,6 +32,11 @@ public static class TaskFreshness
     /// </summary>
     internal static bool IsDirty(ClusterTask task, Service service, Node? node)
     {
+        if (PublishedService.HasOpenLabel(task))
+        {
+            return true;
+        }
+
         if (task.SpecVersion is { } version && version.Equals(service.SpecVersion))
         {
             return false;

@@ -481,7 +481,11 @@ internal sealed class UpdateSupervisor(
         {
             SetStatus(tx, serviceId, State.RollbackPaused, failure.CreateMessage("rollback paused"));
         }
-        else if (rules.OnFailure == UpdateConfig.Types.FailureAction.Rollback && service.PreviousSpec is not null)
+        else if (
+            rules.OnFailure == UpdateConfig.Types.FailureAction.Rollback
+            && service.PreviousSpec is not null
+            && !OnlyClosesPorts(tx, service)
+        )
         {
             var rollback = new SpecRequest(SpecCause.AutomaticRollback, service, service.PreviousSpec)
             {
@@ -498,6 +502,10 @@ internal sealed class UpdateSupervisor(
             SetStatus(tx, serviceId, State.Paused, failure.CreateMessage("update paused"));
         }
     }
+
+    // Such an update keeps the spec, so a rollback would undo an earlier update that had succeeded.
+    private static bool OnlyClosesPorts(IStoreReader state, Service service) =>
+        state.TasksByService(service.Id).Any(task => PublishedService.HasOpenLabel(task) && SpecNormalizer.HasCurrentWork(task, service));
 
     private static void SetStatus(IStoreTransaction tx, string serviceId, State state, string message)
     {

@@ -37,6 +37,26 @@ public sealed class ClusterTablesTests
     }
 
     [Fact]
+    public void Find_LoopbackPort_IsOnlyForGateways()
+    {
+        var container = new TaskSpec { Container = new ContainerSpec() };
+        _tables.Put(Make.Service("s1", "web"));
+        _tables.Put(
+            Make.Task("t1", "s1", "n1", reported: [Make.Port(80, 32768, name: PublishedService.LoopbackPortName)]).WithSpec(container)
+        );
+        _tables.Put(Make.Task("t2", "s1", "n2", reported: [Make.Port(80, 32769)]).WithSpec(container));
+
+        Assert.Equal(["t2 192.0.2.2:32769"], Find("web"));
+        Assert.Equal(
+            [
+                new SwarmEndpoint("t1", "192.0.2.1", 32768) { TunnelPort = 80, IsLoopbackOnly = true },
+                new SwarmEndpoint("t2", "192.0.2.2", 32769),
+            ],
+            _tables.Find(new EndpointQuery("web") { IsGateway = true }, out _)
+        );
+    }
+
+    [Fact]
     public void Find_ProcessWithoutPorts_ListensOnItsNodeAtTheRequestedNumber()
     {
         var process = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = RuntimeNames.Process } };

@@ -80,6 +80,7 @@ public class EngineDescriptionsTests
         NodeDescription node = await executor.DescribeAsync(Cancel);
         Assert.True(node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.NoNetwork)));
         Assert.True(node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.Domains)));
+        Assert.True(node.Engine.Labels.Remove(NodeCapabilities.Label(PublishedService.LoopbackCapability)));
 
         // This one depends on the user who runs the tests.
         node.Engine.Labels.Remove(NodeCapabilities.Label(NodeCapabilities.Egress));

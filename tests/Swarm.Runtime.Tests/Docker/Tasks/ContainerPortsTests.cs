@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
 using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Engine;
 using PortConfig = Swarm.Api.PortConfig;
 using PortStatus = Swarm.Api.PortStatus;
@@ -19,6 +21,24 @@ public sealed class ContainerPortsTests
         PortStatus? status = ContainerPorts.Of(Container(("80/tcp", ["8080", "8080", "32768"])), task);
 
         Assert.Equal([HostPort("fixed", 80, 8080), HostPort("any", 80, 32768)], status!.Ports);
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1", true, PublishedService.LoopbackPortName, 32768u)]
+    [InlineData("127.0.0.1", false, PublishedService.LoopbackPortName, 0u)]
+    [InlineData("0.0.0.0", true, "gateway-private", 32768u)]
+    public void Of_GatewayPort_SaysWhetherItIsOnLoopback(string address, bool sharesLoopback, string name, uint published)
+    {
+        var task = new ClusterTask
+        {
+            Spec = new() { Container = new() },
+            ServiceAnnotations = new() { Labels = { [GatewayLabels.Host] = "shop.example" } },
+        };
+        task.Endpoint = PublishedService.AddGatewayPort(null, task, static () => []);
+        ContainerInspectResponse container = Container(("80/tcp", ["32768"]));
+        container.NetworkSettings!.Ports!["80/tcp"][0].HostIP = address;
+
+        Assert.Equal([HostPort(name, 80, published)], ContainerPorts.Of(container, task, sharesLoopback)!.Ports);
     }
 
     [Fact]
