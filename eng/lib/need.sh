@@ -288,7 +288,7 @@ download_packages() (
 
 # need_for_smoke_tests: installs the smoke suite's prerequisites. Continues on error, so that unaffected tests can still run.
 need_for_smoke_tests() {
-  need curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
+  need git git curl curl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft unzip unzip shellcheck shellcheck
   need user-mode-linux linux.uml kmod modprobe ipvsadm ipvsadm
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || need postgresql /usr/lib/postgresql/initdb
   need_kernel_headers
@@ -301,7 +301,7 @@ need_for_smoke_tests() {
 
 # need_for_long_tests: installs the long suite's additional prerequisites.
 need_for_long_tests() {
-  need git git openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
+  need openssl openssl faketime faketime pebble pebble debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh
   need python3 /usr/bin/python3 gcc gcc vde-switch vde_switch vde-wirefilter wirefilter ufw ufw
   [ -e /usr/include/stdio.h ] || need libc6-dev /usr/include/stdio.h
   need_server prometheus

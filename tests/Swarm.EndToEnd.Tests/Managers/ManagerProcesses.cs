@@ -136,8 +136,7 @@ internal sealed class ManagerProcesses : IAsyncDisposable
     /// <param name="program">The new program.</param>
     public async Task ReplaceProgramAsync(int node, NodeProgram program)
     {
-        // A version without --keep-tasks stops its tasks on shutdown, so it has to be killed.
-        await EndAsync(node, _programs[node].KeepsTasks ? static process => process.StopAsync() : static process => process.KillAsync());
+        await EndAsync(node, static process => process.StopAsync());
         _programs[node] = program;
         Start(node);
         NodeProcess process = _processes[node]!;

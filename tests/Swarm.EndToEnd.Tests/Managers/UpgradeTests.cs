@@ -4,7 +4,7 @@ using Swarm.Client;
 
 namespace Swarm.Managers.Tests;
 
-/// <summary>Performs a rolling upgrade from the commit in <c>eng/previous-version</c> while clients read and write.</summary>
+/// <summary>Performs a rolling upgrade from each released commit while clients read and write.</summary>
 [Collection(nameof(ManagerFaultTests))]
 [Needs(TestMachine.Root, "ip", "nsenter", "git")]
 public sealed class UpgradeTests
@@ -17,10 +17,13 @@ public sealed class UpgradeTests
     // The number of writes that must succeed between node upgrades, while the managers run different versions.
     private const int WritesMeanwhile = 15;
 
-    [Fact]
-    public async Task Cluster_UpgradedOneNodeAfterTheOther_KeepsItsTasksAndWrites()
+    public static TheoryData<string> Commits => [.. Baselines.Commits];
+
+    [Theory]
+    [MemberData(nameof(Commits))]
+    public async Task Cluster_UpgradedOneNodeAfterTheOther_KeepsItsTasksAndWrites(string commit)
     {
-        NodeProgram previous = await NodeProgram.BuildPreviousAsync();
+        var previous = new NodeProgram(await Baselines.BuildAsync("swarmd", commit));
         await using ManagerProcesses nodes = await ManagerProcesses.StartAsync(Managers, Nodes - Managers, previous);
         await using (var client = new SwarmClient(nodes.Socket(0)))
         {
