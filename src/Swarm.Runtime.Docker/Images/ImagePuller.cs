@@ -40,6 +40,9 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         };
     }
 
+    /// <summary>Returns false if the engine has the image only for another platform, which Docker 29 describes with empty fields.</summary>
+    public static bool IsUsable(ImageInspectResponse image) => !string.IsNullOrEmpty(image.Os);
+
     /// <summary>Gets a progress message for an image, or null if it is not being pulled.</summary>
     public string? GetProgress(ImageReference image)
     {
@@ -184,8 +187,12 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
     {
         try
         {
-            await access.CallAsync<ImageInspectResponse>((client, token) => client.Images.InspectImageAsync(image.Familiar, token), stop);
-            return true;
+            return IsUsable(
+                await access.CallAsync<ImageInspectResponse>(
+                    (client, token) => client.Images.InspectImageAsync(image.Familiar, token),
+                    stop
+                )
+            );
         }
         catch (DockerApiException e) when (e.StatusCode == System.Net.HttpStatusCode.NotFound)
         {

@@ -11,6 +11,7 @@ using Swarm.Guest;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Exec;
+using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Internal;
 using ContainerStatus = Swarm.Api.ContainerStatus;
 using Mount = Docker.DotNet.Models.Mount;
@@ -287,8 +288,20 @@ internal sealed partial class GuestTaskController
         GuestPlanner.Apply(_task, create, _image, mount!);
     }
 
-    private Task<ImageInspectResponse> InspectImageAsync(string image, CancellationToken stop) =>
-        _services.Access.CallAsync<ImageInspectResponse>((client, token) => client.Images.InspectImageAsync(image, token), stop);
+    // The guest applies the image's user and entrypoint, so it must never go on without them.
+    private async Task<ImageInspectResponse> InspectImageAsync(string image, CancellationToken stop)
+    {
+        ImageInspectResponse found = await _services.Access.CallAsync<ImageInspectResponse>(
+            (client, token) => client.Images.InspectImageAsync(image, token),
+            stop
+        );
+        return ImagePuller.IsUsable(found)
+            ? found
+            : throw new TaskControllerException($"image {Spec.Image} is not available for this node's platform")
+            {
+                Reason = StatusReason.ImageNotFound,
+            };
+    }
 
     private async Task PrepareGuestAsync(CancellationToken stop)
     {

@@ -35,7 +35,7 @@ public sealed class DistantEngineTests : IDisposable
                 ),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
                 "/containers/swarm-files-check-node/json" => call.JsonAsync("""{"Id":"c1","State":{"Status":"created"}}"""),
-                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("{}"),
+                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Os":"linux"}"""),
                 _ => call.RejectAsync(404, "not found"),
             }
         );

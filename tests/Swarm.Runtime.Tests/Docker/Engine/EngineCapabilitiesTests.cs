@@ -84,7 +84,7 @@ public class EngineCapabilitiesTests
             {
                 "/info" => call.JsonAsync(info),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
-                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("{}"),
+                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Os":"linux"}"""),
                 _ when isCreated => call.JsonAsync(
                     OneContainer.Inspection(new { Status = "created" }).Replace("""{"Memory":0}""", hostConfig, StringComparison.Ordinal)
                 ),
@@ -160,7 +160,7 @@ public class EngineCapabilitiesTests
                 "/volumes/swarm-quota-check" => call.NoContentAsync(),
                 "/images/create" => call.JsonAsync("{}"),
                 _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync(
-                    """{"Size":1,"Config":{"Volumes":{"/data":{}}}}"""
+                    """{"Os":"linux","Size":1,"Config":{"Volumes":{"/data":{}}}}"""
                 ),
                 _ => call.RejectAsync(404, "No such container"),
             }

@@ -179,7 +179,9 @@ public class MountsTests
                 (_, "/containers/create") => create(call),
                 (_, "/volumes/rows") when volume is not null => call.JsonAsync(volume),
                 (_, "/images/create") => call.JsonAsync("{}"),
-                (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Id":"sha256:1"}"""),
+                (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync(
+                    """{"Id":"sha256:1","Os":"linux"}"""
+                ),
                 _ => call.RejectAsync(404, "no such thing"),
             }
         )

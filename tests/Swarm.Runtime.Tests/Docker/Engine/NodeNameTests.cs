@@ -29,7 +29,7 @@ public class NodeNameTests
                     await call.JsonAsync("[]");
                     break;
                 case var path when path.StartsWith("/images/", StringComparison.Ordinal):
-                    await call.JsonAsync("{}");
+                    await call.JsonAsync("""{"Os":"linux"}""");
                     break;
                 default:
                     await call.RejectAsync(404, "No such container");

@@ -179,6 +179,34 @@ public class ImagePullerTests
         Assert.Equal(pulls, fake.Calls.Count(static call => call.Path == "/images/create"));
     }
 
+    [Theory]
+    [InlineData(false, PullPolicy.Never, 0)]
+    [InlineData(true, PullPolicy.Never, 0)]
+    [InlineData(true, PullPolicy.Missing, 1)]
+    public async Task Prepare_ImageOfAnotherPlatform_CountsAsMissing(bool isRun, PullPolicy policy, int pulls)
+    {
+        await using var fake = new FakeEngine(static call =>
+            call.Path switch
+            {
+                "/images/create" => PulledAsync(call),
+                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync(
+                    """{"Id":"sha256:1","Os":"","Config":{}}"""
+                ),
+                _ => call.RejectAsync(404, "no such thing"),
+            }
+        );
+        await using var executor = new DockerExecutor(fake.Options());
+        Api.Objects.ClusterTask task = OneContainer.Task(s => new ContainerBuilder(s).Pull(policy));
+        task.ServiceId = isRun ? "" : task.ServiceId;
+        await using ITaskController controller = OneContainer.ControllerOf(executor, task);
+
+        TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync(Cancel));
+
+        Assert.Equal(StatusReason.ImageNotFound, error.Reason);
+        Assert.Equal(pulls, fake.Calls.Count(static call => call.Path == "/images/create"));
+        Assert.DoesNotContain(fake.Calls, static call => call.Path == "/containers/create");
+    }
+
     [Fact]
     public async Task Prepare_SlowPull_ReportsProgressAndDoesNotBlockLocalImages()
     {
@@ -187,7 +215,9 @@ public class ImagePullerTests
             {
                 "/images/create" => call.Query.Contains("huge", StringComparison.Ordinal) ? StallAsync(call) : PulledAsync(call),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
-                _ => call.Path.Contains("busybox", StringComparison.Ordinal) ? call.JsonAsync("{}") : call.RejectAsync(404, "missing"),
+                _ => call.Path.Contains("busybox", StringComparison.Ordinal)
+                    ? call.JsonAsync("""{"Os":"linux"}""")
+                    : call.RejectAsync(404, "missing"),
             }
         );
         DockerExecutorOptions options = fake.Options();
@@ -235,7 +265,7 @@ public class ImagePullerTests
                 (_, "/images/create") => pull(call),
                 (_, "/containers/create") => call.JsonAsync("""{"Id":"c1"}""", 201),
                 (_, var path) when path.StartsWith("/images/", StringComparison.Ordinal) && isLocal => call.JsonAsync(
-                    """{"Id":"sha256:1"}"""
+                    """{"Id":"sha256:1","Os":"linux"}"""
                 ),
                 _ => call.RejectAsync(404, "no such thing"),
             }

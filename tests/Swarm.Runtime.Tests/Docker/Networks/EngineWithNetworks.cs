@@ -147,7 +147,7 @@ internal sealed class EngineWithNetworks
                 await call.JsonAsync("{}");
                 break;
             case (_, "images", _):
-                await call.JsonAsync("""{"Id":"sha256:1"}""");
+                await call.JsonAsync("""{"Id":"sha256:1","Os":"linux"}""");
                 break;
             case ("POST", "networks", "connect"):
                 Change((string)JsonNode.Parse(call.Body)!["Container"]!, joined => [.. joined, path[2]]);

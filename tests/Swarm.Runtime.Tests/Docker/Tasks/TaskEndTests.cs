@@ -141,7 +141,7 @@ public class TaskEndTests
                 "/events" => HangAsync(call),
                 "/containers/create" => call.JsonAsync("""{"Id":"c1"}""", 201),
                 "/containers/c1/start" => call.RejectAsync(409, "container is marked for removal and cannot be started"),
-                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("{}"),
+                _ when call.Path.StartsWith("/images/", StringComparison.Ordinal) => call.JsonAsync("""{"Os":"linux"}"""),
                 _ => exists
                     ? call.JsonAsync(OneContainer.Inspection(new { Status = "created", StartedAt = "0001-01-01T00:00:00Z" }))
                     : call.RejectAsync(404, "No such container: c1"),
