@@ -14,15 +14,25 @@ internal sealed class Workload(bool isInit)
     // Nobody is likely to come for the result of a program that timed out while its node was gone.
     private static readonly TimeSpan LeaseAfterTimeout = TimeSpan.FromSeconds(30);
 
+    // Shorter than the time that a node waits for a start.
+    private static readonly TimeSpan MaxStartDelay = TimeSpan.FromSeconds(15);
+
+    // A resumed sandbox whose main program is evicted this soon would never run for long enough to delete its files.
+    private static readonly TimeSpan EarlyEviction = TimeSpan.FromMinutes(1);
+
     private readonly List<ChildProgram> _programs = [];
     private readonly MainLog _log = new();
     private GuestSettings? _settings;
     private FileOperations? _files;
+    private DiskGuard? _disks;
+    private AllocationGate? _allocations;
     private Account? _account;
     private Descriptor? _proxy;
     private ChildProgram? _main;
     private TimeSpan _lease = FirstLease;
     private TimeSpan _expiry = FirstLease;
+    private TimeSpan? _graceEnd;
+    private bool _hasRunCommands;
     private bool _isStarted;
     private bool _isStopping;
     private bool _isStopped;
@@ -34,7 +44,20 @@ internal sealed class Workload(bool isInit)
     public bool HasTimedOut => _main?.HasTimedOut == true;
 
     /// <summary>Gets whether the guest must exit. A main program with a timeout always gets all of its time.</summary>
-    public bool HasExpired => !IsTimeLimited && EventLoop.IsDue(_expiry);
+    public bool HasExpired => IsLeaseOver && (_isStopped || GracePeriod == TimeSpan.Zero);
+
+    private bool IsLeaseOver => !IsTimeLimited && EventLoop.IsDue(_expiry);
+
+    private TimeSpan GracePeriod => _settings?.GracePeriod ?? default;
+
+    private bool IsResumed => _settings?.CreatedAt > 0;
+
+    private bool HasPrograms => _programs.Exists(static program => program.HasTree);
+
+    private bool HasMainEnded =>
+        _main is { Request.IsEssential: true } main
+        && (main.HasExited || main.HasTimedOut)
+        && !(IsResumed && main.HasExited && main.Eviction.Length > 0 && main.Exit.RunTime < EarlyEviction);
 
     private bool IsTimeLimited => !_isStopped && _main?.Request.Timeout > TimeSpan.Zero;
 
@@ -44,7 +67,13 @@ internal sealed class Workload(bool isInit)
     {
         _programs.ForEach(static program => program.Step());
         _programs.RemoveAll(static program => program.IsGone);
-        _isStopping |= _main is not null && _main.Request.IsEssential && (_main.HasExited || _main.HasTimedOut);
+        _disks?.Step(HasPrograms);
+        _allocations?.Step();
+        if (!_isStopping && (HasMainEnded || (GracePeriod > TimeSpan.Zero && IsLeaseOver)))
+        {
+            BeginStop(GracePeriod);
+        }
+
         if (_isStopping && !_isStopped)
         {
             StepStop();
@@ -63,14 +92,23 @@ internal sealed class Workload(bool isInit)
             case Operation.Renew:
                 _lease = arguments.Time();
                 _expiry = EventLoop.Now + _lease;
-                channel.Result = new Writer().Add(MeasureEngineFiles());
+                channel.Result = new Writer().Add(MeasureEngineFiles()).Add(MeasureFreeSpace());
                 return [];
             case Operation.Start:
                 return Start(ProgramRequest.Read(arguments));
-            case Operation.Wait or Operation.Stop:
-                _isStopping |= operation == Operation.Stop;
-                EventLoop.OnProgress();
+            case Operation.Wait when arguments.Flag():
+                return WaitUntilStopping();
+            case Operation.Wait:
                 return WaitUntilStopped(channel);
+            case Operation.Stop:
+                BeginStop(TimeSpan.Zero);
+                return WaitUntilStopped(channel);
+            case Operation.AskToStop:
+                BeginStop(arguments.Time());
+                return WaitUntilStopped(channel);
+            case Operation.Evict:
+                Evict(arguments.Text(), arguments.Flag());
+                return [];
             case Operation.Find:
                 string id = arguments.Text();
                 channel.Result = new Writer().Add(id == GuestProtocol.Main ? _isStarted : Find(id) is not null);
@@ -83,7 +121,14 @@ internal sealed class Workload(bool isInit)
                 return Tunnel.Accept(_proxy ?? throw Restarted(), channel);
             case Operation.WriteFiles:
                 // No untrusted code has run before the start, so input files can go anywhere.
-                return Files.Write(isTrusted: !_isStarted && _settings!.CreatedAt == 0, channel);
+                IEnumerable<Pause> upload = Files.Write(isTrusted: !_isStarted && !IsResumed, channel);
+                return _disks!.Limit(upload);
+            case Operation.WriteSecret when !_isStarted:
+                SecretFiles.Write(SecretPart.Read(arguments));
+                return [];
+            case Operation.WriteSecret:
+                // A node that has restarted can repeat the task's preparation.
+                return [];
             case Operation.ReadFiles:
                 return Files.Read(arguments.Text(), (int)arguments.Number(), arguments.Flag(), channel);
             case Operation.Move:
@@ -119,7 +164,15 @@ internal sealed class Workload(bool isInit)
             Account.Isolate(settings.BorrowedCapabilities, isSealed: true);
             if (!Account.CanTrace)
             {
-                SyscallFilter.Install();
+                SyscallFilter.DenyExitTracing();
+            }
+
+            long createdAt =
+                settings.CreatedAt > 0 ? settings.CreatedAt : (TimeProvider.System.GetUtcNow() - EventLoop.Now).ToUnixTimeSeconds();
+            _disks = new DiskGuard(Disk.FindAll(settings.HasQuota), createdAt - 1, Evict);
+            if (_disks.Disks.Count > 0 && SyscallFilter.InterceptAllocations() is { } listener)
+            {
+                _allocations = new AllocationGate(listener, _disks);
             }
 
             _settings = settings;
@@ -164,6 +217,20 @@ internal sealed class Workload(bool isInit)
         return bytes;
     }
 
+    private static long MeasureFreeSpace()
+    {
+        using Descriptor? root = Descriptor.Open(AT_FDCWD, ToNative("/"), O_PATH);
+        FileSystemStatus status = root is null ? default : FileSystemStatus.Of(root);
+        return status.AvailableBlocks * status.BlockBytes;
+    }
+
+    // The sandbox may stop with its main program, so that goes only if it is alone, or if killing the commands has not helped.
+    private void Evict(string reason, bool isRepeated)
+    {
+        bool sparesMain = _hasRunCommands && !isRepeated;
+        _programs.FindAll(program => program != _main || !sparesMain).ForEach(program => program.Evict(reason));
+    }
+
     private static GuestException Restarted() => new(GuestError.FailedPrecondition, "the container was restarted");
 
     private IEnumerable<Pause> Start(ProgramRequest request)
@@ -171,6 +238,13 @@ internal sealed class Workload(bool isInit)
         if (_files is null)
         {
             throw Restarted();
+        }
+
+        _disks!.Sample();
+        TimeSpan deadline = EventLoop.Now + MaxStartDelay;
+        while (_disks.IsChecking && !EventLoop.IsDue(deadline))
+        {
+            yield return default;
         }
 
         bool isMain = request.Id == GuestProtocol.Main;
@@ -183,11 +257,16 @@ internal sealed class Workload(bool isInit)
         _isStarted = true;
         if (isMain && _settings!.Command.Length == 0)
         {
-            return [];
+            yield break;
         }
 
+        // The restriction can't be lifted, and a resumed sandbox needs its main program to reach its files.
+        request = request with { IsReadOnly = (request.IsReadOnly || !_disks.MayWrite) && !(isMain && IsResumed) };
         program ??= Launch(isMain ? request with { Command = _settings!.Command } : request);
-        return program.WaitUntilStarted();
+        foreach (Pause pause in program.WaitUntilStarted())
+        {
+            yield return pause;
+        }
     }
 
     private ChildProgram Launch(ProgramRequest request)
@@ -203,12 +282,27 @@ internal sealed class Workload(bool isInit)
         var program = new ChildProgram(request, Launcher.Launch(request, account, _settings!), isMain ? _log : null, _settings!.StopSignal);
         _programs.Add(program);
         _main = isMain ? program : _main;
+        _hasRunCommands |= !isMain;
         EventLoop.OnProgress();
         return program;
     }
 
+    private void BeginStop(TimeSpan grace)
+    {
+        TimeSpan end = EventLoop.Now + grace;
+        _graceEnd = _graceEnd < end ? _graceEnd : end;
+        _isStopping = true;
+        EventLoop.OnProgress();
+    }
+
     private unsafe void StepStop()
     {
+        if (HasPrograms && !EventLoop.IsDue(_graceEnd!.Value))
+        {
+            _programs.ForEach(static program => program.AskToStop());
+            return;
+        }
+
         // Kill each tree first, so that its reaper can still report what it used.
         _programs.ForEach(static program => program.Kill(isTaskStopping: true));
         if (_programs.Exists(static program => !program.HasExited || program.IsKilling))
@@ -228,6 +322,14 @@ internal sealed class Workload(bool isInit)
         _expiry = IsTimeLimited ? EventLoop.Now + lease : _expiry;
         _isStopped = true;
         EventLoop.OnProgress();
+    }
+
+    private IEnumerable<Pause> WaitUntilStopping()
+    {
+        while (_isStarted && !_isStopping)
+        {
+            yield return default;
+        }
     }
 
     private IEnumerable<Pause> WaitUntilStopped(Channel channel)

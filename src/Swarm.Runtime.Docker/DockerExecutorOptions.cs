@@ -67,9 +67,9 @@ public sealed class DockerExecutorOptions
 
     /// <summary>
     /// A tmpfs directory for the secret and config files that containers mount, with one subdirectory per node. It is created if missing,
-    /// and tasks with such files are rejected unless the engine sees it at the same path. If null (the default), a directory under /run or
+    /// and services with such files are rejected unless the engine sees it at the same path. If null (the default), a directory under /run or
     /// /dev/shm is used if the engine sees it and this process can set the files' owners. Otherwise, the files are copied into the
-    /// containers, which stores them on the engine's disk.
+    /// containers, which stores a service's secrets on the engine's disk. Runs and sandboxes always keep theirs in memory.
     /// </summary>
     public string? SecretsDirectory
     {
@@ -104,8 +104,8 @@ public sealed class DockerExecutorOptions
     public bool AllowPrivileged { get; set; }
 
     /// <summary>
-    /// The disk limit for runs and sandboxes that set none. If the engine has no quotas, the node samples their usage and evicts them.
-    /// Default: 10 GiB. Range: 1 MiB to 1 PiB, or 0 for no limit and no eviction.
+    /// The disk limit for runs and sandboxes that set none. If the engine has no quotas, the node samples their usage, and kills the
+    /// programs of one that grows beyond it. Its files are kept. Default: 10 GiB. Range: 1 MiB to 1 PiB, or 0 for no limit.
     /// </summary>
     public long SandboxDiskLimitBytes { get; set; } = 10L << 30;
 

@@ -274,6 +274,15 @@ internal sealed class TaskStepExecutor(
             await Task.Delay(delay, executorMailbox.Time, cancellationToken);
         }
 
+        if (
+            Supervisor is { } supervisor
+            && Controller is ITaskCommandSource programs
+            && await mailbox.RunAsync(supervisor.TryBeginSuspensionAsync)
+        )
+        {
+            await programs.StopProgramsAsync(cancellationToken);
+        }
+
         await StopAsync(Controller!.ShutdownAsync, cancellationToken);
     }
 

@@ -11,6 +11,19 @@ internal static class ContainerCgroup
     public static TimeSpan CpuTime =>
         TimeSpan.FromMicroseconds(IsV2 ? Read("cpu.stat", "usage_usec ") : Read("cpuacct/cpuacct.usage", "") / 1000);
 
+    /// <summary>Gets the CPU time of everything but this process.</summary>
+    public static unsafe TimeSpan ProgramCpuTime
+    {
+        get
+        {
+            // Reading its own clock first makes the kernel bring the cgroup's counter up to date.
+            const int processClock = 2;
+            long* own = stackalloc long[] { 0, 0 };
+            _ = LibC.clock_gettime(processClock, own);
+            return CpuTime - TimeSpan.FromSeconds(own[0], microseconds: own[1] / 1000);
+        }
+    }
+
     private static long Read(string file, string prefix)
     {
         string[] lines = Descriptor.ReadText($"/sys/fs/cgroup/{file}").Split('\n');

@@ -11,6 +11,8 @@ internal sealed unsafe class Descriptor : IDisposable
     private const short In = 1;
     private const short Out = 4;
 
+    private bool _isWatched;
+
     public Descriptor(int fd)
     {
         Fd = fd;
@@ -101,6 +103,16 @@ internal sealed unsafe class Descriptor : IDisposable
 
         int fd = accept4(Fd, null, null, O_NONBLOCK | O_CLOEXEC);
         return Complete(fd, In) == WouldBlock ? null : new Descriptor(Check(fd, "accept a connection"));
+    }
+
+    /// <summary>Returns whether the event loop has found the descriptor readable since the last call, and keeps watching it.</summary>
+    public bool IsReadable()
+    {
+        bool isReadable = _isWatched && (Blocked & In) == 0;
+        _isWatched = true;
+        Blocked |= In;
+        EventLoop.WaitFor(this, In);
+        return isReadable;
     }
 
     /// <summary>Returns whether a socket that is connecting has succeeded or failed.</summary>

@@ -19,6 +19,8 @@ internal static unsafe class LibC
     public const int ENOTDIR = 20;
     public const int EMFILE = 24;
     public const int ENOSPC = 28;
+    public const int ENOSYS = 38;
+    public const int EOPNOTSUPP = 95;
     public const int EINPROGRESS = 115;
     public const int EDQUOT = 122;
 
@@ -26,6 +28,7 @@ internal static unsafe class LibC
     public const int O_RDWR = 2;
     public const int O_CREAT = 0x40;
     public const int O_NOCTTY = 0x100;
+    public const int O_APPEND = 0x400;
     public const int O_NONBLOCK = 0x800;
     public const int O_CLOEXEC = 0x80000;
     public const int O_PATH = 0x200000;
@@ -35,11 +38,14 @@ internal static unsafe class LibC
     public const int AT_REMOVEDIR = 0x200;
     public const int AT_EMPTY_PATH = 0x1000;
 
+    public const int SIGHUP = 1;
     public const int SIGKILL = 9;
     public const int SIGPIPE = 13;
+    public const int SIGTERM = 15;
     public const int SIGCHLD = 17;
     public const int SIGCONT = 18;
     public const int SIGSTOP = 19;
+    public const int SIGXFSZ = 25;
     public const nint SIG_DFL = 0;
     public const nint SIG_IGN = 1;
 
@@ -47,6 +53,7 @@ internal static unsafe class LibC
     public const int PR_SET_KEEPCAPS = 8;
     public const int PR_CAPBSET_DROP = 24;
     public const int PR_SET_CHILD_SUBREAPER = 36;
+    public const int RLIMIT_FSIZE = 1;
     public const int RLIMIT_NOFILE = 7;
 
     private const string Library = "libc";
@@ -54,6 +61,8 @@ internal static unsafe class LibC
     public static int O_DIRECTORY => IsArm64 ? 0x4000 : 0x10000;
 
     public static int O_NOFOLLOW => IsArm64 ? 0x8000 : 0x20000;
+
+    public static nint FallocateNumber => IsArm64 ? 47 : 285;
 
     public static bool IsArm64 => RuntimeInformation.ProcessArchitecture == Architecture.Arm64;
 
@@ -220,7 +229,39 @@ internal static unsafe class LibC
     public static extern int capset(uint* header, uint* sets);
 
     [DllImport(Library, SetLastError = true)]
-    public static extern nint syscall(nint number, nint first, nint second, nint third);
+    public static extern int clock_gettime(int clock, long* time);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int timerfd_create(int clock, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern int timerfd_settime(int fd, int flags, long* times, long* previous);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint getrandom(void* buffer, nint count, int flags);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint syscall(nint number, nint first, nint second, nint third, nint fourth = 0, nint fifth = 0);
+}
+
+/// <summary>The fields of <c>struct statfs</c>. They are 0 if the call has failed.</summary>
+[StructLayout(LayoutKind.Explicit, Size = 128)]
+internal readonly record struct FileSystemStatus(
+    [field: FieldOffset(0)] long Type,
+    [field: FieldOffset(16)] long Blocks,
+    [field: FieldOffset(32)] long AvailableBlocks,
+    [field: FieldOffset(40)] long Files,
+    [field: FieldOffset(48)] long FreeFiles,
+    [field: FieldOffset(72)] long BlockBytes
+)
+{
+    public long TotalBytes => Blocks * BlockBytes;
+
+    public static unsafe FileSystemStatus Of(Descriptor file)
+    {
+        FileSystemStatus status = default;
+        return LibC.fstatfs(file.Fd, (long*)&status) == 0 ? status : default;
+    }
 }
 
 [StructLayout(LayoutKind.Sequential)]
@@ -230,8 +271,17 @@ internal record struct PollEntry(int Fd, short Events, short Results);
 [StructLayout(LayoutKind.Explicit, Size = 256)]
 internal struct FileStatus
 {
+    [FieldOffset(8)]
+    public long Attributes;
+
+    [FieldOffset(16)]
+    public uint Links;
+
     [FieldOffset(28)]
     public ushort Mode;
+
+    [FieldOffset(32)]
+    public long Inode;
 
     [FieldOffset(40)]
     public long Length;
@@ -252,6 +302,8 @@ internal struct FileStatus
     public long Device;
 
     public readonly long AllocatedBytes => Blocks * 512;
+
+    public readonly bool IsMountPoint => (Attributes & 0x2000) != 0;
 
     public readonly bool IsLink => (Mode & 0xF000) == 0xA000;
 

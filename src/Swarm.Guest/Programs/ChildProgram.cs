@@ -44,12 +44,19 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
     private HashSet<int> _lastKilled = [];
     private bool _wasStopped;
     private bool _isInputClosed;
+    private bool _isAskedToStop;
 
     public ProgramRequest Request => request;
 
     public bool HasExited => _exit is not null;
 
     public bool HasTimedOut { get; private set; }
+
+    /// <summary>Gets why the program was killed to protect the node, or an empty string.</summary>
+    public string Eviction { get; private set; } = "";
+
+    /// <summary>Gets whether the program, or anything that it has started, is running.</summary>
+    public bool HasTree => process.Reports.Fd >= 0;
 
     public bool IsKilling => _killDeadline is not null && HasTree;
 
@@ -72,11 +79,10 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
                 CpuTime = cpuTime > _exit.CpuTime ? cpuTime : _exit.CpuTime,
                 PeakMemoryBytes = _usage.PeakKibibytes * 1024,
                 HasTimedOut = HasTimedOut,
+                Eviction = Eviction,
             };
         }
     }
-
-    private bool HasTree => process.Reports.Fd >= 0;
 
     private bool HasTerminal => process.Error is null;
 
@@ -144,6 +150,39 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
             // The reaper of a program that has exited usually follows at once, which saves a scan.
             _nextKill = HasExited ? EventLoop.Now + KillInterval : default;
             EventLoop.OnProgress();
+        }
+    }
+
+    /// <summary>Kills the process tree before it can run again.</summary>
+    public void Evict(string reason)
+    {
+        if (HasTree)
+        {
+            Eviction = HasExited || _killDeadline is not null ? Eviction : reason;
+            Kill();
+            _nextKill = default;
+            StepKill();
+        }
+    }
+
+    /// <summary>Asks every process in the tree to exit, once.</summary>
+    public void AskToStop()
+    {
+        if (_isAskedToStop || !HasTree || _pid == 0)
+        {
+            return;
+        }
+
+        _isAskedToStop = true;
+        foreach (int pid in ContainerProcesses.ListDescendants(process.Reaper))
+        {
+            _ = kill(pid, pid == _pid && log is not null ? (int)stopSignal : SIGTERM);
+        }
+
+        // An interactive shell ignores SIGTERM.
+        if (HasTerminal && !HasExited)
+        {
+            _ = kill(_pid, SIGHUP);
         }
     }
 
@@ -228,7 +267,8 @@ internal sealed class ChildProgram(ProgramRequest request, Launched process, Mai
         _explainedKills += isOutOfMemory ? Math.Max(0, wasKilled ? Math.Min(1, unexplained) : unexplained) : 0;
 
         TimeSpan cpuTime = log is null ? default : ContainerCgroup.CpuTime - _cpuBefore;
-        _exit = new ProgramExit(code, isOutOfMemory, _wasStopped && !HasTimedOut && wasKilled, EventLoop.Now - _started, cpuTime, 0);
+        bool wasStopped = !HasTimedOut && (_isAskedToStop || (_wasStopped && wasKilled));
+        _exit = new ProgramExit(code, isOutOfMemory, wasStopped, EventLoop.Now - _started, cpuTime, 0);
         Array.ForEach(_outputs, static output => output.OnProgramExited());
         if (!HasTerminal)
         {

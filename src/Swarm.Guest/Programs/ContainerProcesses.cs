@@ -22,6 +22,29 @@ internal static class ContainerProcesses
         return tree;
     }
 
+    /// <summary>Lists a process's descendants, normally parents first.</summary>
+    public static List<int> ListDescendants(int root)
+    {
+        List<(int Pid, int Parent, int Session)> all = List();
+        HashSet<int> tree = FindTrees([root], all);
+        return all.ConvertAll(static process => process.Pid).FindAll(pid => pid != root && tree.Contains(pid));
+    }
+
+    public static List<int> ListPids() => List().ConvertAll(static process => process.Pid);
+
+    /// <summary>Finds the user who may look at a program's open files. Returns null for the guest's own processes.</summary>
+    public static Account? FindOwner(int pid)
+    {
+        string[] lines = Descriptor.ReadText($"/proc/{pid}/status").Split('\n');
+        uint? user = FindId("Uid:");
+        return user is not (null or Account.GuestId) && FindId("Gid:") is { } group ? new Account(user.Value, group, [], "/") : null;
+
+        uint? FindId(string name) =>
+            uint.TryParse(Array.Find(lines, line => line.StartsWith(name, StringComparison.Ordinal))?.Split('\t')[1], out uint id)
+                ? id
+                : null;
+    }
+
     /// <summary>Signals the processes that have a marker in their environment, along with their sessions and descendants.</summary>
     public static void SignalMarked(string marker, int signal)
     {

@@ -37,6 +37,7 @@ internal static unsafe class Launcher
     private const string DefaultPath = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
     private static readonly ulong[] FileLimits = new ulong[2];
+    private static readonly ulong[] NoBytes = new ulong[2];
     private static readonly byte[] OomScorePath = ToNative("/proc/self/oom_score_adj");
 
     public static void Initialize()
@@ -64,6 +65,7 @@ internal static unsafe class Launcher
         var all = new List<Descriptor>();
         var plan = new Plan(account, ToNative(Path.Combine(settings.Directory, request.Directory)), request.Rows > 0)
         {
+            IsReadOnly = request.IsReadOnly,
             Paths = ToNativeArray(paths),
             Arguments = ToNativeArray(request.Command),
             Environment = ToNativeArray([.. environment]),
@@ -248,6 +250,13 @@ internal static unsafe class Launcher
             _ = write(score, highest, 4);
         }
 
+        // Without the signal, writes fail with an error that programs report.
+        if (plan.IsReadOnly)
+        {
+            _ = signal(SIGXFSZ, SIG_IGN);
+            _ = setrlimit(RLIMIT_FSIZE, NoBytes);
+        }
+
         if (!plan.Account.TryBecome())
         {
             return new Report(ReportKind.CannotSwitchUser, Errno);
@@ -280,6 +289,8 @@ internal static unsafe class Launcher
 
     private sealed record Plan(Account Account, byte[] Directory, bool HasTerminal)
     {
+        public bool IsReadOnly { get; init; }
+
         public required nint[] Paths { get; init; }
 
         public required nint[] Arguments { get; init; }

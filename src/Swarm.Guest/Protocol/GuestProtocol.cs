@@ -100,6 +100,9 @@ internal enum Operation : byte
     MeasureDisk,
     Accept = 30,
     Sync = 40,
+    Evict = 50,
+    AskToStop,
+    WriteSecret,
 }
 
 internal enum GuestError : byte

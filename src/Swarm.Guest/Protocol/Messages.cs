@@ -92,16 +92,24 @@ internal sealed record GuestSettings(
     /// <summary>Gets when a resumed container was created, in Unix seconds, or 0 if nothing has run in it yet.</summary>
     public long CreatedAt { get; init; }
 
+    /// <summary>Gets whether the engine limits the size of the root file system.</summary>
+    public bool HasQuota { get; init; }
+
+    /// <summary>Gets how long programs have to exit after <c>SIGTERM</c> when the task stops by itself, or zero to kill them.</summary>
+    public TimeSpan GracePeriod { get; init; }
+
     public static GuestSettings Read(Reader r) =>
         new(r.Texts(), r.Text(), r.Texts(), r.Text(), r.Number(), r.Flag(), r.Texts(), r.Time(), r.Number(), r.Flag())
         {
             CreatedAt = r.Number(),
+            HasQuota = r.Flag(),
+            GracePeriod = r.Time(),
         };
 
     public Writer Write()
     {
         Writer writer = new Writer().Add(Command).Add(User).Add(Groups).Add(Directory).Add(BorrowedCapabilities).Add(HasHome);
-        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal).Add(HasProxy).Add(CreatedAt);
+        return writer.Add(EngineFiles).Add(Lease).Add(StopSignal).Add(HasProxy).Add(CreatedAt).Add(HasQuota).Add(GracePeriod);
     }
 }
 
@@ -126,14 +134,28 @@ internal sealed record ProgramRequest(
     bool IsTransient
 )
 {
+    /// <summary>Gets whether writing to files fails, for the program and all that it starts. They can still delete files.</summary>
+    public bool IsReadOnly { get; init; }
+
     public static ProgramRequest Read(Reader r) =>
-        new(r.Text(), r.Texts(), r.Texts(), r.Text(), r.Text(), r.Number(), r.Number(), r.Time(), r.Number(), r.Flag(), r.Flag(), r.Flag());
+        new(r.Text(), r.Texts(), r.Texts(), r.Text(), r.Text(), r.Number(), r.Number(), r.Time(), r.Number(), r.Flag(), r.Flag(), r.Flag())
+        {
+            IsReadOnly = r.Flag(),
+        };
 
     public Writer Write()
     {
         Writer writer = new Writer().Add(Id).Add(Command).Add(Environment).Add(Directory).Add(User).Add(Rows).Add(Columns);
-        return writer.Add(Timeout).Add(MaxOutputBytes).Add(HasInput).Add(IsEssential).Add(IsTransient);
+        return writer.Add(Timeout).Add(MaxOutputBytes).Add(HasInput).Add(IsEssential).Add(IsTransient).Add(IsReadOnly);
     }
+}
+
+/// <summary>A secret's bytes from an offset on. A large secret takes several requests.</summary>
+internal sealed record SecretPart(string Path, long User, long Group, long Mode, long Offset, ReadOnlyMemory<byte> Data)
+{
+    public static SecretPart Read(Reader r) => new(r.Text(), r.Number(), r.Number(), r.Number(), r.Number(), r.Bytes());
+
+    public Writer Write() => new Writer().Add(Path).Add(User).Add(Group).Add(Mode).Add(Offset).AddBytes(Data.Span);
 }
 
 /// <summary>How a program finished.</summary>
@@ -147,17 +169,21 @@ internal sealed record ProgramExit(long Code, bool IsOutOfMemory, bool WasStoppe
     /// <summary>Gets whether the guest killed the program at its timeout.</summary>
     public bool HasTimedOut { get; init; }
 
+    /// <summary>Gets why the guest killed the program to protect the node, or an empty string.</summary>
+    public string Eviction { get; init; } = "";
+
     public static ProgramExit Read(Reader r) =>
         new(Math.Clamp(r.Number(), 0, 255), r.Flag(), r.Flag(), r.Time(), r.Time(), r.Number())
         {
             WasStarted = r.Flag(),
             HasTimedOut = r.Flag(),
+            Eviction = r.Text(),
         };
 
     public Writer Write()
     {
         Writer writer = new Writer().Add(Code).Add(IsOutOfMemory).Add(WasStopped).Add(RunTime).Add(CpuTime).Add(PeakMemoryBytes);
-        return writer.Add(WasStarted).Add(HasTimedOut);
+        return writer.Add(WasStarted).Add(HasTimedOut).Add(Eviction);
     }
 }
 

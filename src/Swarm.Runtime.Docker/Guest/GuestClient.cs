@@ -16,13 +16,13 @@ internal interface IGuestContainer
     /// <summary>Waits for the container to stop, and returns the exception that explains it.</summary>
     Task<Exception> WaitAsync(CancellationToken cancellationToken);
 
-    /// <summary>Removes the container, along with everything in it.</summary>
-    Task RemoveAsync(CancellationToken cancellationToken);
+    /// <summary>Kills everything in the container. It is removed too, unless it belongs to a sandbox that can be resumed.</summary>
+    Task KillAsync(CancellationToken cancellationToken);
 }
 
 /// <summary>
 /// Stays connected to a container's guest through engine restarts and broken connections. If the guest lies, stops answering or doesn't
-/// kill what it must, the client removes the container. Thread-safe.
+/// kill what it must, the client kills the container. Thread-safe.
 /// </summary>
 #pragma warning disable CA2213 // Neither the semaphore nor the token sources have a wait handle or a timer.
 internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getLease, DockerExecutorOptions options, TimeProvider time)
@@ -48,6 +48,9 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
 
     /// <summary>Gets or sets whether the container may have stopped before the first connection. False if it was just started.</summary>
     public bool MayHaveStopped { get; set; } = true;
+
+    /// <summary>Gets the free space of the container's disk at the last renewal, or 0 if unknown.</summary>
+    public long FreeBytes { get; private set; }
 
     /// <exception cref="SwarmException">Unavailable: try again.</exception>
     public async Task<GuestConnection> ConnectAsync(CancellationToken cancellationToken)
@@ -105,7 +108,7 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
             cancellationToken
         );
 
-    /// <summary>Waits for work that ends with a kill. If the guest takes too long or reports an error, removes the container.</summary>
+    /// <summary>Waits for work that ends with a kill. If the guest takes too long or reports an error, kills the container.</summary>
     public async Task EnforceAsync(Func<CancellationToken, Task> kill, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(KillTimeout, time);
@@ -123,14 +126,14 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
         }
     }
 
-    /// <summary>Removes the container to protect the node.</summary>
+    /// <summary>Kills the container to protect the node.</summary>
     public async Task EvictAsync(string reason, CancellationToken cancellationToken)
     {
         var end = new TaskExitException($"evicted: {reason}") { IsEvicted = true };
         _eviction = end;
         try
         {
-            await container.RemoveAsync(cancellationToken);
+            await container.KillAsync(cancellationToken);
         }
         catch
         {
@@ -174,10 +177,7 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
         }
 
         await PaceAsync(stop);
-        var connection = new GuestConnection(await container.AttachAsync(isReturning, stop), getLease, time)
-        {
-            OnRenewed = CheckEngineFiles,
-        };
+        var connection = new GuestConnection(await container.AttachAsync(isReturning, stop), getLease, time) { OnRenewed = OnRenewed };
         _connection = connection;
         try
         {
@@ -230,10 +230,12 @@ internal sealed class GuestClient(IGuestContainer container, Func<TimeSpan> getL
         }
     }
 
-    // A container that was given CAP_DAC_OVERRIDE can still write to these files.
-    private void CheckEngineFiles(long bytes)
+    private void OnRenewed(long engineFileBytes, long freeBytes)
     {
-        if (bytes > MaxEngineFileBytes)
+        FreeBytes = freeBytes;
+
+        // A container that was given CAP_DAC_OVERRIDE can still write to these files.
+        if (engineFileBytes > MaxEngineFileBytes)
         {
             _connection?.Reject("/etc/hostname, /etc/hosts and /etc/resolv.conf exceed 1 MiB");
         }

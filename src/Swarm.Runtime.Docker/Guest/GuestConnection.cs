@@ -62,8 +62,8 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
     /// <summary>Gets whether the session ends once it has no operations.</summary>
     public bool ClosesWhenIdle { get; init; }
 
-    /// <summary>Receives the size of the container's engine files after each renewal.</summary>
-    public Action<long> OnRenewed { get; init; } = static _ => { };
+    /// <summary>Receives the size of the container's engine files, and its disk's free space, after each renewal.</summary>
+    public Action<long, long> OnRenewed { get; init; } = static (_, _) => { };
 
     public TimeProvider Time => time;
 
@@ -327,7 +327,8 @@ internal sealed class GuestConnection(IGuestStreams streams, Func<TimeSpan> getL
     {
         using GuestChannel channel = Open(Operation.Renew, new Writer().Add(getLease()));
         channel.StallTimeout = AnswerTimeout;
-        OnRenewed((await channel.ReadResultAsync(cancellationToken)).Number());
+        Reader result = await channel.ReadResultAsync(cancellationToken);
+        OnRenewed(result.Number(), Math.Max(0, result.Number()));
     }
 
     private async Task KeepRenewingAsync()

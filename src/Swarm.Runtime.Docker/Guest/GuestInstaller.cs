@@ -16,6 +16,7 @@ internal sealed class GuestInstaller
     public const string VolumePrefix = "swarm-guest-";
 
     private readonly SemaphoreSlim _installing = new(1);
+    private readonly HashSet<string> _upgradedVolumes = [];
     private volatile Binary? _binary;
     private volatile bool _isInstalled;
     private volatile bool _isSuspect;
@@ -41,12 +42,7 @@ internal sealed class GuestInstaller
         {
             if (!_isInstalled)
             {
-                // The name is fixed, so that the next use cleans up after a crash.
-                string helper = $"swarm-guest-setup-{nodeId}";
-                List<Mount> mounts = [CreateMount(binary, readOnly: false)];
-                await services.ProbeAsync(helper, image, stop, mounts, () =>
-                    CopyAsync(services, helper, GuestProtocol.Directory, binary, _isSuspect, stop)
-                );
+                await FillAsync(services, binary, image, nodeId, _isSuspect, stop);
                 _isSuspect = false;
                 _isInstalled = true;
             }
@@ -54,6 +50,37 @@ internal sealed class GuestInstaller
         catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable)
         {
             throw new TaskControllerException($"cannot install the guest process: {e.Message}", e);
+        }
+        finally
+        {
+            _installing.Release();
+        }
+    }
+
+    /// <summary>
+    /// Puts this guest in the volume of a stopped container that another version has created. A container's mounts can't change, and a
+    /// sandbox would otherwise never get a fix. Guests that are running keep their file.
+    /// </summary>
+    public async Task UpgradeAsync(DockerServices services, ContainerInspectResponse container, string nodeId, CancellationToken stop)
+    {
+        string? volume = container.Mounts?.FirstOrDefault(static m => m.Destination == GuestProtocol.Directory)?.Name;
+        if (volume is null || await FindAsync(services, stop) is not { } binary || volume == binary.Volume)
+        {
+            return;
+        }
+
+        await _installing.WaitAsync(stop);
+        try
+        {
+            if (!_upgradedVolumes.Contains(volume))
+            {
+                await FillAsync(services, binary with { Volume = volume }, container.Image, nodeId, force: true, stop);
+                _upgradedVolumes.Add(volume);
+            }
+        }
+        catch (Exception e) when (e is DockerApiException or SwarmException { Code: not SwarmErrorCode.Unavailable })
+        {
+            // The container's own guest still gives access to its files, and the next resume tries again.
         }
         finally
         {
@@ -86,6 +113,23 @@ internal sealed class GuestInstaller
             string reason = e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message;
             throw new SwarmException(SwarmErrorCode.Unimplemented, $"this operation needs a helper in the container: {reason}", e);
         }
+    }
+
+    private static Task<ContainerInspectResponse> FillAsync(
+        DockerServices services,
+        Binary binary,
+        string image,
+        string nodeId,
+        bool force,
+        CancellationToken stop
+    )
+    {
+        // The name is fixed, so that the next use cleans up after a crash.
+        string helper = $"swarm-guest-setup-{nodeId}";
+        List<Mount> mounts = [CreateMount(binary, readOnly: false)];
+        return services.ProbeAsync(helper, image, stop, mounts, () =>
+            CopyAsync(services, helper, GuestProtocol.Directory, binary, force, stop)
+        );
     }
 
     // The volume is shared, so an image must never populate it.

@@ -26,6 +26,9 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
     public static TaskResourceUsage GetUsage(ProgramExit exit) =>
         new() { CpuTime = exit.CpuTime, MemoryBytes = Math.Max(0, exit.PeakMemoryBytes) };
 
+    public static TaskExitException Evicted(ProgramExit exit) =>
+        new($"evicted: {UntrustedText.Sanitize(exit.Eviction)}") { IsEvicted = true };
+
     public static ProgramRequest CreateRequest(string id, ExecStart start) =>
         new(
             id,
@@ -148,6 +151,7 @@ internal sealed class GuestProgram(GuestClient guest, string id, long maxOutputB
         return _exit switch
         {
             null => throw guest.End ?? new TaskExitException("the container has lost the command's result"),
+            { Eviction.Length: > 0 } exit => throw Evicted(exit),
             { IsOutOfMemory: true } exit => throw new TaskExitException((int)exit.Code, "the sandbox ran out of memory")
             {
                 IsOutOfMemory = true,

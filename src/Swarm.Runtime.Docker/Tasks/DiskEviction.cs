@@ -6,139 +6,49 @@ using Microsoft.Extensions.Logging;
 namespace Swarm.Runtime.Docker;
 
 /// <summary>
-/// Evicts runs and sandboxes that write too much on an engine without quotas. Measuring a container walks its files, so it happens rarely,
-/// unless the container is growing or the engine's free space drops. Thread-safe.
+/// Enforces the default disk limit of runs and sandboxes on an engine without quotas. Measuring a container walks its files, so it happens
+/// rarely, unless the container is growing or its disk's free space drops. The guest, not this class, keeps that disk from filling up.
+/// Thread-safe.
 /// </summary>
 internal sealed class DiskEviction
 {
-    private const long MaxReserveBytes = 2L << 30;
     private const int MinIntervalSeconds = 5;
     private const int MaxIntervalSeconds = 120;
     private const int MaxMeasurementsPerSecond = 32;
+
+    // A sandbox that is over its limit may still write a lock file or a few log lines.
+    private const long SlackBytes = 1 << 20;
 
     private readonly Lock _lock = new();
     private readonly HashSet<Layer> _layers = [];
     private bool _isSampling;
 
-    /// <summary>Watches a container until the result is disposed. Returns null if the limit is disabled or enforced by quotas.</summary>
-    /// <param name="measureInside">Measures the space that the files really take.</param>
-    public IDisposable? Watch(DockerServices services, string containerId, Func<Task<long>> measureInside, Func<string, Task> evict)
+    public void Watch(Layer layer, TimeProvider time)
     {
-        if (services.Options.SandboxDiskLimitBytes == 0 || services.Capabilities.EnforcesDiskLimits)
-        {
-            return null;
-        }
-
-        var layer = new Layer(this, containerId, () => GetSizeAsync(services, containerId, measureInside), evict);
         lock (_lock)
         {
             _layers.Add(layer);
             if (!_isSampling)
             {
                 _isSampling = true;
-                _ = Task.Run(() => RunAsync(services));
-            }
-        }
-
-        return layer;
-    }
-
-    /// <summary>Measures a running container now. Returns the reason to evict it, or null.</summary>
-    public static async Task<string?> FindExcessAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
-    {
-        long limit = services.Options.SandboxDiskLimitBytes;
-        bool isSampled = limit > 0 && !services.Capabilities.EnforcesDiskLimits;
-        long bytes = isSampled ? await GetSizeAsync(services, containerId, measureInside) : 0;
-        return bytes > limit ? DescribeExcess(bytes, limit) : null;
-    }
-
-    /// <summary>
-    /// Measures the containers that are due, and evicts offenders. A measurement that misses the deadline is picked up by a later sample.
-    /// Calls must not overlap.
-    /// </summary>
-    internal static async Task EnforceAsync(Layer[] layers, (long Free, long Total) space, long limit, ILogger logger, Task deadline)
-    {
-        long reserve = Math.Min(MaxReserveBytes, space.Total / 10);
-        bool isLow = space.Free < reserve;
-        bool isFreeingSpace = layers.Any(static l => !l.Eviction.IsCompleted);
-        foreach (Layer layer in layers)
-        {
-            layer.Age++;
-            layer.PeakFree = Math.Max(layer.PeakFree, space.Free);
-        }
-
-        List<Task> started = [];
-        foreach (Layer layer in layers.Where(IsDue).OrderByDescending(static l => l.Age).Take(MaxMeasurementsPerSecond))
-        {
-            layer.Age = 0;
-            layer.PeakFree = space.Free;
-            layer.Measurement = MeasureAsync(layer);
-            started.Add(layer.Measurement);
-        }
-
-        await Task.WhenAny(Task.WhenAll(started), deadline);
-        List<Layer> grown = [];
-        foreach (Layer layer in layers.Where(static l => l.Measurement is { IsCompleted: true }))
-        {
-            long? bytes = await layer.Measurement!;
-            layer.Measurement = null;
-            layer.Interval = bytes <= layer.Bytes ? Math.Min(2 * layer.Interval, MaxIntervalSeconds) : MinIntervalSeconds;
-            if (bytes > layer.Bytes)
-            {
-                grown.Add(layer);
-            }
-
-            layer.Bytes = bytes ?? layer.Bytes;
-            if (bytes > limit)
-            {
-                isFreeingSpace = true;
-                layer.Eviction = EvictAsync(layer, DescribeExcess(bytes.Value, limit));
-            }
-        }
-
-        // A container that is small or has stopped writing is not what is filling the disk.
-        if (isLow && !isFreeingSpace && grown.MaxBy(static l => l.Bytes) is { } largest && largest.Bytes >= reserve / 2)
-        {
-            string reason = $"it had written {largest.Bytes >> 20} MiB when the node's free space fell below {reserve >> 20} MiB";
-            largest.Eviction = EvictAsync(largest, reason);
-        }
-
-        bool IsDue(Layer layer) =>
-            layer is { Measurement: null, Eviction.IsCompleted: true }
-            && (layer.Age >= layer.Interval || layer.PeakFree - space.Free > (isLow ? reserve / 8 : limit - layer.Bytes));
-
-        async Task<long?> MeasureAsync(Layer layer)
-        {
-            try
-            {
-                return await layer.Measure();
-            }
-            catch (Exception e)
-            {
-                DockerLog.DiskNotLimited(logger, layer.Id, e.Message);
-                return null;
-            }
-        }
-
-        async Task EvictAsync(Layer layer, string cause)
-        {
-            // If the eviction fails, the next measurement sees growth and tries again.
-            layer.Bytes = 0;
-            try
-            {
-                await layer.Evict(cause);
-            }
-            catch (Exception e)
-            {
-                DockerLog.DiskNotLimited(logger, layer.Id, e.Message);
+                _ = Task.Run(() => RunAsync(time));
             }
         }
     }
 
-    private static string DescribeExcess(long bytes, long limit)
+    public void Forget(Layer layer)
     {
-        string cause = bytes == long.MaxValue ? "its files are too many or nested too deeply to check against" : "it exceeded";
-        return $"{cause} the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes)";
+        lock (_lock)
+        {
+            _layers.Remove(layer);
+        }
+    }
+
+    /// <summary>Checks the containers that are due. Call it every second, without waiting for the result.</summary>
+    internal static Task CheckDueAsync(Layer[] layers)
+    {
+        Layer[] due = [.. layers.Where(static layer => layer.Tick()).OrderByDescending(static layer => layer.Age)];
+        return Task.WhenAll(due.Take(MaxMeasurementsPerSecond).Select(static layer => layer.CheckAsync()));
     }
 
     internal static async Task<long> GetSizeAsync(DockerServices services, string containerId, Func<Task<long>> measureInside)
@@ -175,7 +85,7 @@ internal sealed class DiskEviction
         bool countsHoles = services.Info?.DriverStatus?.Any(static row => row is ["driver-type", ..]) != true;
         try
         {
-            bool matters = bytes > Math.Min(services.Options.SandboxDiskLimitBytes, MaxReserveBytes / 2);
+            bool matters = bytes > services.Options.SandboxDiskLimitBytes;
             return countsHoles && matters ? Math.Clamp(await measureInside(), 0, bytes) : bytes;
         }
         catch (Core.SwarmException)
@@ -184,12 +94,11 @@ internal sealed class DiskEviction
         }
     }
 
-    private async Task RunAsync(DockerServices services)
+    private async Task RunAsync(TimeProvider time)
     {
-        Task tick = Task.Delay(TimeSpan.FromSeconds(1), services.Time);
         while (true)
         {
-            await tick;
+            await Task.Delay(TimeSpan.FromSeconds(1), time);
             Layer[] layers;
             lock (_lock)
             {
@@ -202,41 +111,82 @@ internal sealed class DiskEviction
                 return;
             }
 
-            // Zeros turn off every rule that depends on free space.
-            (long Free, long Total) space = EngineDisk.GetSpace(services.Access, services.Info).GetValueOrDefault();
-            tick = Task.Delay(TimeSpan.FromSeconds(1), services.Time);
-            await EnforceAsync(layers, space, services.Options.SandboxDiskLimitBytes, services.Logger, tick);
+            _ = CheckDueAsync(layers);
         }
     }
 
-    internal sealed class Layer(DiskEviction owner, string id, Func<Task<long>> measure, Func<string, Task> evict) : IDisposable
+    /// <summary>The files that one container has written.</summary>
+    /// <param name="id">The container's ID.</param>
+    /// <param name="limit">The limit, in bytes.</param>
+    /// <param name="isResumed">Whether the container has files from earlier tasks, which don't count as growth.</param>
+    /// <param name="logger">Receives failures.</param>
+#pragma warning disable CA1001 // The semaphore never creates a wait handle.
+    internal sealed class Layer(string id, long limit, bool isResumed, ILogger logger)
     {
-        public string Id => id;
+        private readonly SemaphoreSlim _checking = new(1);
 
-        public Func<Task<long>> Measure => measure;
+        // The smallest size since the task started or was last evicted.
+        private long? _baseline = isResumed ? null : 0;
+        private long _bytes;
+        private long _peakFree;
+        private int _interval = MinIntervalSeconds;
+        private bool _hasEvicted;
 
-        public Func<string, Task> Evict => evict;
+        public required Func<Task<long>> Measure { get; init; }
 
-        /// <summary>Gets or sets the pending measurement, whose result is null if it fails.</summary>
-        public Task<long?>? Measurement { get; set; }
+        /// <summary>Gets the last known free space of the container's disk.</summary>
+        public required Func<long> GetFreeBytes { get; init; }
 
-        public Task Eviction { get; set; } = Task.CompletedTask;
+        /// <summary>Gets the callback that kills programs, given the reason and whether an earlier eviction has not helped.</summary>
+        public required Func<string, bool, Task> Evict { get; init; }
 
-        public long Bytes { get; set; }
+        public bool IsOverLimit => Volatile.Read(ref _bytes) > limit;
 
-        /// <summary>Gets or sets the most free space that the engine has had since the last sample.</summary>
-        public long PeakFree { get; set; }
+        /// <summary>Gets the seconds since the last measurement.</summary>
+        public int Age { get; private set; }
 
-        /// <summary>Gets or sets the seconds since the last sample.</summary>
-        public int Age { get; set; }
+        public string Excess =>
+            $"{(_bytes == long.MaxValue ? "its files are too many or nested too deeply to check against" : "it exceeded")} "
+            + $"the node's disk limit of {limit >> 20} MiB (SandboxDiskLimitBytes). Delete files to write again";
 
-        public int Interval { get; set; } = MinIntervalSeconds;
-
-        public void Dispose()
+        /// <summary>Advances by a second, and returns whether a measurement is due.</summary>
+        public bool Tick()
         {
-            lock (owner._lock)
+            long free = GetFreeBytes();
+            Age++;
+            _peakFree = Math.Max(_peakFree, free);
+            return _checking.CurrentCount > 0 && (Age >= _interval || _peakFree - free > Math.Max(SlackBytes, limit - _bytes));
+        }
+
+        /// <summary>Measures the container, and evicts it if it is growing beyond its limit. Never fails.</summary>
+        public async Task CheckAsync()
+        {
+            await _checking.WaitAsync();
+            try
             {
-                owner._layers.Remove(this);
+                Age = 0;
+                _peakFree = GetFreeBytes();
+                int previousInterval = _interval;
+                _interval = MinIntervalSeconds;
+                long bytes = await Measure();
+                _interval = bytes <= _bytes ? Math.Min(2 * previousInterval, MaxIntervalSeconds) : MinIntervalSeconds;
+                Volatile.Write(ref _bytes, bytes);
+                _baseline = Math.Min(_baseline ?? bytes, bytes);
+                _hasEvicted &= IsOverLimit;
+                if (IsOverLimit && bytes - _baseline > SlackBytes)
+                {
+                    await Evict(Excess, _hasEvicted);
+                    _hasEvicted = true;
+                    _baseline = bytes;
+                }
+            }
+            catch (Exception e)
+            {
+                DockerLog.DiskNotLimited(logger, id, e.Message);
+            }
+            finally
+            {
+                _checking.Release();
             }
         }
     }

@@ -14,8 +14,8 @@ internal sealed partial class DockerTaskController
     /// <summary>Gets the ID of the task that is resuming the container, if any. This controller's task has the first task's ID.</summary>
     public string? BorrowerId { get; init; }
 
-    public static TaskControllerException FilesGone(string? reason = null) =>
-        new(reason ?? "its container was removed, for example by a prune, so its files are gone") { Reason = StatusReason.DataGone };
+    public static TaskControllerException FilesGone() =>
+        new("its container was removed, for example by a prune, so its files are gone") { Reason = StatusReason.DataGone };
 
     /// <summary>Rejects a new container that could never be resumed, before it has files to lose.</summary>
     public Task RequireResumableAsync(CancellationToken cancellationToken) =>
@@ -40,6 +40,10 @@ internal sealed partial class DockerTaskController
         IEnumerable<string> paths = (container.Mounts ?? []).Select(static mount => mount.Destination.TrimEnd('/'));
         return [.. paths.Where(static path => path.LastIndexOf('/') == 0)];
     }
+
+    /// <summary>Lists the secrets that the container's guest must write each time it starts.</summary>
+    public async Task<DependencyFile[]> ListFilesInMemoryAsync(CancellationToken stop) =>
+        services.Files.IsNeeded(_task) ? [.. (await PlanAsync(stop)).Files.Where(static file => file.MemoryPath is not null)] : [];
 
     /// <summary>Starts the existing container with a new guest. Never creates one.</summary>
     /// <returns>The container's state before the start.</returns>
@@ -74,6 +78,7 @@ internal sealed partial class DockerTaskController
                     await CopiedFiles.CopyAsync(services.Access, found.ID, plan.Files, _task.Spec.Container.ReadOnly, stop);
                 }
 
+                await services.Guest.UpgradeAsync(services, found, _task.NodeId, stop);
                 await RestoreEgressAsync(found, stop);
                 services.RestartCheck.Forget(_task.Id);
                 _container.ForgetExit();

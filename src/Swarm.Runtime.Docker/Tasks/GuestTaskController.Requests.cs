@@ -18,8 +18,11 @@ internal sealed partial class GuestTaskController
         ITaskLogSource
 {
     private volatile string? _unhealthy;
+    private volatile bool _isStopping;
 
     public bool IsInteractive => true;
+
+    public bool IsStopping => _isStopping || _guest.End is not null;
 
     public async Task<ITaskCommand> StartCommandAsync(
         CommandStart start,
@@ -50,6 +53,18 @@ internal sealed partial class GuestTaskController
         return program;
     }
 
+    public Task StopProgramsAsync(CancellationToken cancellationToken = default) =>
+        CallAsync(
+            async stop =>
+            {
+                if (!IsUnstarted && _exit is null && _guest.End is null && await _container.FindIdAsync(stop) is not null)
+                {
+                    await AskToStopAsync(GracePeriod, stop);
+                }
+            },
+            cancellationToken
+        );
+
     public async Task<ITaskExec> StartExecAsync(ExecStart start, CancellationToken cancellationToken = default)
     {
         ProgramRequest request = GuestProgram.CreateRequest(IIdGenerator.Default.NewId(), start) with { IsTransient = true };
@@ -66,6 +81,11 @@ internal sealed partial class GuestTaskController
 
     public async Task WriteFilesAsync(IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken = default)
     {
+        if (await IsOverDiskLimitAsync(cancellationToken))
+        {
+            throw new SwarmException(SwarmErrorCode.ResourceExhausted, $"cannot write to the sandbox: {_layer!.Excess}");
+        }
+
         using GuestChannel channel = await OpenAsync(Operation.WriteFiles, null, cancellationToken);
         await GuestFiles.WriteAsync(channel, files, cancellationToken);
     }
@@ -120,7 +140,8 @@ internal sealed partial class GuestTaskController
                     throw new TaskControllerException($"task {_task.Id} is not running");
                 }
 
-                await _guest.CallAsync(Operation.Start, request.Write(), stop);
+                ProgramRequest limited = request with { IsReadOnly = await IsOverDiskLimitAsync(stop) };
+                await _guest.CallAsync(Operation.Start, limited.Write(), stop);
             },
             cancellationToken
         );
@@ -177,13 +198,17 @@ internal sealed partial class GuestTaskController
 
         using var decided = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task healthy = CheckHealthAsync(untilHealthy: true, decided.Token);
-        Task stopped = _guest.WaitAsync(Operation.Wait, null, decided.Token);
+        Task<Reader> stopped = _guest.WaitAsync(Operation.Wait, null, decided.Token);
         try
         {
             Task first = await Task.WhenAny(healthy, stopped);
 
             // A check that fails stops the container itself, and then says why.
             await (_unhealthy is null ? first : healthy);
+            if (first == stopped && ProgramExit.Read(await stopped) is { Eviction.Length: > 0 } exit)
+            {
+                throw GuestProgram.Evicted(exit);
+            }
         }
         finally
         {
@@ -230,7 +255,7 @@ internal sealed partial class GuestTaskController
             _unhealthy = failures < (check.Retries > 0 ? check.Retries : 3) ? null : _unhealthy;
         }
 
-        await StopAsync(TimeSpan.Zero, stop);
+        await StopAsync(IsSuspendable ? GracePeriod : TimeSpan.Zero, stop);
         ThrowIfUnhealthy();
 
         static TimeSpan Or(Google.Protobuf.WellKnownTypes.Duration? value, double seconds) =>

@@ -17,8 +17,6 @@ internal sealed partial class GuestTaskController
     // Shorter than the time after which a guest counts as silent.
     private static readonly TimeSpan SyncTimeout = TimeSpan.FromSeconds(10);
 
-    private volatile string? _diskEviction;
-
     private bool IsSuspendable => TaskSettings.IsSuspendable(_task);
 
     private bool IsResumed => TaskSettings.GetResumedTaskId(_task) is not null;
@@ -93,16 +91,21 @@ internal sealed partial class GuestTaskController
         {
             _image = await InspectImageAsync(container.Image, stop);
         }
-        catch (DockerApiException e) when (e.StatusCode == System.Net.HttpStatusCode.NotFound)
+        catch (Exception e)
+            when (e
+                    is DockerApiException { StatusCode: System.Net.HttpStatusCode.NotFound }
+                        or TaskControllerException { Reason: StatusReason.ImageNotFound }
+            )
         {
             _image = await InspectImageAsync(ImageReference.Parse(Spec.Image).Familiar, stop);
         }
 
         GuestConnection connection = await connecting;
         long createdAt = new DateTimeOffset(container.Created.ToUniversalTime()).ToUnixTimeSeconds();
-        GuestSettings settings = GuestPlanner.GetSettings(_task, _image) with { CreatedAt = Math.Max(1, createdAt) };
+        GuestSettings settings = GetSettings(_image) with { CreatedAt = Math.Max(1, createdAt) };
         await _guest.CallAsync(Operation.Configure, settings.Write(), stop);
         connection.IsConfigured = true;
+        await WriteSecretsAsync(stop);
     }
 
     // Runs a step, and stops the container if that was the task's last step.
@@ -116,7 +119,7 @@ internal sealed partial class GuestTaskController
         {
             if (!await SuspendAsync(stop) && (IsResumed || _task.Status?.State >= Api.TaskState.Running || _hasSentStart))
             {
-                throw DockerTaskController.FilesGone(_diskEviction);
+                throw DockerTaskController.FilesGone();
             }
 
             throw;
@@ -133,37 +136,20 @@ internal sealed partial class GuestTaskController
     // Returns whether the container still exists.
     private async Task<bool> SuspendAsync(CancellationToken stop)
     {
+        StopWatchingDisk();
         if (_guest.End is null && (_hasSentStart || _task.Status?.State >= Api.TaskState.Starting))
         {
             using var limit = new CancellationTokenSource(SyncTimeout, _services.Time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
 
             // Best effort, because the kernel writes the files soon anyway.
-            await FlushAsync(either.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            Task sync = _guest.CallAsync(Operation.Sync, null, either.Token);
+            await sync.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
         // A guest serves one controller at a time, and the next one belongs to another task.
         _guest.SetEnd(Suspended());
         _started.TrySetResult(false);
         return await _container.SuspendAsync(stop);
-    }
-
-    // A sandbox that is always suspended before its first sample could otherwise fill the disk.
-    private async Task FlushAsync(CancellationToken stop)
-    {
-        await _guest.CallAsync(Operation.Sync, null, stop);
-        if (await DiskEviction.FindExcessAsync(_services, _container.Id!, MeasureDiskAsync).WaitAsync(stop) is { } reason)
-        {
-            await EvictForDiskAsync(reason);
-        }
-    }
-
-    private async Task<long> MeasureDiskAsync() => (await _guest.CallAsync(Operation.MeasureDisk, null, _closed.Token)).Number();
-
-    private Task EvictForDiskAsync(string reason)
-    {
-        _diskEviction = $"evicted: {reason}";
-        return _guest.EvictAsync(reason, _closed.Token);
     }
 }

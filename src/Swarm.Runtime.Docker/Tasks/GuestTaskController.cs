@@ -48,6 +48,7 @@ internal sealed partial class GuestTaskController
     private ReadOnlyMemory<byte> _input;
     private bool _isAttached;
     private bool _hasSentStart;
+    private bool _hasAskedToStop;
     private int _guestStarts;
 
     public GuestTaskController(ClusterTask task, ITaskDependencies dependencies, DockerServices services)
@@ -82,6 +83,21 @@ internal sealed partial class GuestTaskController
     private long MaxOutputBytes => TaskSettings.GetMaxOutput(_task) + 1 ?? 0;
 
     private bool IsMainEssential => TaskSettings.DependsOnProgram(_task);
+
+    // Before the start, the container may be stopped, and asking its guest would only wait for a timeout.
+    private bool IsUnstarted => IsResumed && !_hasSentStart && _task.Status?.State is null or < Api.TaskState.Starting;
+
+    // The client's default is zero, which suits whatever is discarded. A sandbox that keeps its files must be able to finish writing them.
+    private TimeSpan GracePeriod
+    {
+        get
+        {
+            TimeSpan? given = ContainerPlanner.StopGrace(Spec);
+            bool keepsFiles = IsSuspendable && _task.DesiredState != Api.TaskState.Remove;
+            TimeSpan grace = given is null || (given == TimeSpan.Zero && keepsFiles) ? _services.Options.StopGracePeriod : given.Value;
+            return grace < DockerServices.MaxGrace ? grace : DockerServices.MaxGrace;
+        }
+    }
 
     public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
@@ -139,7 +155,7 @@ internal sealed partial class GuestTaskController
         CallAsync(stop => SuspendAfterAsync(WaitForMainAsync, isLast: true, stop), cancellationToken);
 
     public Task ShutdownAsync(CancellationToken cancellationToken = default) =>
-        CallAsync(stop => EndAsync(ContainerPlanner.StopGrace(Spec) ?? _services.Options.StopGracePeriod, stop), cancellationToken);
+        CallAsync(stop => EndAsync(GracePeriod, stop), cancellationToken);
 
     public Task TerminateAsync(CancellationToken cancellationToken = default) =>
         CallAsync(stop => EndAsync(TimeSpan.Zero, stop), cancellationToken);
@@ -148,6 +164,7 @@ internal sealed partial class GuestTaskController
     {
         _guest.SetEnd(new TaskExitException("the task was removed") { IsEvicted = true });
         _started.TrySetResult(false);
+        StopWatchingDisk();
         return IsResumed ? Task.CompletedTask : _container.RemoveAsync(cancellationToken);
     }
 
@@ -249,18 +266,20 @@ internal sealed partial class GuestTaskController
         return new TaskExitException("the Docker Engine restarted, or the container was stopped externally");
     }
 
-    async Task IGuestContainer.RemoveAsync(CancellationToken cancellationToken)
+    // A guest that hangs or lies is no reason to delete files that the application wants to keep.
+    Task IGuestContainer.KillAsync(CancellationToken cancellationToken) => KillContainerAsync(keepsFiles: IsSuspendable, cancellationToken);
+
+    private async Task KillContainerAsync(bool keepsFiles, CancellationToken stop)
     {
         try
         {
-            // A guest that hangs or lies is no reason to delete files that the application wants to keep.
-            if (IsSuspendable && _diskEviction is null && (IsResumed || _hasSentStart || _task.Status?.State >= Api.TaskState.Starting))
+            if (keepsFiles)
             {
-                await _container.TerminateAsync(cancellationToken);
+                await _container.TerminateAsync(stop);
             }
-            else if (await _container.FindIdAsync(cancellationToken) is { } id)
+            else if (await _container.FindIdAsync(stop) is { } id)
             {
-                await _services.RemoveAsync(id, cancellationToken);
+                await _services.RemoveAsync(id, stop);
             }
         }
         catch (Exception e) when (e is DockerApiException or TaskControllerException)
@@ -268,6 +287,13 @@ internal sealed partial class GuestTaskController
             throw _services.Access.CreateUnreachableError(e);
         }
     }
+
+    private GuestSettings GetSettings(ImageInspectResponse image) =>
+        GuestPlanner.GetSettings(_task, image) with
+        {
+            HasQuota = _services.Capabilities.EnforcesDiskLimits,
+            GracePeriod = IsSuspendable ? GracePeriod : TimeSpan.Zero,
+        };
 
     private (DockerTaskController, GuestClient, GuestProgram) CreateParts()
     {
@@ -285,6 +311,7 @@ internal sealed partial class GuestTaskController
         _image = await InspectImageAsync(create.Image, stop);
         await _services.Guest.InstallAsync(_services, create.Image, _task.NodeId, stop);
         Mount? mount = await _services.Guest.TryCreateMountAsync(_services, stop);
+        await MountSecretsInMemoryAsync(create, stop);
         GuestPlanner.Apply(_task, create, _image, mount!);
     }
 
@@ -316,7 +343,7 @@ internal sealed partial class GuestTaskController
         {
             // This controller created the container, and nothing has run in it. A prune may have emptied the guest's volume.
             _services.Guest.Invalidate();
-            await ((IGuestContainer)this).RemoveAsync(stop);
+            await KillContainerAsync(keepsFiles: false, stop);
             _guest.Dispose();
             (_container, _guest, _main) = CreateParts();
             await PrepareGuestAsync(stop);
@@ -337,7 +364,7 @@ internal sealed partial class GuestTaskController
         if (!connection.IsConfigured)
         {
             _image ??= await InspectImageAsync(ImageReference.Parse(Spec.Image).Familiar, stop);
-            GuestSettings settings = GuestPlanner.GetSettings(_task, _image);
+            GuestSettings settings = GetSettings(_image);
             if (settings.Command.Length == 0 && IsMainEssential)
             {
                 throw new TaskControllerException($"image {Spec.Image} has no default command. Specify one with Command");
@@ -347,6 +374,7 @@ internal sealed partial class GuestTaskController
             connection.IsConfigured = true;
         }
 
+        await WriteSecretsAsync(stop);
         if (IsSuspendable)
         {
             await RejectLinkedMountPointsAsync(stop);
@@ -416,6 +444,7 @@ internal sealed partial class GuestTaskController
 
         bool wasStarted = (_guest.MayHaveStopped || _hasSentStart) && await IsStartedAsync(stop);
         StartProxy();
+        await WatchDiskAsync(stop);
         bool isRun = MaxOutputBytes > 0;
         ProgramRequest request = GuestProgram.CreateRequest(GuestProtocol.Main, new ExecStart()) with
         {
@@ -449,7 +478,6 @@ internal sealed partial class GuestTaskController
             OnStarted();
         }
 
-        using IDisposable? diskWatch = await WatchDiskAsync(stop);
         await WaitUntilHealthyAsync(stop);
         if (wasStarted)
         {
@@ -462,11 +490,18 @@ internal sealed partial class GuestTaskController
         if (_exit is null)
         {
             StartProxy();
-            using IDisposable? diskWatch = await WatchDiskAsync(stop);
+            await WatchDiskAsync(stop);
             using var exited = CancellationTokenSource.CreateLinkedTokenSource(stop);
             Task health = CheckHealthAsync(untilHealthy: false, exited.Token);
             try
             {
+                if (IsSuspendable)
+                {
+                    // This returns at the start of the grace period.
+                    await _guest.WaitAsync(Operation.Wait, new Writer().Add(true), stop);
+                    _isStopping = true;
+                }
+
                 await RecordExitAsync(await _guest.WaitAsync(Operation.Wait, null, stop), stop);
             }
             catch (SwarmException e) when (e.Code != SwarmErrorCode.Unavailable)
@@ -489,6 +524,11 @@ internal sealed partial class GuestTaskController
             throw new TaskControllerException($"task {_task.Id} was never started") { Reason = StatusReason.ContainerNotStarted };
         }
 
+        if (exit.Eviction.Length > 0)
+        {
+            throw GuestProgram.Evicted(exit);
+        }
+
         if (exit.Code != 0)
         {
             string reason = exit.IsOutOfMemory ? ": out of memory: it exceeded its limit" : "";
@@ -502,16 +542,14 @@ internal sealed partial class GuestTaskController
 
     private async Task EndAsync(TimeSpan grace, CancellationToken stop)
     {
-        // Before the start, the container may be stopped, and asking its guest would only wait for a timeout.
-        bool isUnstarted = IsResumed && !_hasSentStart && _task.Status?.State is null or < Api.TaskState.Starting;
-        if (!isUnstarted)
+        if (!IsUnstarted)
         {
             await StopAsync(grace, stop);
         }
 
-        if (IsSuspendable && !await SuspendAsync(stop) && _diskEviction is not null)
+        if (IsSuspendable)
         {
-            throw DockerTaskController.FilesGone(_diskEviction);
+            await SuspendAsync(stop);
         }
     }
 
@@ -523,17 +561,7 @@ internal sealed partial class GuestTaskController
             return;
         }
 
-        if (grace > TimeSpan.Zero)
-        {
-            using var limit = new CancellationTokenSource(
-                grace < DockerServices.MaxGrace ? grace : DockerServices.MaxGrace,
-                _services.Time
-            );
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
-            await AskToStopAsync(either.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        }
-
+        await AskToStopAsync(grace, stop);
         Reader? result = null;
         await _guest.EnforceAsync(async token => result = await _guest.WaitAsync(Operation.Stop, null, token), stop);
         if (result is not null)
@@ -542,8 +570,36 @@ internal sealed partial class GuestTaskController
         }
 
         _started.TrySetResult(false);
+    }
 
-        async Task AskToStopAsync(CancellationToken token)
+    // Never fails, because a kill follows.
+    private async Task AskToStopAsync(TimeSpan grace, CancellationToken stop)
+    {
+        if (grace == TimeSpan.Zero || _hasAskedToStop)
+        {
+            return;
+        }
+
+        using var limit = new CancellationTokenSource(grace, _services.Time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(stop, limit.Token);
+        await (IsSuspendable ? AskAllAsync(either.Token) : AskMainAsync(either.Token)).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext
+        );
+        _hasAskedToStop = !stop.IsCancellationRequested;
+
+        async Task AskAllAsync(CancellationToken token)
+        {
+            try
+            {
+                await _guest.WaitAsync(Operation.AskToStop, new Writer().Add(grace), token);
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+            {
+                await AskMainAsync(token);
+            }
+        }
+
+        async Task AskMainAsync(CancellationToken token)
         {
             await _main.SignalAsync(GuestProtocol.StopSignal, toGroup: false, token);
             if (IsMainEssential)
@@ -557,6 +613,7 @@ internal sealed partial class GuestTaskController
     private async Task RecordExitAsync(Reader result, CancellationToken stop)
     {
         CloseProxy();
+        StopWatchingDisk();
         ProgramExit exit = ProgramExit.Read(result);
         _started.TrySetResult(exit.WasStarted);
         if (_task.Volumes.Count > 0)
@@ -574,16 +631,6 @@ internal sealed partial class GuestTaskController
         }
 
         _exit = exit.WasStarted ? exit : null;
-    }
-
-    private async Task<IDisposable?> WatchDiskAsync(CancellationToken stop)
-    {
-        if (await _container.FindIdAsync(stop) is not { } id)
-        {
-            return null;
-        }
-
-        return _services.Eviction.Watch(_services, id, MeasureDiskAsync, EvictForDiskAsync);
     }
 
     private async Task CallAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)

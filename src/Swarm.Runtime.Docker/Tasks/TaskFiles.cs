@@ -7,6 +7,7 @@ using Docker.DotNet.Models;
 using Google.Protobuf;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Secrets;
@@ -57,7 +58,11 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
 
         if (given is null && !CanSetOwners(plan.Files, services.Info))
         {
-            Warn(services, "this process cannot set their owners. Use the default owner and mode, or run the node and engine as root");
+            Warn(
+                task,
+                services,
+                "this process cannot set their owners. Use the default owner and mode, or run the node and engine as root"
+            );
             return true;
         }
 
@@ -66,18 +71,18 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
             return false;
         }
 
-        // Whoever sets the directory wants secrets to stay off the engine's disk.
+        // Whoever sets the directory wants secrets to stay off the engine's disk. A guest sees to that anyway.
         string problem =
             $"the Docker Engine does not see this process's {given ?? Path.GetDirectoryName(root)}. "
             + "If the node runs in a container, mount that directory from the engine's host at the same path";
-        if (given is not null)
+        if (given is not null && !TaskSettings.IsStandalone(task))
         {
             throw new TaskControllerException(
                 $"cannot mount secrets and configs: {problem}, or remove DockerExecutorOptions.SecretsDirectory to copy them instead"
             );
         }
 
-        Warn(services, problem);
+        Warn(task, services, problem);
         return true;
     }
 
@@ -126,9 +131,9 @@ internal sealed class TaskFiles(string? given, bool hasUnixSocket, TaskSockets s
             || files.All(static file => file.User == 0 && file.Group == 0 && file.Mode.HasFlag(UnixFileMode.OtherRead));
     }
 
-    private void Warn(DockerServices services, string reason)
+    private void Warn(ClusterTask task, DockerServices services, string reason)
     {
-        if (Interlocked.Exchange(ref _hasWarned, 1) == 0)
+        if (!TaskSettings.IsStandalone(task) && Interlocked.Exchange(ref _hasWarned, 1) == 0)
         {
             DockerLog.SecretsCopied(services.Logger, reason);
         }

@@ -17,6 +17,11 @@ public interface ITaskCommandSource
     /// </summary>
     bool IsInteractive => false;
 
+    /// <summary>
+    /// Gets whether the task has begun to stop by itself. A sandbox's new commands then wait for its resume. Must be thread-safe.
+    /// </summary>
+    bool IsStopping => false;
+
     /// <summary>Starts a program, like <see cref="ITaskExecSource.StartExecAsync"/>.</summary>
     /// <param name="start">
     /// The command. Its ID is unique within the task. Output beyond its limit plus one byte can be discarded, and the agent enforces its
@@ -34,4 +39,10 @@ public interface ITaskCommandSource
     /// <param name="cancellationToken">Cancels the search.</param>
     /// <returns>The command, which the caller disposes, or null if nothing is known about it.</returns>
     Task<ITaskCommand?> FindCommandAsync(string id, ReadOnlyMemory<byte> input, CancellationToken cancellationToken = default);
+
+    /// <summary>
+    /// Asks all of a sandbox's programs to exit, and waits for at most its grace period. The agent calls this at a suspension, before it
+    /// kills the remaining commands and shuts the task down.
+    /// </summary>
+    Task StopProgramsAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 }

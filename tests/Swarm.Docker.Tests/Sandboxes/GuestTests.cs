@@ -197,13 +197,10 @@ public sealed class GuestTests
                 n=$(printf %0200d 0); mkdir /t; head -c 12000000 /dev/zero >/dev/shm/file
                 for i in $(seq 30); do mkdir /u; mv /t /u/$n; mv /u /t; done; cp /dev/shm/file /t
                 """;
-            await box.ExecAsync(["sh", "-c", script]);
 
-            await Eventually.TrueAsync("it is evicted", async () =>
-            {
-                await box.RefreshAsync();
-                return box.Outcome == RunOutcome.Canceled;
-            });
+            RunResult result = await box.ExecAsync(["sh", "-c", $"{script}; sleep 999"]);
+
+            result.Expect(static r => r.Outcome == RunOutcome.Canceled && r.Message.Contains("disk limit", StringComparison.Ordinal));
         });
 
     [Fact]

@@ -188,6 +188,7 @@ public sealed class PlacesTests
         ]);
         await new HostileCorpus(lab, app.Client).RunAsync();
         Assert.Equal(storesSecretsOnDisk, await IsSecretOnDiskAsync(app.Client, engine));
+        await ExpectSandboxSecretsInMemoryAsync(app.Client, engine);
         string engineId = EngineVolumes.GetEngineId((await app.Client.Nodes.ListAsync()).Single());
         await scenario.RunAsync("restart");
 
@@ -195,6 +196,41 @@ public sealed class PlacesTests
         Assert.NotEmpty(scenario.CountStarts());
         Assert.All(scenario.CountStarts(), static starts => Assert.Equal(1, starts.Value));
         await lab.WaitForNoLeftoversAsync(app.Client);
+    }
+
+    private static async Task ExpectSandboxSecretsInMemoryAsync(SwarmClient swarm, PrivateEngine engine)
+    {
+        string password = Guid.NewGuid().ToString("N");
+        ByteString data = ByteString.CopyFromUtf8(password.PadLeft(400_000));
+        foreach (string name in new[] { "first", "second" })
+        {
+            await swarm.Secrets.CreateAsync(
+                new()
+                {
+                    Annotations = new() { Name = name },
+                    Data = data,
+                }
+            );
+        }
+
+        ContainerSandboxBuilder spec = SuspensionTests.Workspace.Container(static c =>
+            c.Secret("first", "a/token").Secret("second", "/keys/token").Configure(static s => s.Secrets[1].File.Uid = "7")
+        );
+        Sandbox box = await swarm.Sandboxes.GetOrCreateAsync("secretive", spec);
+        for (int generation = 1; generation <= 2; generation++)
+        {
+            RunResult read = await box.ExecAsync([
+                "sh",
+                "-c",
+                "echo $(cat /run/secrets/a/token /keys/token; stat -Lc ' %u %a' /keys/token)",
+            ]);
+            read.ExpectExit(0, $"{password} {password} 7 444\n");
+            ToolResult found = await Tool.RunProgramAsync("grep", null, "-rq", "-D", "skip", password, Path.Combine(engine.Root, "data"));
+            Assert.NotEqual(0, found.ExitCode);
+            await box.SuspendAsync();
+        }
+
+        await box.RemoveAsync();
     }
 
     // Asks the kernel, because an engine can accept a setting and ignore it. The cgroup files are those of version 2, then version 1.

@@ -97,7 +97,7 @@ public sealed class SandboxBadInputTests
                 await app.Engine.FreeDiskAsync();
 
                 RunResult filler = await app.Client.RunAsync(lab.Shell("cat /dev/zero >/fill"));
-                filler.Expect(static r => r is { Outcome: RunOutcome.Exited, ExitCode: 1 } && Has(r.StandardError.Text, "no space left"));
+                filler.Expect(static r => r.Outcome == RunOutcome.Canceled && Has(r.Message, "node's disk"));
                 RunResult next = filler;
                 await Eventually.TrueAsync(
                     "the space is free again",

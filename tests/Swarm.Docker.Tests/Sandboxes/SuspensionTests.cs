@@ -109,6 +109,106 @@ public sealed class SuspensionTests
         });
 
     [Fact]
+    [Level(TestLevel.Smoke)]
+    public Task Suspension_LetsEveryProgramSaveItsWork() =>
+        RunAsync(static async lab =>
+        {
+            const string server = "trap 'sleep 0.2; echo $0 >>/saved; exit 0' TERM; sleep 999 & echo $$ >/$0; wait";
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            Sandbox box = await swarm.Sandboxes.GetOrCreateAsync(
+                "box",
+                Workspace.File("/server", server).Command("sh", "-c", server, "main")
+            );
+            const string start =
+                """setsid sh -c "$(cat /server)" daemon >/dev/null 2>&1 & until [ -e /main -a -e /daemon -a -e /command ]; do sleep 0.1; done""";
+            SandboxCommand command = await box.StartAsync(["sh", "-c", server, "command"]);
+            await ShellAsync(box, start);
+
+            await box.SuspendAsync();
+
+            Assert.Equal(RunOutcome.Canceled, (await command.WaitAsync()).Outcome);
+            Assert.Equal("command\ndaemon\nmain\n", await ShellAsync(box, "sort /saved; rm /saved /daemon"));
+
+            // The main program's exit suspends it too.
+            await ShellAsync(box, start);
+            await box.ExecAsync(["sh", "-c", "kill -KILL $(cat /main)"]);
+            await Eventually.TrueAsync("it is suspended", async () =>
+                await swarm.Sandboxes.FindAsync("box") is { State: SandboxState.Suspended }
+            );
+            Assert.Equal("daemon\n", await box.Files.ReadTextAsync("/saved"));
+        });
+
+    [Fact]
+    public Task Suspension_KillsAProgramThatIgnoresTheSignal() =>
+        RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            Sandbox box = await swarm.Sandboxes.GetOrCreateAsync(
+                "box",
+                Workspace.Container(static c => c.StopGracePeriod(TimeSpan.FromSeconds(1)))
+            );
+            SandboxCommand deaf = await box.StartAsync(["sh", "-c", "trap '' TERM; touch /ready; sleep 999"]);
+            await ShellAsync(box, "until [ -e /ready ]; do sleep 0.1; done");
+
+            await box.SuspendAsync();
+
+            Assert.Equal(RunOutcome.Canceled, (await deaf.WaitAsync()).Outcome);
+        });
+
+    [Fact]
+    public Task Command_DuringTheGracePeriodAfterTheMainProgramExits_RunsAfterTheResume() =>
+        RunAsync(static async lab =>
+        {
+            SwarmClient swarm = (await lab.StartApplicationAsync()).Client;
+            ContainerSandboxBuilder spec = Workspace.Command("sh", "-c", "echo $$ >/main; exec sleep 999");
+            Sandbox box = await swarm.Sandboxes.GetOrCreateAsync("box", spec.Container(c => c.Bind(lab.Shared, "/shared")));
+            await box.StartAsync([
+                "sh",
+                "-c",
+                "trap 'sleep 1; echo >>/shared/asked; sleep 2' TERM; until [ -s /main ]; do :; done; sleep 999 & kill $(cat /main); wait",
+            ]);
+            await Eventually.TrueAsync(() => lab.CountMarks("asked") > 0);
+
+            await ShellAsync(box, "true");
+
+            Assert.Equal(2, box.Generation);
+        });
+
+    [Fact]
+    public Task Resume_OfAContainerWithAnotherGuest_RunsThisOne() =>
+        RunAsync(static async lab =>
+        {
+            // Trailing bytes give the guest another hash, and so another volume.
+            bool isOther = true;
+            EmbeddedApplication app = lab.Add(
+                new EmbeddedApplication(lab.PathOf("app"), await lab.StartEngineAsync())
+                {
+                    Configure = docker =>
+                    {
+                        Func<string, Stream?> open = docker.OpenGuest;
+                        docker.OpenGuest = isOther ? name => new MemoryStream([.. ReadAll(open(name)!), .. "other"u8]) : open;
+                    },
+                }
+            );
+            await app.StartAsync();
+            Sandbox box = await app.Client.Sandboxes.GetOrCreateAsync("box", Workspace.File("/notes", "keep"));
+            Assert.Equal("other", await ShellAsync(box, "tail -c 5 /.swarm/guest"));
+            await box.SuspendAsync();
+            isOther = false;
+            await app.RestartAsync();
+
+            box = (await app.Client.Sandboxes.FindAsync("box"))!;
+
+            Assert.Equal("keep", await ShellAsync(box, "! tail -c 5 /.swarm/guest | grep -q other && cat /notes"));
+
+            static byte[] ReadAll(Stream stream)
+            {
+                using var reader = new BinaryReader(stream);
+                return reader.ReadBytes((int)stream.Length);
+            }
+        });
+
+    [Fact]
     public Task Resume_AfterItsImageIsRetaggedAndVolumesArePruned_RunsTheSameProgram() =>
         RunAsync(static async lab =>
         {
@@ -260,7 +360,7 @@ public sealed class SuspensionTests
         });
 
     [Fact]
-    public Task DiskLimit_CountsTheFilesOfEveryGeneration() =>
+    public Task DiskLimit_CountsEveryGeneration_AndKeepsTheFiles() =>
         RunAsync(static async lab =>
         {
             EmbeddedApplication app = lab.Add(
@@ -275,11 +375,20 @@ public sealed class SuspensionTests
             // The guest counts files by the second in which they changed.
             await ShellAsync(box, "head -c 6000000 /dev/urandom >/a; sleep 2");
             await box.SuspendAsync();
-            await ShellAsync(box, "head -c 6000000 /dev/urandom >/b");
 
-            await Assert.ThrowsAsync<SandboxStoppedException>(() => box.SuspendAsync());
-            Assert.Equal(SandboxState.Lost, box.State);
-            Assert.Contains("SandboxDiskLimitBytes", box.Message, StringComparison.Ordinal);
+            RunResult writer = await box.ExecAsync(["sh", "-c", "head -c 6000000 /dev/urandom >/b; sleep 999"]);
+
+            writer.Expect(static r =>
+                r.Outcome == RunOutcome.Canceled && r.Message.Contains("SandboxDiskLimitBytes", StringComparison.Ordinal)
+            );
+            await box.SuspendAsync();
+            Assert.Equal("6000000 /b\n", await ShellAsync(box, "sleep 7; wc -c /b"));
+            await ShellAsync(box, "! echo more >>/b");
+            SwarmException refusal = await Assert.ThrowsAsync<SwarmException>(() => box.Files.WriteAsync("/c", "more"));
+            Assert.Equal(SwarmErrorCode.ResourceExhausted, refusal.Code);
+            await box.Files.DeleteAsync("/a");
+            await ShellAsync(box, "echo more >>/b");
+            await box.Files.WriteAsync("/c", "more");
         });
 
     /// <summary>Set <c>SWARM_WORKSPACES</c> to 500 for the full size.</summary>
@@ -332,7 +441,7 @@ public sealed class SuspensionTests
 
     private static DockerClient Connect(PrivateEngine engine) => new DockerClientBuilder().WithEndpoint(engine.Endpoint).Build();
 
-    private static async Task<string> ShellAsync(Sandbox box, string script)
+    internal static async Task<string> ShellAsync(Sandbox box, string script)
     {
         RunResult result = await box.ExecAsync(["sh", "-c", script]);
         Assert.True(result.IsSuccess, result.Describe());

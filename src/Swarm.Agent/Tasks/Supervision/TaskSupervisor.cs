@@ -38,6 +38,7 @@ internal sealed class TaskSupervisor(
     private SandboxCommands? _commands;
     private InputDelivery? _delivery;
     private IDomainFilter? _domains;
+    private ITaskCommandSource? _programs;
     private StoredTask _latest = new(machine.Task, machine.Status, !machine.IsUnassigned);
     private bool _isCheckpointDue;
     private bool _isReportDue;
@@ -86,6 +87,7 @@ internal sealed class TaskSupervisor(
         }
 
         _domains = controller as IDomainFilter;
+        _programs = controller as ITaskCommandSource;
         _delivery = new InputDelivery(scope, machine, controller, Program, update);
         scope.Notify();
     }
@@ -132,6 +134,18 @@ internal sealed class TaskSupervisor(
                 await GetOutput(request.ReadOutput.CommandId).ServeAsync(request.ReadOutput, channel, closed);
                 break;
         }
+    }
+
+    /// <summary>Returns whether stopping the task suspends a sandbox. If so, no more commands start.</summary>
+    public async Task<bool> TryBeginSuspensionAsync()
+    {
+        if (!TaskSettings.IsSuspendable(machine.Task))
+        {
+            return false;
+        }
+
+        await Program.StopWatchingAsync();
+        return true;
     }
 
     /// <summary>Stops the task's commands, and the task itself if it is an unconfirmed run.</summary>
@@ -213,7 +227,7 @@ internal sealed class TaskSupervisor(
     private async Task StartCommandAsync(CommandStart start, TaskChannel channel, CancellationToken closed)
     {
         // The caller must learn of a resume, even if another caller has already made it.
-        if (TaskSettings.IsSuspendable(machine.Task) && (!IsRunning || machine.MustStop))
+        if (TaskSettings.IsSuspendable(machine.Task) && (!IsRunning || machine.MustStop || _programs?.IsStopping == true))
         {
             throw SandboxCommands.NotRunning();
         }

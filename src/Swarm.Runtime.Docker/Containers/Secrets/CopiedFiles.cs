@@ -10,7 +10,8 @@ namespace Swarm.Runtime.Docker.Secrets;
 /// <summary>Copies secrets and configs into a container when the engine cannot mount this machine's files.</summary>
 /// <remarks>
 /// The copies are stored on disk, because a tmpfs does not exist until the container starts. Secrets go in an anonymous volume, which is
-/// deleted with the container and excluded from <c>docker commit</c> and <c>docker export</c>.
+/// deleted with the container and excluded from <c>docker commit</c> and <c>docker export</c>. In a run or sandbox, the guest
+/// writes them to a tmpfs instead.
 /// </remarks>
 internal static class CopiedFiles
 {
@@ -53,6 +54,21 @@ internal static class CopiedFiles
         return [.. volumes];
     }
 
+    /// <summary>Replaces the volume for secrets with a tmpfs, if the guest writes them.</summary>
+    public static void ReplaceVolume(IEnumerable<DependencyFile> files, IList<Mount> mounts)
+    {
+        if (files.Any(static file => file.MemoryPath == file.Target))
+        {
+            int index = mounts.IndexOf(mounts.Single(static mount => mount.Target == Secrets));
+            mounts[index] = new Mount
+            {
+                Type = "tmpfs",
+                Target = Secrets,
+                TmpfsOptions = new TmpfsOptions { Mode = 0b111_101_101 },
+            };
+        }
+    }
+
     /// <summary>Copies the files into a container that has not started yet. Idempotent.</summary>
     /// <exception cref="TaskControllerException">The engine rejected a file.</exception>
     public static async Task CopyAsync(
@@ -63,7 +79,7 @@ internal static class CopiedFiles
         CancellationToken stop
     )
     {
-        foreach (DependencyFile file in files.Where(static f => f.HostPath is null))
+        foreach (DependencyFile file in files.Where(static f => f.HostPath is null && f.MemoryPath != f.Target))
         {
             // The engine creates missing directories, but in a read-only container the extraction root must be a volume.
             string start = "";
@@ -98,13 +114,15 @@ internal static class CopiedFiles
         using (var writer = new TarWriter(archive, TarEntryFormat.Pax, leaveOpen: true))
         {
             writer.WriteEntry(
-                new PaxTarEntry(TarEntryType.RegularFile, name)
-                {
-                    Uid = ToId(file, file.User),
-                    Gid = ToId(file, file.Group),
-                    Mode = file.Mode,
-                    DataStream = new MemoryStream(file.Data.ToByteArray()),
-                }
+                file.MemoryPath is { } path
+                    ? new PaxTarEntry(TarEntryType.SymbolicLink, name) { LinkName = path }
+                    : new PaxTarEntry(TarEntryType.RegularFile, name)
+                    {
+                        Uid = ToId(file, file.User),
+                        Gid = ToId(file, file.Group),
+                        Mode = file.Mode,
+                        DataStream = new MemoryStream(file.Data.ToByteArray()),
+                    }
             );
         }
 

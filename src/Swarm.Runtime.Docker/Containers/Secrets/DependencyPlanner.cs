@@ -3,6 +3,7 @@ using System.Globalization;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core.Internal;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Internal;
 
@@ -13,6 +14,9 @@ internal static class DependencyPlanner
 {
     private const string ContainerSecretsPath = "/run/secrets/";
     private const string ContainerConfigsPath = "/";
+
+    // Every container has its own tmpfs at /dev.
+    private const string LinkedSecretsPath = "/dev/secrets/";
 
     /// <summary>Gets the files in spec order, secrets first.</summary>
     /// <exception cref="TaskControllerException">Fatal: a target is not a valid file name. Temporary: a
@@ -26,7 +30,7 @@ internal static class DependencyPlanner
             string what = $"secret {reference.SecretName}";
             FileTarget target = reference.File ?? throw new TaskControllerException($"{what} has no target file");
             Secret secret = dependencies.GetSecret(reference.SecretId) ?? throw Missing(what, reference.SecretId);
-            files.Add(File(context, task.Id, files.Count, what, target, ContainerSecretsPath, secret.Spec.Data));
+            files.Add(File(context, task, files.Count, what, target, ContainerSecretsPath, secret.Spec.Data));
         }
 
         // Configs that the runtime consumes directly, such as credential specs, need no file.
@@ -35,7 +39,7 @@ internal static class DependencyPlanner
             string what = $"config {reference.ConfigName}";
             FileTarget target = reference.File ?? throw new TaskControllerException($"{what} has no target file");
             Config config = dependencies.GetConfig(reference.ConfigId) ?? throw Missing(what, reference.ConfigId);
-            files.Add(File(context, task.Id, files.Count, what, target, ContainerConfigsPath, config.Spec.Data));
+            files.Add(File(context, task, files.Count, what, target, ContainerConfigsPath, config.Spec.Data));
         }
 
         return files;
@@ -51,7 +55,7 @@ internal static class DependencyPlanner
 
     private static DependencyFile File(
         ContainerPlanContext context,
-        string taskId,
+        ClusterTask task,
         int index,
         string what,
         FileTarget target,
@@ -59,15 +63,23 @@ internal static class DependencyPlanner
         ByteString data
     )
     {
-        string? directory = context.SecretsDirectory is { } root ? DirectoryOf(root, taskId) : null;
+        string? directory = context.SecretsDirectory is { } root ? DirectoryOf(root, task.Id) : null;
+        string name = index.ToString(CultureInfo.InvariantCulture);
+        string path = ResolveContainerPath(target.Name, inside, what);
+        bool isWithSecrets = path.StartsWith(ContainerSecretsPath, StringComparison.Ordinal);
+        bool isInMemory = directory is null && TaskSettings.IsStandalone(task) && (isWithSecrets || inside == ContainerSecretsPath);
+        string memoryPath = isWithSecrets ? path : LinkedSecretsPath + name;
         return new DependencyFile(
-            directory is null ? null : Path.Combine(directory, index.ToString(CultureInfo.InvariantCulture)),
-            ResolveContainerPath(target.Name, inside, what),
+            directory is null ? null : Path.Combine(directory, name),
+            path,
             data,
             Number(target.Uid, what),
             Number(target.Gid, what),
             GoFileMode.ToUnix(target.Mode)
-        );
+        )
+        {
+            MemoryPath = isInMemory ? memoryPath : null,
+        };
     }
 
     // As in Docker, the secret target ../x resolves to /run/x. Avoid System.IO.Path, which follows the host's path rules rather than the
@@ -122,6 +134,9 @@ internal sealed class DependencyFile(string? hostPath, string target, ByteString
 
     /// <summary>The path in the container.</summary>
     public string Target => target;
+
+    /// <summary>Where in a tmpfs the guest writes the data, or null if it is mounted or copied. A different target is a link to it.</summary>
+    public string? MemoryPath { get; init; }
 
     public ByteString Data => data;
 

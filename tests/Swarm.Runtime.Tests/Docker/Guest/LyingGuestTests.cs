@@ -283,7 +283,7 @@ public sealed class LyingGuestTests
 
         public Task<Exception> WaitAsync(CancellationToken cancellationToken) => Removed.Task.WaitAsync(cancellationToken);
 
-        public Task RemoveAsync(CancellationToken cancellationToken) =>
+        public Task KillAsync(CancellationToken cancellationToken) =>
             Task.FromResult(Removed.TrySetResult(new TaskExitException("removed")));
 
         public ValueTask DisposeAsync()

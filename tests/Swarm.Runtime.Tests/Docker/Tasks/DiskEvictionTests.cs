@@ -11,6 +11,7 @@ public sealed class DiskEvictionTests
 
     private readonly List<DiskEviction.Layer> _layers = [];
     private readonly List<string> _evicted = [];
+    private long _free = 50 * GiB;
 
     [Fact]
     public async Task Sample_OneMeasurementBlocks_EvictsOthersAndUsesItsResultLater()
@@ -19,31 +20,46 @@ public sealed class DiskEvictionTests
         Add("blocked", () => blocked.Task);
         Add("writer", static () => Task.FromResult(11 * GiB));
 
-        await EnforceAsync(free: 50 * GiB, seconds: 5);
+        Task sample = Advance(seconds: 5);
         Assert.Equal(["writer"], _evicted);
 
         blocked.SetResult(11 * GiB);
-        await _layers[0].Measurement!;
-        await EnforceAsync(free: 50 * GiB, seconds: 1);
+        await sample;
         Assert.Equal(["writer", "blocked"], _evicted);
     }
 
-    [Theory]
-    [InlineData(GiB, GiB, "large")]
-    [InlineData(3 * GiB, GiB, "")]
-    [InlineData(GiB, GiB / 4, "")]
-    public async Task Sample_FreeSpaceDrops_EvictsOnlyTheLargestHeavyWriterBelowTheReserve(long free, long growth, string expected)
+    [Fact]
+    public async Task Sample_FreeSpaceDrops_MeasuresAtOnce_AndEvictsOnlyAboveTheLimit()
     {
         long written = 0;
         Add("idle", static () => Task.FromResult(9 * GiB));
-        Add("small", () => Task.FromResult(written));
-        Add("large", () => Task.FromResult(2 * written));
-        await EnforceAsync(free: 50 * GiB, seconds: 5);
+        Add("writer", () => Task.FromResult(written));
+        await Advance(seconds: 5);
 
-        written = growth;
-        await EnforceAsync(free, seconds: 1);
+        written = 11 * GiB;
+        _free = 0;
+        await Advance(seconds: 1);
 
-        Assert.Equal(expected, string.Join(' ', _evicted));
+        Assert.Equal(["writer"], _evicted);
+    }
+
+    [Fact]
+    public async Task Sample_ResumedAboveTheLimit_EvictsOnlyForGrowth()
+    {
+        long written = 11 * GiB;
+        Add("box", () => Task.FromResult(written), isResumed: true);
+        await Advance(seconds: 300);
+        Assert.Empty(_evicted);
+        Assert.True(_layers[0].IsOverLimit);
+
+        foreach (long size in new[] { 12 * GiB, 13 * GiB, 9 * GiB, 11 * GiB })
+        {
+            written = size;
+            await Advance(seconds: 300);
+            Assert.Equal(size > 10 * GiB, _layers[0].IsOverLimit);
+        }
+
+        Assert.Equal(["box", "box again", "box"], _evicted);
     }
 
     [Theory]
@@ -72,23 +88,23 @@ public sealed class DiskEvictionTests
         Assert.Equal((expected, expected is null), (bytes, error is SwarmException));
     }
 
-    private void Add(string id, Func<Task<long>> measure)
+    private void Add(string id, Func<Task<long>> measure, bool isResumed = false)
     {
-        _layers.Add(new DiskEviction.Layer(new DiskEviction(), id, measure, _ => EvictAsync()));
+        _layers.Add(
+            new DiskEviction.Layer(id, 10 * GiB, isResumed, NullLogger.Instance)
+            {
+                Measure = measure,
+                GetFreeBytes = () => _free,
+                Evict = EvictAsync,
+            }
+        );
 
-        Task EvictAsync()
+        Task EvictAsync(string reason, bool isRepeated)
         {
-            _evicted.Add(id);
+            _evicted.Add(isRepeated ? $"{id} again" : id);
             return Task.CompletedTask;
         }
     }
 
-    private async Task EnforceAsync(long free, int seconds)
-    {
-        for (int i = 0; i < seconds; i++)
-        {
-            Task sample = DiskEviction.EnforceAsync([.. _layers], (free, 100 * GiB), 10 * GiB, NullLogger.Instance, Task.CompletedTask);
-            await sample.WaitAsync(TestLimits.Hang, TestContext.Current.CancellationToken);
-        }
-    }
+    private Task Advance(int seconds) => Task.WhenAll(Enumerable.Range(0, seconds).Select(_ => DiskEviction.CheckDueAsync([.. _layers])));
 }

@@ -1,0 +1,217 @@
+// SPDX-License-Identifier: Apache-2.0
+using static Swarm.Guest.LibC;
+
+namespace Swarm.Guest;
+
+/// <summary>
+/// Keeps the container from filling the node's disks. Each time a low disk loses more space, the guard pauses the programs and measures the
+/// container's files. If they have grown, the programs are evicted. README.md explains the design.
+/// </summary>
+/// <param name="evict">Kills programs, given the reason and whether an earlier eviction has not helped.</param>
+internal sealed class DiskGuard(List<Disk> disks, long createdAt, Action<string, bool> evict)
+{
+    // The guard sleeps for as long as a writer of this speed would need to pass the next threshold.
+    private const double MaxBytesPerSecond = 4e9;
+
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(4);
+    private static readonly TimeSpan MaxInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FullDiskInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MeasurementTimeout = TimeSpan.FromMinutes(1);
+
+    // Pausing and resuming a few hundred processes costs them less than this.
+    private static readonly TimeSpan IdleCpuTime = TimeSpan.FromMilliseconds(5);
+
+    private IEnumerator<Pause>? _check;
+    private TimeSpan _nextSample;
+
+    // The disk that the programs are paused for, and its free space and their CPU time at that moment.
+    private (Disk Disk, long Free, TimeSpan Cpu)? _pause;
+
+    public List<Disk> Disks => disks;
+
+    /// <summary>Gets whether files are being measured, which a new program would disturb.</summary>
+    public bool IsChecking => _check is not null;
+
+    /// <summary>Gets whether a program that starts now may write to files.</summary>
+    public bool MayWrite => _pause is null && !disks.Exists(static disk => disk.HasEvicted || disk.Free < disk.Floor);
+
+    public void Step(bool hasPrograms)
+    {
+        if (Watchdog.HasPausedPrograms())
+        {
+            Sample();
+            ResumeUnlessPaused();
+        }
+
+        if (!hasPrograms)
+        {
+            Watchdog.SetDeadline(null);
+        }
+        else if (EventLoop.IsDue(_nextSample))
+        {
+            Sample();
+        }
+
+        if (_check is not null)
+        {
+            EventLoop.OnProgress();
+            _check = _check.MoveNext() ? _check : null;
+        }
+    }
+
+    /// <summary>Reads the free space now, and starts a check if one is due.</summary>
+    public void Sample()
+    {
+        TimeSpan interval = MaxInterval;
+        foreach (Disk disk in disks)
+        {
+            disk.Sample();
+            interval = GetInterval(disk) < interval ? GetInterval(disk) : interval;
+        }
+
+        if (_pause is { } pause)
+        {
+            WatchPause(pause.Disk, pause.Free, pause.Cpu);
+        }
+
+        if (_pause is null && _check is null && disks.Find(static disk => disk.Free < disk.Threshold) is { } low)
+        {
+            _ = kill(-1, SIGSTOP);
+            low.Mark = low.Free;
+            _pause = (low, low.Free, ContainerCgroup.ProgramCpuTime);
+            _check = Check(low).GetEnumerator();
+            EventLoop.OnProgress();
+        }
+
+        _nextSample = EventLoop.Now + interval;
+        Watchdog.SetDeadline(interval);
+        _ = EventLoop.IsDue(_nextSample);
+    }
+
+    /// <summary>Fails an upload that would use the reserve. The guest writes those itself, so pausing programs wouldn't help.</summary>
+    public IEnumerable<Pause> Limit(IEnumerable<Pause> upload)
+    {
+        disks.ForEach(static disk => disk.Sample());
+        List<long> minimums = disks.ConvertAll(static disk =>
+            Math.Max(disk.Floor, Math.Min(disk.Reserve, disk.Free) - (disk.Allowance / 2))
+        );
+        RequireRoom();
+        foreach (Pause pause in upload)
+        {
+            yield return pause;
+            RequireRoom();
+        }
+
+        void RequireRoom()
+        {
+            for (int i = 0; i < disks.Count; i++)
+            {
+                disks[i].Sample();
+                if (disks[i].Free < minimums[i])
+                {
+                    string message = $"cannot write files: no space left on the node's disk, which keeps {disks[i].Reserve >> 20} MiB free";
+                    throw new GuestException(GuestError.ResourceExhausted, message);
+                }
+            }
+        }
+    }
+
+    private static TimeSpan GetInterval(Disk disk)
+    {
+        // There is nothing left to protect, and every container on the node would otherwise keep a CPU busy.
+        if (disk.Free < disk.Floor / 4)
+        {
+            return FullDiskInterval;
+        }
+
+        long bytes = Math.Max(0, disk.Free - disk.Threshold) + (Math.Min(disk.Free, disk.Reserve) / 8);
+        TimeSpan interval = TimeSpan.FromSeconds(bytes / MaxBytesPerSecond);
+        return interval > MinInterval ? interval : MinInterval;
+    }
+
+    private static bool CouldHaveWritten(long bytes, TimeSpan cpuBefore)
+    {
+        TimeSpan used = ContainerCgroup.ProgramCpuTime - cpuBefore;
+        return used > IdleCpuTime && used.TotalSeconds * MaxBytesPerSecond > bytes;
+    }
+
+    // SIGSTOP doesn't interrupt one huge write, and a program can arrange for its own SIGCONT.
+    private void WatchPause(Disk disk, long free, TimeSpan cpu)
+    {
+        if (free - disk.Free > disk.Allowance && CouldHaveWritten(disk.Allowance, cpu))
+        {
+            _check?.Dispose();
+            _check = null;
+            Evict(disk, "it kept writing");
+        }
+        else if (_check is null && disk.Free >= 2 * disk.Floor)
+        {
+            Resume();
+        }
+    }
+
+    private IEnumerable<Pause> Check(Disk disk)
+    {
+        var usage = new DiskUsage(disk, createdAt);
+        TimeSpan deadline = EventLoop.Now + MeasurementTimeout;
+        bool isComplete = true;
+        foreach (Pause pause in usage.Measure())
+        {
+            isComplete = EventLoop.Now < deadline;
+            if (!isComplete)
+            {
+                break;
+            }
+
+            yield return pause;
+        }
+
+        long growth = usage.Bytes - disk.Baseline ?? 0;
+        if (growth > disk.Allowance)
+        {
+            disk.Baseline = usage.Bytes;
+            Evict(disk, $"its files grew by {(growth + (1 << 20) - 1) >> 20} MiB");
+            yield break;
+        }
+
+        if (isComplete)
+        {
+            disk.Baseline = Math.Min(usage.Bytes, disk.Baseline ?? long.MaxValue);
+        }
+
+        // Hostile code can hide a file from any measurement, but it can't write without CPU time. That proves nothing, so nothing is killed.
+        if (disk.CpuAtFloor is { } cpu && CouldHaveWritten(disk.Allowance, cpu))
+        {
+            yield break;
+        }
+
+        if (disk.Free < disk.Floor)
+        {
+            disk.CpuAtFloor ??= ContainerCgroup.ProgramCpuTime;
+        }
+
+        Resume();
+    }
+
+    private void Evict(Disk disk, string cause)
+    {
+        evict($"{cause} while the node's disk had less than {disk.Reserve >> 20} MiB free. Delete files to write again", disk.HasEvicted);
+        disk.HasEvicted = true;
+        disk.Mark = disk.Free;
+        Resume();
+    }
+
+    private void Resume()
+    {
+        _pause = null;
+        ResumeUnlessPaused();
+    }
+
+    private void ResumeUnlessPaused()
+    {
+        if (_pause is null)
+        {
+            _ = kill(-1, SIGCONT);
+        }
+    }
+}
