@@ -2,7 +2,7 @@
 # Downloads and runs a real single-node Kubernetes cluster in isolated Linux namespaces. Requires root, cgroup v1 and micromamba.
 # usage: eng/labs/kube-lab.sh COMMAND
 #
-#   up                     starts the lab and waits until it can run pods
+#   up                     starts the lab and waits until it can run pods. It has five persistent volumes
 #   image NAME FOLDER...   builds the image localhost/NAME:lab from busybox, .NET and these programs. The first goes in /app, the rest in
 #                          /app/1, /app/2 and so on
 #   load ARCHIVE           loads an image from a file
@@ -181,6 +181,25 @@ init() {
   wait
 }
 
+# The lab has no storage provisioner. Unlike hostPath volumes, local ones honor a pod's fsGroup, as a cloud's disks do.
+add_volumes() {
+  local number
+  for number in 1 2 3 4 5; do
+    mkdir "$LAB/lib/volume-$number"
+    cat <<END
+---
+apiVersion: v1
+kind: PersistentVolume
+metadata: {name: volume-$number}
+spec:
+  capacity: {storage: 1Gi}
+  accessModes: [ReadWriteOnce]
+  local: {path: /var/lib/volume-$number}
+  nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: Exists}]}]}}
+END
+  done | run kubectl apply --filename - >/dev/null
+}
+
 up() {
   [ "$(id -u)" = 0 ] || fail "only root can create namespaces. Run this script with sudo."
   [ -d /sys/fs/cgroup/memory ] || fail "the lab requires cgroup v1. Boot Linux with systemd.unified_cgroup_hierarchy=0."
@@ -194,6 +213,7 @@ up() {
   cp /bin/busybox "$LAB/pause"
   import pause "$LAB/pause"
   await run kubectl wait --for condition=Ready node/lab
+  add_volumes
 }
 
 down() {

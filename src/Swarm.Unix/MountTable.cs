@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Text.RegularExpressions;
-
 namespace Swarm.Unix.Internal;
 
 /// <summary>The file systems that a process sees. Immutable.</summary>
@@ -66,7 +64,8 @@ internal sealed class MountTable(IEnumerable<string> lines)
         }
 
         // The kernel writes spaces and backslashes as octal escapes.
-        return new Mount(source, Regex.Unescape(mountPoint), after.Split(' ')[0]);
+        mountPoint = mountPoint.Replace(@"\040", " ", StringComparison.Ordinal).Replace(@"\134", @"\", StringComparison.Ordinal);
+        return new Mount(source, mountPoint, after.Split(' ')[0]);
     }
 }
 

@@ -53,33 +53,14 @@ internal sealed partial class KubernetesShop : IAsyncDisposable
     /// <summary>Gets the template's manifest, changed to run without volumes as the guide describes.</summary>
     public static string Deployment =>
         StatefulSetSettings()
-            .Replace(Template, "")
+            .Replace(StatefulSet, "")
             .Replace("kind: StatefulSet", "kind: Deployment", StringComparison.Ordinal)
             .Replace("      containers:", "      volumes: [{ name: state, emptyDir: {} }]\n      containers:", StringComparison.Ordinal)
             .Replace("Cluster__BootstrapHosts", "Storage__IsEphemeral", StringComparison.Ordinal)
             .Replace("dns-name-0,dns-name-1,dns-name-2", "'true'", StringComparison.Ordinal);
 
-    /// <summary>Gets the template's manifest, plus five volumes.</summary>
-    public static string StatefulSet
-    {
-        get
-        {
-            IEnumerable<string> volumes = Enumerable
-                .Range(0, 5)
-                .Select(static i =>
-                    $$$"""
-                        apiVersion: v1
-                        kind: PersistentVolume
-                        metadata: {name: volume-{{{i}}}}
-                        spec: {capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /var/lib/volume-{{{i}}}, type: DirectoryOrCreate}}
-
-                        """
-                );
-            return string.Join("---\n", [.. volumes, Template]);
-        }
-    }
-
-    private static string Template => File.ReadAllText(Path.Combine(Tool.Root, "templates", "swarm-app", "kubernetes.yaml"));
+    /// <summary>Gets the template's manifest.</summary>
+    public static string StatefulSet => File.ReadAllText(Path.Combine(Tool.Root, "templates", "swarm-app", "kubernetes.yaml"));
 
     /// <summary>Starts a lab, and applies a manifest.</summary>
     public static async Task<KubernetesShop> StartAsync(string manifest, int tenants = 1_000, string program = "Shop")

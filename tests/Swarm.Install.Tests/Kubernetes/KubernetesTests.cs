@@ -187,7 +187,8 @@ public sealed class KubernetesTests
         await shop.WaitForPodsAsync(3);
         await ExpectAsync("Waiting", 100);
 
-        await shop.PostAsync("trial?count=10");
+        // The first hundred are duplicates of the waiting jobs.
+        await shop.PostAsync("trial?count=110");
         await ExpectAsync("Succeeded", 10);
 
         Task ExpectAsync(string state, int count) =>
