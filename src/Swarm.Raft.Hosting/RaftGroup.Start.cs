@@ -44,7 +44,7 @@ public partial class RaftGroup
             );
         }
 
-        StateDirectoryGuard? guard = Options.Environment.Files == IBlockFileSystem.Default ? new(directory, Options.Owner) : null;
+        StateDirectoryGuard? guard = Options.Environment.Files == IBlockFileSystem.Default ? new(Options.Directory, Options.Owner) : null;
         return guard?.FindProblem("RaftGroupOptions.Directory") is { } problem
             ? throw new IOException($"The Raft group '{Name}' cannot start: {problem}")
             : guard;

@@ -6,26 +6,33 @@ using System.Text;
 namespace Swarm.Unix.Internal;
 
 /// <summary>
-/// Keeps an application from starting on the wrong state: another application's or environment's directory, or the one that an unmounted
-/// volume leaves behind. This class is thread-safe.
+/// Keeps an application from starting on the wrong state: another application's or environment's directory, the one that an unmounted
+/// volume leaves behind, or a new one under another working directory. This class is thread-safe.
 /// </summary>
-/// <param name="directory">The absolute path of the state directory.</param>
+/// <param name="configured">The path of the state directory, which can be relative.</param>
 /// <param name="owner">The application and its environment from <see cref="GetOwner"/>, or null if they are unknown.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class StateDirectoryGuard(string directory, string? owner)
+public sealed class StateDirectoryGuard(string configured, string? owner)
 {
     private const string OwnerFile = "owner";
     private const string IgnoreFile = ".gitignore";
 
+    private readonly string _directory = Path.GetFullPath(configured);
+
     /// <summary>Gets the names of the files that <see cref="Claim"/> adds to the directory.</summary>
     public static IReadOnlyList<string> FileNames { get; } = [OwnerFile, IgnoreFile];
 
-    /// <summary>Gets the folder that remembers each directory's volume. It has to be elsewhere, to be there when the volume is not.</summary>
-    internal string Records { get; init; } = ApplicationFolders.GetDefault("mounts");
+    /// <summary>Gets the folder that remembers where each directory was. It has to be elsewhere, to be there when the directory is not.</summary>
+    internal string Records { get; init; } = ApplicationFolders.GetDefault("locations");
 
     internal MountTable Mounts { get; init; } = MountTable.Read();
 
-    private string RecordPath => Path.Combine(Records, Hash(directory));
+    /// <summary>Gets whether to follow a relative path. Developers and tests change the working directory to get separate state.</summary>
+    internal bool RecordsWorkingDirectory { get; init; } = !Path.IsPathRooted(configured) && !ApplicationFolders.IsDevelopmentBuild;
+
+    private string VolumeRecord => Path.Combine(Records, $"volume-{Hash(_directory)}");
+
+    private string PathRecord => Path.Combine(Records, $"path-{Hash($"{owner} {configured}")}");
 
     /// <summary>Formats the name under which an application owns its directories.</summary>
     public static string GetOwner(string application, string environment) => $"{application} ({environment})";
@@ -50,43 +57,55 @@ public sealed class StateDirectoryGuard(string directory, string? owner)
     /// <param name="setting">The name of the setting that selects the directory.</param>
     public string? FindProblem(string setting)
     {
-        if (owner is not null && FindOtherOwner(directory, owner) is { } other)
+        if (owner is not null && FindOtherOwner(_directory, owner) is { } other)
         {
-            return $"{directory} holds the state of {other}, but this is {owner}. Set a different {setting}. "
-                + $"To take the state over, for example after a rename, delete {Path.Combine(directory, OwnerFile)}.";
+            return $"{_directory} holds the state of {other}, but this is {owner}. Set a different {setting}. "
+                + $"To take the state over, for example after a rename, delete {Path.Combine(_directory, OwnerFile)}.";
         }
 
-        string volume = Records.Length > 0 ? ReadText(RecordPath) : "";
-        if (volume.StartsWith('/') && Mounts.Find(directory) is { } mount && mount.MountPoint.Length < volume.Length)
+        string volume = Records.Length > 0 ? ReadText(VolumeRecord) : "";
+        if (volume.StartsWith('/') && Mounts.Find(_directory) is { } mount && mount.MountPoint.Length < volume.Length)
         {
-            return $"{directory} was on the volume {volume} at the last start, but that volume is not mounted. Mount it. "
-                + $"To start without it, delete {RecordPath}.";
+            return $"{_directory} was on the volume {volume} at the last start, but that volume is not mounted. Mount it. "
+                + $"To start without it, delete {VolumeRecord}.";
+        }
+
+        string previous = RecordsWorkingDirectory && Records.Length > 0 ? ReadText(PathRecord) : "";
+        if (Directory.Exists(previous) && !Directory.Exists(_directory))
+        {
+            return $"the relative path {configured} meant {previous} at the last start, but from this working directory, it means "
+                + $"{_directory}, which does not exist. Set an absolute {setting}, or create that directory to start empty.";
         }
 
         return null;
     }
 
-    /// <summary>Records the owner and the volume of an existing directory, and hides it from Git. The caller must hold its lock.</summary>
+    /// <summary>Records the owner and the location of an existing directory, and hides it from Git. The caller must hold its lock.</summary>
     public void Claim()
     {
         if (owner is not null)
         {
-            WriteText(Path.Combine(directory, OwnerFile), $"{owner}\n{Hash(owner)}");
+            WriteText(Path.Combine(_directory, OwnerFile), $"{owner}\n{Hash(owner)}");
         }
 
         // In a repository's root, this would hide the sources too.
-        string ignore = Path.Combine(directory, IgnoreFile);
-        if (!File.Exists(ignore) && !Path.Exists(Path.Combine(directory, ".git")))
+        string ignore = Path.Combine(_directory, IgnoreFile);
+        if (!File.Exists(ignore) && !Path.Exists(Path.Combine(_directory, ".git")))
         {
             WriteText(ignore, "*");
         }
 
+        if (RecordsWorkingDirectory && Records.Length > 0)
+        {
+            WriteText(PathRecord, _directory);
+        }
+
         // A record is useless on the volume itself, and the system's own file systems don't go missing.
-        if (Records.Length > 0 && Mounts.Find(directory) is { MountPoint: not "/" } mount)
+        if (Records.Length > 0 && Mounts.Find(_directory) is { MountPoint: not "/" } mount)
         {
             if (mount != Mounts.Find(Records) && mount != Mounts.Find(Path.GetTempPath()))
             {
-                WriteText(RecordPath, mount.MountPoint);
+                WriteText(VolumeRecord, mount.MountPoint);
             }
         }
     }

@@ -66,7 +66,7 @@ internal sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         Path = System.IO.Path.GetFullPath(path);
-        var guard = new StateDirectoryGuard(Path, owner);
+        var guard = new StateDirectoryGuard(path, owner);
         if (guard.FindProblem("--state-dir DIR (in C#: SwarmNodeOptions.StateDirectory)") is { } problem)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, problem);

@@ -78,6 +78,24 @@ public sealed class StateLocationTests : IDisposable
     }
 
     [Fact]
+    public void RelativePath_MeansANewDirectory_IsReported_UntilThatIsCreated()
+    {
+        string relative = Path.GetRelativePath(Environment.CurrentDirectory, _temporary.At("release-2"));
+        var guard = new StateDirectoryGuard(relative, owner: null) { Records = _temporary.At("records"), RecordsWorkingDirectory = true };
+        Directory.CreateDirectory(relative);
+        guard.Claim();
+
+        // Tests share the working directory, so move the state and its record instead.
+        Directory.Move(relative, _temporary.At("release-1"));
+        Assert.Null(guard.FindProblem("directory"));
+        File.WriteAllText(Assert.Single(Directory.GetFiles(_temporary.At("records"), "path-*")), _temporary.At("release-1"));
+
+        MessageAssert.Mentions(guard.FindProblem("directory")!, _temporary.At("release-1"), "absolute");
+        Directory.CreateDirectory(relative);
+        Assert.Null(guard.FindProblem("directory"));
+    }
+
+    [Fact]
     public void Directory_IsARepositoryRoot_IsNotIgnored()
     {
         Directory.CreateDirectory(_temporary.At("volume/state/.git"));
