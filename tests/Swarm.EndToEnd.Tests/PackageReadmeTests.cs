@@ -80,7 +80,10 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         string printed = await DocumentedCode.RunAsync(
             readme,
             example,
-            [.. replacements.Where(r => r.From.Length > 0 && example.Contains(r.From, StringComparison.Ordinal))]
+            [
+                DocumentedCode.StateIn($"{_home}/node"),
+                .. replacements.Where(r => r.From.Length > 0 && example.Contains(r.From, StringComparison.Ordinal)),
+            ]
         );
 
         Assert.Matches(Outputs[package], printed);
@@ -125,7 +128,6 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
             ("SWMTKN-1-...", shop.Cluster.WorkerToken),
             (ClientFileName().Match(example).Value, $"\"{shop.ClientFile}\""),
             (".Image(\"nginx\")", ".Process(\"/bin/sleep\", \"100000\")"),
-            ("node.Cluster.IsOptional = true", $"(node.Cluster.IsOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
             // This cluster runs no containers.
             ("await deployment.WaitAsync();", ""),
             ("Console.ReadLine();", WaitFor("I am ")),
