@@ -26,7 +26,7 @@ public sealed class SandboxGuideTests
                 PythonProgram,
                 ("print(int(input()) * 2)", "echo $(($(cat) * 2))"),
                 ("FromSeconds(2)", $"FromSeconds({TestLimits.HangSeconds})"),
-                ("swarm-state", lab.PathOf("state")),
+                DocumentedCode.StateIn(lab.PathOf("state")),
                 ("UseDockerExecutor()", $"UseDockerExecutor(o => o.Endpoint = new Uri(\"{engine.Endpoint}\"))")
             );
 
