@@ -67,10 +67,6 @@ internal sealed class FileCollector(RunResultOptions options)
         {
             Skipped[root] = e.Message;
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            Skipped[root] = $"it can't be saved: {e.Message}";
-        }
     }
 
     private static string GetLocalName(string root) => Path.GetFileName(root.TrimEnd('/'));

@@ -13,7 +13,7 @@ namespace Swarm.Client;
 /// A path is absolute or relative to the working directory, and can't contain <c>..</c>. Symbolic links are never followed. Files can be
 /// read even after the main program has exited. Calls throw <see cref="SwarmException"/> with NotFound, PermissionDenied, InvalidArgument
 /// for the wrong kind of file, ResourceExhausted for a full disk or an exceeded limit, or Unavailable if a read was interrupted.
-/// Overwriting a file keeps its permissions, unless you upload a file whose mode isn't 0644.
+/// A file is replaced atomically, and keeps its permissions unless you upload a file whose mode isn't 0644.
 /// </remarks>
 [Experimental("SWARM001")]
 public class SandboxFiles
@@ -33,18 +33,18 @@ public class SandboxFiles
 
     private SandboxSession Session => field ?? throw TestDoubles.NotOverridden();
 
-    /// <summary>Writes a text file, as UTF-8. Missing directories are created. If canceled, the file may be left incomplete.</summary>
+    /// <summary>Writes a text file, as UTF-8. Missing directories are created.</summary>
     public virtual Task WriteAsync(string path, string content, CancellationToken cancellationToken = default) =>
         WriteAsync(path, Encoding.UTF8.GetBytes(content ?? throw new ArgumentNullException(nameof(content))), cancellationToken);
 
-    /// <summary>Writes a file. Missing directories are created. If canceled, the file may be left incomplete.</summary>
+    /// <summary>Writes a file. Missing directories are created.</summary>
     public virtual Task WriteAsync(string path, byte[] content, CancellationToken cancellationToken = default) =>
         WriteAsync(path, new MemoryStream(content ?? throw new ArgumentNullException(nameof(content))), cancellationToken);
 
     /// <summary>Writes a file of any size. Missing directories are created.</summary>
     /// <param name="path">The file's path.</param>
     /// <param name="content">The content, from its current position. If it cannot seek, it is buffered in a temporary file.</param>
-    /// <param name="cancellationToken">Cancels the transfer. The file may be left incomplete.</param>
+    /// <param name="cancellationToken">Cancels the transfer.</param>
     public virtual async Task WriteAsync(string path, Stream content, CancellationToken cancellationToken = default)
     {
         LocalFiles.CheckTaskPath(path);
@@ -80,9 +80,9 @@ public class SandboxFiles
     }
 
     /// <summary>Copies a local file or directory into the sandbox.</summary>
-    /// <param name="localPath">The file or directory. It must not contain symbolic links.</param>
+    /// <param name="localPath">The file or directory. Symbolic links in it are copied as links.</param>
     /// <param name="path">Its path in the sandbox.</param>
-    /// <param name="cancellationToken">Cancels the transfer. The file in progress may be left incomplete.</param>
+    /// <param name="cancellationToken">Cancels the transfer.</param>
     public virtual Task UploadAsync(string localPath, string path, CancellationToken cancellationToken = default)
     {
         LocalFiles.CheckTaskPath(path);
@@ -140,7 +140,8 @@ public class SandboxFiles
     /// <param name="localPath">Its local path. Nothing is written outside it.</param>
     /// <param name="maxBytes">The limit for the total size, in which each item counts as at least 4 KiB. Default: 1 GiB.</param>
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
-    /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
+    /// <returns>The special files, and the links to outside the download, which were skipped. Each comes with its reason.</returns>
+    /// <exception cref="IOException">A file or directory was not saved, for example because it is unreadable or the disk is full.</exception>
     /// <remarks>The result holds up to 8 million characters. An entry for the path itself counts any further items.</remarks>
     public virtual Task<IReadOnlyDictionary<string, string>> DownloadAsync(
         string path,

@@ -51,10 +51,9 @@ internal static class LocalFiles
             // Following a link in an untrusted checkout would hand the application's own files to the task.
             if (child.LinkTarget is not null)
             {
-                throw new SwarmException(
-                    SwarmErrorCode.InvalidArgument,
-                    $"cannot copy '{child.FullName}' because it is a symbolic link. Remove it, or upload an archive"
-                );
+                string target = child.LinkTarget.Replace(Path.DirectorySeparatorChar, '/');
+                yield return new TaskFile(Join(path, child.Name)) { Kind = TaskFileKind.Other, LinkTarget = target };
+                continue;
             }
 
             foreach (TaskFile file in Read(child.FullName, Join(path, child.Name)))
@@ -69,6 +68,7 @@ internal static class LocalFiles
         {
             TaskFileKind.Other when file.Path.Contains('\uFFFD', StringComparison.Ordinal) =>
                 "its path contains invalid UTF-8 or U+FFFD, so this entry may stand for several files",
+            TaskFileKind.Other when file.IsUnreadable => "it is unreadable or nested too deeply",
             TaskFileKind.Other => LinkReason,
             _ => null,
         };

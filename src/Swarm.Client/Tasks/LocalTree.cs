@@ -22,7 +22,8 @@ internal sealed class LocalTree(string root)
     /// <summary>Gets how many directories were created only because an item's path named them. One item can imply hundreds.</summary>
     public int ImpliedDirectories { get; private set; }
 
-    /// <summary>Saves a whole download, and returns the paths that were skipped.</summary>
+    /// <summary>Saves a whole download, and returns the links and special files that were skipped.</summary>
+    /// <exception cref="IOException">The local disk failed, or a file or directory was not saved.</exception>
     public async Task<IReadOnlyDictionary<string, string>> SaveAllAsync(
         string path,
         IAsyncEnumerable<TaskFile> files,
@@ -34,6 +35,8 @@ internal sealed class LocalTree(string root)
         long left = maxBytes;
         long skippedCharacters = 0;
         long unlisted = 0;
+        long lost = 0;
+        string? firstLoss = null;
         await foreach (TaskFile file in files)
         {
             left -= Math.Max(file.Length, MinItemBytes);
@@ -48,6 +51,12 @@ internal sealed class LocalTree(string root)
             if (await SaveAsync(file, cancellationToken) is { } reason)
             {
                 string name = LocalFiles.Join(path, file.Path);
+                if (file.Kind != TaskFileKind.Other || file.IsUnreadable)
+                {
+                    firstLoss ??= $"'{UntrustedText.Sanitize(name)}', because {reason}";
+                    lost++;
+                }
+
                 skippedCharacters += name.Length + reason.Length;
                 if (skippedCharacters <= MaxSkippedCharacters)
                 {
@@ -60,35 +69,86 @@ internal sealed class LocalTree(string root)
             }
         }
 
-        return skipped;
+        // A caller that sees no error may well remove the only other copy.
+        return lost == 0
+            ? skipped
+            : throw new IOException($"{lost} of the items in '{path}' could not be saved, starting with {firstLoss}.");
     }
 
     /// <summary>Saves one item. Returns the reason it was skipped, or null on success.</summary>
+    /// <exception cref="IOException">The local disk failed or is full.</exception>
     public async Task<string?> SaveAsync(TaskFile file, CancellationToken cancellationToken)
     {
+        string? problem = file.LinkTarget is null ? LocalFiles.FindSkipReason(file) : FindLinkProblem(file);
+        if (problem is not null || file.Path.AsSpan().Count('/') > MaxDepth)
+        {
+            return problem ?? "it is nested too deeply";
+        }
+
         try
         {
-            string? problem = file.Path.AsSpan().Count('/') > MaxDepth ? "it is nested too deeply" : LocalFiles.FindSkipReason(file);
-            problem ??= file.Kind == TaskFileKind.Directory ? CreateDirectory(file.Path, isImplied: false) : Prepare(file.Path);
-            string target = Path.Join(_root, file.Path);
-            if (problem is null && Directory.Exists(target) && file.Kind == TaskFileKind.File)
-            {
-                problem = "its local path is a directory";
-            }
-            else if (problem is null && file.Kind == TaskFileKind.File)
-            {
-                await WriteAsync(file, Path.Join(Path.GetDirectoryName(target), $".{Path.GetRandomFileName()}"), target, cancellationToken);
-            }
-
-            return problem;
+            return file.Kind == TaskFileKind.Directory
+                ? CreateDirectory(file.Path, isImplied: false)
+                : Prepare(file.Path, replacesLink: true) ?? await ReplaceAsync(file, cancellationToken);
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException && file.Path.Length > 0)
+        catch (PathTooLongException)
         {
-            return $"it can't be saved: {e.Message}";
+            return "its local path is too long";
         }
     }
 
-    private static async Task WriteAsync(TaskFile file, string temporary, string target, CancellationToken cancellationToken)
+    // The application will read these files, so a link must not lead it out of the download. After a name, '..' could, through another link.
+    private static string? FindLinkProblem(TaskFile link)
+    {
+        string[] names = [.. link.LinkTarget!.Split('/').Where(static name => name is not ("" or "."))];
+        int up = names.TakeWhile(static name => name == "..").Count();
+        bool isInside =
+            link.Path.Length > 0
+            && !link.LinkTarget.StartsWith('/')
+            && up <= link.Path.AsSpan().Count('/')
+            && names.Skip(up).All(static name => name != ".." && name.AsSpan().IndexOfAny(Path.GetInvalidFileNameChars()) < 0);
+        return isInside
+            ? null
+            : $"it is a link to '{UntrustedText.Sanitize(UntrustedText.Truncate(link.LinkTarget, 256))}', outside the download";
+    }
+
+    private async Task<string?> ReplaceAsync(TaskFile file, CancellationToken cancellationToken)
+    {
+        string target = Path.Join(_root, file.Path);
+        if (Directory.Exists(target) && new FileInfo(target).LinkTarget is null)
+        {
+            return "its local path is a directory";
+        }
+
+        // Renaming never writes through a link, and a failure leaves the old file intact.
+        string temporary = Path.Join(Path.GetDirectoryName(target), $".{Path.GetRandomFileName()}");
+        try
+        {
+            if (file.LinkTarget is null)
+            {
+                await WriteAsync(file, temporary, cancellationToken);
+                File.Move(temporary, target, overwrite: true);
+            }
+            else
+            {
+                // File.Move refuses a link to a directory.
+                File.Delete(target);
+                File.CreateSymbolicLink(target, file.LinkTarget);
+            }
+
+            return null;
+        }
+        catch (IOException) when (file.LinkTarget is not null && OperatingSystem.IsWindows())
+        {
+            return "it is a link, and this Windows account can't create links";
+        }
+        finally
+        {
+            File.Delete(temporary);
+        }
+    }
+
+    private static async Task WriteAsync(TaskFile file, string path, CancellationToken cancellationToken)
     {
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())
@@ -96,19 +156,8 @@ internal sealed class LocalTree(string root)
             options.UnixCreateMode = (file.Mode & LocalFiles.ExecutableMode) | OwnerAccess;
         }
 
-        try
-        {
-            await using (var output = new FileStream(temporary, options))
-            {
-                await file.Content.CopyToAsync(output, cancellationToken);
-            }
-
-            File.Move(temporary, target, overwrite: true);
-        }
-        finally
-        {
-            File.Delete(temporary);
-        }
+        await using var output = new FileStream(path, options);
+        await file.Content.CopyToAsync(output, cancellationToken);
     }
 
     private string? CreateDirectory(string path, bool isImplied)
@@ -118,7 +167,7 @@ internal sealed class LocalTree(string root)
             return null;
         }
 
-        if (Prepare(path) is { } problem)
+        if (Prepare(path, replacesLink: false) is { } problem)
         {
             return problem;
         }
@@ -141,7 +190,7 @@ internal sealed class LocalTree(string root)
     }
 
     // Creates an item's parents, and checks its name.
-    private string? Prepare(string path)
+    private string? Prepare(string path, bool replacesLink)
     {
         const string invalid = "its local path is invalid, or passes through a symbolic link";
         if (path.Length == 0)
@@ -159,6 +208,6 @@ internal sealed class LocalTree(string root)
             return problem;
         }
 
-        return isValid && new FileInfo(target).LinkTarget is null ? null : invalid;
+        return isValid && (replacesLink || new FileInfo(target).LinkTarget is null) ? null : invalid;
     }
 }

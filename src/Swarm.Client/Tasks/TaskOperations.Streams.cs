@@ -58,7 +58,7 @@ public partial class TaskOperations
 
     /// <summary>Copies a local file or directory into a task.</summary>
     /// <param name="id">The task's full ID.</param>
-    /// <param name="localPath">The file or directory. It must not contain symbolic links.</param>
+    /// <param name="localPath">The file or directory. Symbolic links in it are copied as links.</param>
     /// <param name="path">Its path in the task.</param>
     /// <param name="cancellationToken">Cancels the transfer. The file in progress may be left incomplete.</param>
     /// <returns>A task that completes when the files are written.</returns>
@@ -76,7 +76,8 @@ public partial class TaskOperations
     /// <param name="localPath">Its local path. Nothing is written outside it.</param>
     /// <param name="maxBytes">The limit for the total size, in which each item counts as at least 4 KiB. Default: 1 GiB.</param>
     /// <param name="cancellationToken">Cancels the transfer. No incomplete file is left.</param>
-    /// <returns>The paths that were skipped, such as symbolic links, each with its reason.</returns>
+    /// <returns>The special files, and the links to outside the download, which were skipped. Each comes with its reason.</returns>
+    /// <exception cref="IOException">A file or directory was not saved, for example because it is unreadable or the disk is full.</exception>
     /// <remarks>The result holds up to 8 million characters. An entry for the path itself counts any further items.</remarks>
     /// <exception cref="SwarmException">The task is unreachable, or the path does not exist (NotFound).</exception>
     [Experimental("SWARM001")]

@@ -17,6 +17,12 @@ public sealed class TaskFile(string path)
     /// <summary>Gets the type. Default: a regular file.</summary>
     public TaskFileKind Kind { get; init; }
 
+    /// <summary>Gets the target of a symbolic link, whose kind is <see cref="TaskFileKind.Other"/>. Default: null.</summary>
+    public string? LinkTarget { get; init; }
+
+    /// <summary>Gets whether this <see cref="TaskFileKind.Other"/> stands for a file or directory whose content could not be read.</summary>
+    public bool IsUnreadable { get; init; }
+
     /// <summary>Gets the number of bytes in <see cref="Content"/>. Default: 0.</summary>
     public long Length { get; init; }
 

@@ -13,6 +13,6 @@ public enum TaskFileKind
     /// <summary>A directory.</summary>
     Directory,
 
-    /// <summary>A link, device, socket or pipe, or an unreadable entry. It is listed, but never followed or copied.</summary>
+    /// <summary>A link, device, socket or pipe, or an unreadable entry. It is never followed, and only a link can be copied.</summary>
     Other,
 }

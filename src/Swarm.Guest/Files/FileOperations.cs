@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text;
+using System.Text.Unicode;
 using static Swarm.Guest.LibC;
 
 namespace Swarm.Guest;
@@ -11,7 +13,6 @@ namespace Swarm.Guest;
 internal sealed class FileOperations
 {
     private const int DirectoryMode = 0b111_101_101;
-    private const int DefaultFileMode = 0b110_100_100;
     private const int ModeMask = 0b1_111_111_111;
     private const int ItemsPerStep = 64;
 
@@ -20,6 +21,9 @@ internal sealed class FileOperations
     private readonly Account _user;
     private readonly Descriptor _root = new(Check(openat(AT_FDCWD, ToNative("/"), O_PATH | O_CLOEXEC), "open the root directory"));
     private readonly string _workingDirectory;
+
+    // An uploaded link is not the image's, and must not redirect the input files that follow it.
+    private bool _hasUploadedLinks;
 
     /// <summary>Creates the working directory if it is missing, for the user to own.</summary>
     public FileOperations(Account user, string workingDirectory, bool isResumed)
@@ -81,8 +85,8 @@ internal sealed class FileOperations
     /// <param name="isTrusted">Whether to use the guest's own permissions, and follow links to directories.</param>
     public IEnumerable<Pause> Write(bool isTrusted, Channel channel)
     {
-        Descriptor? file = null;
-        FileEntry? entry = null;
+        PendingFile? file = null;
+        int links = 0;
         try
         {
             while (true)
@@ -93,20 +97,29 @@ internal sealed class FileOperations
                 }
                 else if (frame.Kind == FrameKind.Data)
                 {
-                    WriteAll(file!, entry!.Path, frame.Payload);
+                    file!.Write(frame.Payload);
                 }
                 else
                 {
-                    SetTime(file, entry);
+                    file?.Complete();
                     file?.Dispose();
+                    file = null;
                     if (frame.Kind == FrameKind.End)
                     {
+                        channel.Result = new Writer().Add(links);
                         yield break;
                     }
 
-                    FileEntry next = FileEntry.Read(new Reader(frame.Payload));
-                    file = isTrusted ? Create(next, isTrusted) : _user.Run(() => Create(next, isTrusted));
-                    entry = next;
+                    FileEntry entry = FileEntry.Read(new Reader(frame.Payload));
+                    if (entry.LinkPath.Length > 0)
+                    {
+                        entry = entry with { Path = entry.LinkPath, Kind = EntryKind.Other };
+                        links++;
+                    }
+
+                    file = isTrusted ? Create(entry, isTrusted) : _user.Run(() => Create(entry, isTrusted));
+                    file?.Open();
+                    _hasUploadedLinks |= links > 0;
                 }
             }
         }
@@ -205,23 +218,11 @@ internal sealed class FileOperations
         }
     }
 
-    private static void WriteAll(Descriptor file, string path, ReadOnlySpan<byte> data)
+    // A target that isn't UTF-8 can't be carried.
+    private static string ReadLink(TreeItem link)
     {
-        while (!data.IsEmpty)
-        {
-            int count = file.Write(data);
-            data = count > 0 ? data[count..] : throw GuestException.FromErrno($"write '{path}'", file.Error);
-        }
-    }
-
-    private static unsafe void SetTime(Descriptor? file, FileEntry? entry)
-    {
-        if (file is not null && entry?.ModifiedMs > 0)
-        {
-            (long seconds, long milliseconds) = Math.DivRem(entry.ModifiedMs, 1000);
-            long* times = stackalloc long[] { seconds, milliseconds * 1_000_000, seconds, milliseconds * 1_000_000 };
-            _ = futimens(file.Fd, times);
-        }
+        Span<byte> target = Session.Buffer.AsSpan(0, (int)Math.Max(0, readlinkat(link.Parent, link.Name, Session.Buffer, 4096)));
+        return Utf8.IsValid(target) ? Encoding.UTF8.GetString(target) : "";
     }
 
     private static (FileEntry? Entry, Descriptor? File) OpenNext(IEnumerator<TreeItem> items, string root, bool hasContent)
@@ -238,6 +239,7 @@ internal sealed class FileOperations
         FileStatus status = item.Status;
         EntryKind kind = item.IsSkipped || !item.HasValidName ? EntryKind.Other : status.Kind;
         Descriptor? file = null;
+        bool isGone = false;
         if (kind == EntryKind.File && hasContent)
         {
             // The item may have been replaced since its status was read.
@@ -247,6 +249,7 @@ internal sealed class FileOperations
                 throw GuestException.FromErrno($"read '{root}'", Errno);
             }
 
+            isGone = file is null && Errno == ENOENT;
             status = FileStatus.Of(file?.Fd ?? -1).GetValueOrDefault();
             kind = status.Kind == EntryKind.File ? EntryKind.File : EntryKind.Other;
         }
@@ -256,59 +259,31 @@ internal sealed class FileOperations
         }
 
         long modifiedMs = (status.ModifiedSeconds * 1000) + (status.ModifiedNanoseconds / 1_000_000);
-        return (new FileEntry(item.Path, kind, kind == EntryKind.File ? status.Length : 0, status.Mode & ModeMask, modifiedMs), file);
+        var entry = new FileEntry(item.Path, kind, kind == EntryKind.File ? status.Length : 0, status.Mode & ModeMask, modifiedMs)
+        {
+            LinkTarget = item.Status.IsLink && item.HasValidName ? ReadLink(item) : "",
+            IsUnreadable = kind == EntryKind.Other && item.Status.Kind != EntryKind.Other && !isGone,
+        };
+        return (entry, file);
     }
 
     private static GuestException Invalid(string action, string path, string why) =>
         new(GuestError.InvalidArgument, $"cannot {action} '{path}': {why}");
 
-    private Descriptor? Create(FileEntry entry, bool isTrusted)
+    private PendingFile? Create(FileEntry entry, bool isTrusted)
     {
         bool isDirectory = entry.Kind == EntryKind.Directory;
         const int ownerAccess = 0b111_000_000;
         int mode = (int)entry.Mode & ModeMask;
         string path = isDirectory ? $"{entry.Path}/" : entry.Path;
         (Descriptor parent, byte[] name) = OpenParent(path, "write", true, isTrusted, isDirectory ? mode | ownerAccess : DirectoryMode);
-        using Descriptor owned = parent;
         if (isDirectory)
         {
+            parent.Dispose();
             return null;
         }
 
-        FileStatus? existing = FileStatus.Of(parent.Fd, name);
-        if (existing is not null && existing.Value.Kind != EntryKind.File)
-        {
-            bool isFolder = existing.Value.Kind == EntryKind.Directory;
-            throw Invalid(
-                "write",
-                path,
-                isFolder ? "it is a directory. Include the file name in the path" : "it is a link or a special file"
-            );
-        }
-
-        Descriptor file = Descriptor.Open(parent.Fd, name, O_WRONLY | O_CREAT | O_NOFOLLOW, mode)
-            ?? throw GuestException.FromErrno($"write '{path}'", Errno);
-
-        // Truncation fails for anything but a regular file. Truncating to zero would make ext4 flush the file when it is closed.
-        if (ftruncate(file.Fd, Math.Min(entry.Length, 1)) < 0)
-        {
-            int errno = Errno;
-            file.Dispose();
-            throw GuestException.FromErrno($"write '{path}'", errno);
-        }
-
-        // These fail if the file belongs to someone else, which doesn't keep the user from writing to it.
-        if (isTrusted)
-        {
-            _ = fchownat(file.Fd, [0], _user.User, _user.Group, AT_EMPTY_PATH);
-        }
-
-        if (existing is null || mode != DefaultFileMode)
-        {
-            _ = fchmod(file.Fd, mode);
-        }
-
-        return file;
+        return new PendingFile(entry, parent, name, _user, isTrusted);
     }
 
     private (Descriptor Parent, byte[] Name) OpenExisting(string path, string action)
@@ -338,7 +313,7 @@ internal sealed class FileOperations
     {
         string[] names = Split(Path.Combine(_workingDirectory, path));
         names = names.Length == 0 || path.EndsWith('/') ? [.. names, "."] : names;
-        int flags = O_PATH | O_DIRECTORY | (isTrusted ? 0 : O_NOFOLLOW);
+        int flags = O_PATH | O_DIRECTORY | (isTrusted && !_hasUploadedLinks ? 0 : O_NOFOLLOW);
         Descriptor directory = Descriptor.Open(_root.Fd, ToNative("."), flags)
             ?? throw GuestException.FromErrno($"{action} '{path}'", Errno);
         for (int i = 0; i < names.Length - 1; i++)

@@ -18,7 +18,9 @@ internal static unsafe class LibC
     public const int EEXIST = 17;
     public const int ENOTDIR = 20;
     public const int EMFILE = 24;
+    public const int ETXTBSY = 26;
     public const int ENOSPC = 28;
+    public const int EROFS = 30;
     public const int ENOSYS = 38;
     public const int EOPNOTSUPP = 95;
     public const int EINPROGRESS = 115;
@@ -27,6 +29,7 @@ internal static unsafe class LibC
     public const int O_WRONLY = 1;
     public const int O_RDWR = 2;
     public const int O_CREAT = 0x40;
+    public const int O_EXCL = 0x80;
     public const int O_NOCTTY = 0x100;
     public const int O_APPEND = 0x400;
     public const int O_NONBLOCK = 0x800;
@@ -157,6 +160,12 @@ internal static unsafe class LibC
     public static extern int renameat(int fromDirectory, byte[] from, int toDirectory, byte[] to);
 
     [DllImport(Library, SetLastError = true)]
+    public static extern int symlinkat(byte[] target, int directory, byte[] path);
+
+    [DllImport(Library, SetLastError = true)]
+    public static extern nint readlinkat(int directory, byte[] path, byte[] buffer, nint length);
+
+    [DllImport(Library, SetLastError = true)]
     public static extern int fchownat(int directory, byte[] path, uint user, uint group, int flags);
 
     [DllImport(Library, SetLastError = true)]
@@ -276,6 +285,9 @@ internal struct FileStatus
 
     [FieldOffset(16)]
     public uint Links;
+
+    [FieldOffset(20)]
+    public uint User;
 
     [FieldOffset(28)]
     public ushort Mode;

@@ -191,7 +191,25 @@ internal sealed record ProgramExit(long Code, bool IsOutOfMemory, bool WasStoppe
 /// <param name="ModifiedMs">Milliseconds since 1970, or 0 if unknown.</param>
 internal sealed record FileEntry(string Path, EntryKind Kind, long Length, long Mode, long ModifiedMs)
 {
-    public static FileEntry Read(Reader r) => new(r.Text(), (EntryKind)Math.Clamp(r.Number(), 0, 2), r.Number(), r.Number(), r.Number());
+    /// <summary>Gets a symbolic link's target, or an empty string.</summary>
+    public string LinkTarget { get; init; } = "";
 
-    public Writer Write() => new Writer().Add(Path).Add((long)Kind).Add(Length).Add(Mode).Add(ModifiedMs);
+    /// <summary>
+    /// Gets where to create an uploaded link. Its <see cref="Path"/> is the root directory, so that a guest that predates links, in a
+    /// container that is still in use, skips the entry instead of creating an empty file.
+    /// </summary>
+    public string LinkPath { get; init; } = "";
+
+    public bool IsUnreadable { get; init; }
+
+    public static FileEntry Read(Reader r) =>
+        new(r.Text(), (EntryKind)Math.Clamp(r.Number(), 0, 2), r.Number(), r.Number(), r.Number())
+        {
+            LinkTarget = r.Text(),
+            LinkPath = r.Text(),
+            IsUnreadable = r.Flag(),
+        };
+
+    public Writer Write() =>
+        new Writer().Add(Path).Add((long)Kind).Add(Length).Add(Mode).Add(ModifiedMs).Add(LinkTarget).Add(LinkPath).Add(IsUnreadable);
 }

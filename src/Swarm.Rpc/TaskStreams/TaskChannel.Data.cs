@@ -81,6 +81,8 @@ public sealed partial class TaskChannel
                 Length = file.Kind == TaskFileKind.File ? file.Length : 0,
                 Mode = (uint)file.Mode,
                 ModifiedMs = file.ModifiedAt?.ToUnixTimeMilliseconds() ?? 0,
+                LinkTarget = file.LinkTarget ?? "",
+                IsUnreadable = file.IsUnreadable,
             };
             await SendAsync(new TaskFrame { File = header }, cancellationToken);
             buffer ??= new byte[MaxDataBytes];
@@ -119,9 +121,13 @@ public sealed partial class TaskChannel
                 CheckPath(header.Path);
             }
 
-            if (header.Length < 0 || (kind != TaskFileKind.File && header.Length > 0) || (_isNode && kind == TaskFileKind.Other))
+            bool isLink =
+                kind == TaskFileKind.Other
+                && header.LinkTarget.Length is > 0 and < MaxPathLength
+                && !header.LinkTarget.Contains('\0', StringComparison.Ordinal);
+            if (header.Length < 0 || (kind != TaskFileKind.File && header.Length > 0) || (_isNode && kind == TaskFileKind.Other && !isLink))
             {
-                throw Invalid($"cannot copy {Quote(header.Path)}: it must be a directory, or a regular file with a valid length");
+                throw Invalid($"cannot copy {Quote(header.Path)}: it must be a directory, a link, or a regular file with a valid length");
             }
 
             var content = new TaskFileContent(this, Request.ListFiles is null ? header.Length : 0);
@@ -133,6 +139,8 @@ public sealed partial class TaskChannel
                 Mode = (UnixFileMode)(header.Mode & ModeMask),
                 ModifiedAt = hasTime ? DateTimeOffset.FromUnixTimeMilliseconds(header.ModifiedMs) : null,
                 Content = content,
+                LinkTarget = isLink ? header.LinkTarget : null,
+                IsUnreadable = header.IsUnreadable,
             };
             await content.CopyToAsync(Stream.Null, MaxDataBytes, cancellationToken);
         }

@@ -77,20 +77,29 @@ internal sealed class ArchiveUpload : Stream
         }
     }
 
-    /// <summary>Adds a file or directory at the given absolute path, ignoring <c>file.Path</c>.</summary>
+    /// <summary>Adds a file, link or directory at the given absolute path, ignoring <c>file.Path</c>.</summary>
     public async Task AddAsync(string path, TaskFile file, (uint User, uint Group) owner)
     {
         // The prefix keeps the engine from mistaking a name such as "BZh" for the signature of a compressed archive.
         string name = "./" + path[Root.Length..].TrimStart('/');
-        bool isDirectory = file.Kind == TaskFileKind.Directory;
-        var entry = new GnuTarEntry(isDirectory ? TarEntryType.Directory : TarEntryType.RegularFile, name)
+        TarEntryType type = file.Kind switch
+        {
+            TaskFileKind.File => TarEntryType.RegularFile,
+            TaskFileKind.Directory => TarEntryType.Directory,
+            _ => TarEntryType.SymbolicLink,
+        };
+        var entry = new GnuTarEntry(type, name)
         {
             Mode = file.Mode & (UnixFileMode)PermissionsAndSticky,
             Uid = unchecked((int)owner.User),
             Gid = unchecked((int)owner.Group),
             ModificationTime = DateTimeOffset.FromUnixTimeSeconds(Math.Max(0, (file.ModifiedAt ?? _now).ToUnixTimeSeconds())),
         };
-        if (!isDirectory)
+        if (type == TarEntryType.SymbolicLink)
+        {
+            entry.LinkName = file.LinkTarget!;
+        }
+        else if (type == TarEntryType.RegularFile)
         {
             entry.DataStream = new SizedStream(file.Content, file.Length);
         }

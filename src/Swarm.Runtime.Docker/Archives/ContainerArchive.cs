@@ -77,7 +77,7 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
                 // Decoding replaces invalid UTF-8, so such a name no longer identifies its file.
                 if (isTooDeep || name.Contains('\uFFFD', StringComparison.Ordinal))
                 {
-                    yield return new TaskFile(name) { Kind = TaskFileKind.Other };
+                    yield return new TaskFile(name) { Kind = TaskFileKind.Other, IsUnreadable = true };
                 }
                 else if (entry.EntryType != TarEntryType.HardLink)
                 {
@@ -113,6 +113,7 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
             Mode = entry.Mode & Permissions,
             ModifiedAt = entry.ModificationTime,
             Content = entry.DataStream ?? Stream.Null,
+            LinkTarget = entry.EntryType == TarEntryType.SymbolicLink ? entry.LinkName : null,
         };
 
     // Outermost first, without the root.
@@ -132,7 +133,10 @@ internal sealed class ContainerArchive(DockerServices services, ContainerInspect
     private async Task WriteFileAsync(TaskFile file)
     {
         string path = Resolve(file.Path);
-        if (file.Kind == TaskFileKind.Other || (file.Kind == TaskFileKind.File && _directories.ContainsKey(path)))
+        if (
+            file is { Kind: TaskFileKind.Other, LinkTarget: null }
+            || (file.Kind != TaskFileKind.Directory && _directories.ContainsKey(path))
+        )
         {
             throw Invalid(path, "it is not a regular file");
         }

@@ -13,8 +13,17 @@ internal static class GuestFiles
     public static async Task WriteAsync(GuestChannel channel, IAsyncEnumerable<TaskFile> files, CancellationToken cancellationToken)
     {
         byte[] buffer = new byte[GuestProtocol.MaxDataBytes];
+        int links = 0;
         await foreach (TaskFile file in files.WithCancellation(cancellationToken))
         {
+            if (file.LinkTarget is { } target)
+            {
+                var link = new FileEntry("/", EntryKind.Directory, 0, 0, 0) { LinkPath = CheckPath(file.Path), LinkTarget = target };
+                await channel.SendAsync(FrameKind.File, link.Write().Payload, cancellationToken);
+                links++;
+                continue;
+            }
+
             if (file.Kind == TaskFileKind.Other)
             {
                 throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot write '{file.Path}': it is not a regular file");
@@ -46,7 +55,13 @@ internal static class GuestFiles
         }
 
         await channel.SendAsync(FrameKind.End, default, cancellationToken);
-        await channel.ReadResultAsync(cancellationToken);
+        if ((await channel.ReadResultAsync(cancellationToken)).Number() < links)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.Unimplemented,
+                "the symbolic links were not copied, because an older version created this sandbox. Upload an archive instead"
+            );
+        }
     }
 
     public static async IAsyncEnumerable<TaskFile> ReadAsync(
@@ -59,7 +74,7 @@ internal static class GuestFiles
         {
             FileEntry entry =
                 frame.Kind == FrameKind.File ? FileEntry.Read(new Reader(frame.Payload)) : throw channel.Unexpected(frame.Kind);
-            if (entry.Path.Length > MaxPathLength || entry.Length < 0)
+            if (entry.Path.Length > MaxPathLength || entry.LinkTarget.Length > MaxPathLength || entry.Length < 0)
             {
                 throw channel.Reject("it described an impossible file");
             }
@@ -74,6 +89,8 @@ internal static class GuestFiles
                 Mode = (UnixFileMode)(entry.Mode & 0b111_111_111),
                 ModifiedAt = hasTime ? DateTimeOffset.FromUnixTimeMilliseconds(entry.ModifiedMs) : null,
                 Content = content,
+                LinkTarget = entry.Kind == EntryKind.Other && entry.LinkTarget.Length > 0 ? entry.LinkTarget : null,
+                IsUnreadable = entry.IsUnreadable,
             };
             await content.SkipAsync(cancellationToken);
         }

@@ -43,7 +43,10 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
                 }
                 else
                 {
-                    Require(file.Kind == TaskFileKind.File && names.Length > 0, "it is not a regular file");
+                    Require(
+                        (file.Kind == TaskFileKind.File || file.LinkTarget is not null) && names.Length > 0,
+                        "it is not a regular file"
+                    );
                     Require(Path.GetFileName(file.Path) is not ("" or "."), "the path names a directory");
                     using SafeFileHandle parent = Walk(names[..^1], ParentMode);
                     await ReplaceAsync(parent, names[^1], file, cancellationToken);
@@ -60,7 +63,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
     public async IAsyncEnumerable<TaskFile> ReadAsync(string path, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using SafeFileHandle top = await RunAsync(() => Walk(Split(path), create: null));
-        using IEnumerator<TaskFile> files = Read(top, "", depth: 0).GetEnumerator();
+        using IEnumerator<TaskFile> files = Read(top, location: null, "", depth: 0).GetEnumerator();
         while (await RunAsync(files.MoveNext))
         {
             yield return files.Current;
@@ -83,7 +86,8 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
         }
     }
 
-    private IEnumerable<TaskFile> Read(SafeFileHandle pinned, string path, int depth)
+    // The location names the item below its pinned parent. Only a link's target is read through it, which follows nothing.
+    private IEnumerable<TaskFile> Read(SafeFileHandle pinned, string? location, string path, int depth)
     {
         // An entry cannot be pinned if it was just deleted, or if its name is not valid UTF-8.
         FileStatus status = pinned.IsInvalid ? default : FileStatus.Get(pinned);
@@ -94,7 +98,12 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
         using SafeFileHandle? opened = canRead ? LibC.TryOpen(PathOf(pinned), Linux.O_RDONLY | Linux.O_NONBLOCK) : null;
         if (opened is null || opened.IsInvalid)
         {
-            yield return new TaskFile(path) { Kind = TaskFileKind.Other };
+            yield return new TaskFile(path)
+            {
+                Kind = TaskFileKind.Other,
+                LinkTarget = status.Kind == FileKind.Link && location is not null ? new FileInfo(location).LinkTarget : null,
+                IsUnreadable = isFile || status.Kind == FileKind.Directory || path.Contains('\uFFFD', StringComparison.Ordinal),
+            };
             yield break;
         }
 
@@ -110,7 +119,7 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
         foreach (string entry in isFile ? [] : Directory.EnumerateFileSystemEntries(PathOf(pinned)))
         {
             using SafeFileHandle child = LibC.TryOpen(entry, PinFlags);
-            foreach (TaskFile file in Read(child, Path.Join(path, Path.GetFileName(entry)), depth + 1))
+            foreach (TaskFile file in Read(child, entry, Path.Join(path, Path.GetFileName(entry)), depth + 1))
             {
                 yield return file;
             }
@@ -125,21 +134,20 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
         Require(old.Kind != FileKind.Directory, "it is a directory");
         bool isProtected = directory.Mode.HasFlag(UnixFileMode.StickyBit) && old.Kind != FileKind.None;
         Require(!isProtected || IsOwner(old) || IsOwner(directory), "it belongs to another user");
-        byte[] temporary = LibC.ToCString($".upload-{Guid.NewGuid():N}");
-        using SafeFileHandle created = LibC.TryOpen(parent, temporary, Linux.O_WRONLY | Linux.O_CREAT | Linux.O_EXCL, LibC.OwnerOnly);
-        Check(!created.IsInvalid, name);
+        string temporaryName = $".upload-{Guid.NewGuid():N}";
+        byte[] temporary = LibC.ToCString(temporaryName);
         try
         {
-            await using var target = new FileStream(created, FileAccess.Write, bufferSize: 0);
-            await file.Content.CopyToAsync(target, cancellationToken);
-            Require(target.Length == file.Length, $"expected {file.Length} bytes, but received {target.Length}");
-            if (file.ModifiedAt is { } time)
+            if (file.LinkTarget is null)
             {
-                File.SetLastWriteTimeUtc(created, time.UtcDateTime);
+                await CreateFileAsync(parent, temporary, name, file, old, cancellationToken);
+            }
+            else
+            {
+                // The link keeps the agent as its owner, because the task could swap it before the owner is changed.
+                File.CreateSymbolicLink(PathOf(parent, temporaryName), file.LinkTarget);
             }
 
-            bool keepsMode = old.Kind == FileKind.Regular && file.Mode == DefaultFileMode;
-            SetModeAndOwner(created, name, (keepsMode ? old.Mode : file.Mode) & Permissions);
             Check(LibC.renameat2(parent, in temporary[0], parent, in LibC.ToCString(name)[0], 0) == 0, name);
         }
         catch
@@ -147,6 +155,29 @@ internal sealed class WorkingFiles(string root, ulong inode, UserAccount? user, 
             _ = LibC.unlinkat(parent, in temporary[0], 0);
             throw;
         }
+    }
+
+    private async Task CreateFileAsync(
+        SafeFileHandle parent,
+        byte[] temporary,
+        string name,
+        TaskFile file,
+        FileStatus old,
+        CancellationToken cancellationToken
+    )
+    {
+        using SafeFileHandle created = LibC.TryOpen(parent, temporary, Linux.O_WRONLY | Linux.O_CREAT | Linux.O_EXCL, LibC.OwnerOnly);
+        Check(!created.IsInvalid, name);
+        await using var target = new FileStream(created, FileAccess.Write, bufferSize: 0);
+        await file.Content.CopyToAsync(target, cancellationToken);
+        Require(target.Length == file.Length, $"expected {file.Length} bytes, but received {target.Length}");
+        if (file.ModifiedAt is { } time)
+        {
+            File.SetLastWriteTimeUtc(created, time.UtcDateTime);
+        }
+
+        bool keepsMode = old.Kind == FileKind.Regular && file.Mode == DefaultFileMode;
+        SetModeAndOwner(created, name, (keepsMode ? old.Mode : file.Mode) & Permissions);
     }
 
     private string[] Split(string path)

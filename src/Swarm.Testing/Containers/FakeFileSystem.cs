@@ -32,19 +32,25 @@ internal sealed class FakeFileSystem(string workingDirectory)
         }
 
         bool keepsMode = file.Mode == DefaultFileMode && Contents.ContainsKey(path);
+        UnixFileMode mode = keepsMode ? Describe(path, "").Mode : file.Mode;
+
+        // As in a real sandbox, an interrupted transfer changes nothing.
+        using var content = new MemoryStream();
+        await file.Content.CopyToAsync(content, cancellationToken);
         _metadata[path] = new TaskFile(path)
         {
             Kind = file.Kind,
-            Mode = keepsMode ? Describe(path, "").Mode : file.Mode,
+            Mode = mode,
             ModifiedAt = file.ModifiedAt,
+            LinkTarget = file.LinkTarget,
         };
         if (file.Kind == TaskFileKind.File)
         {
-            // As on a real disk, an interrupted transfer leaves an incomplete file.
-            Contents[path] = [];
-            using var content = new MemoryStream();
-            await file.Content.CopyToAsync(content, cancellationToken);
             Contents[path] = content.ToArray();
+        }
+        else
+        {
+            Contents.TryRemove(path, out _);
         }
     }
 
@@ -159,7 +165,12 @@ internal sealed class FakeFileSystem(string workingDirectory)
         TaskFile? metadata = _metadata.GetValueOrDefault(path);
         if (!Contents.TryGetValue(path, out byte[]? content))
         {
-            return new TaskFile(name) { Kind = metadata?.Kind ?? TaskFileKind.Directory, Mode = metadata?.Mode ?? DirectoryMode };
+            return new TaskFile(name)
+            {
+                Kind = metadata?.Kind ?? TaskFileKind.Directory,
+                Mode = metadata?.Mode ?? DirectoryMode,
+                LinkTarget = metadata?.LinkTarget,
+            };
         }
 
         metadata ??= new TaskFile(path);

@@ -25,6 +25,40 @@ public sealed class LocalTreeTests : IDisposable
     }
 
     [Fact]
+    [Needs(TestMachine.Linux)]
+    public async Task Download_CarriesLinksThatStayInside_AndListsTheOthers()
+    {
+        (string Path, string Target)[] inside = [("here", "."), ("a/up", "../b"), ("a/self", "../a"), ("a/dangling", "x/y")];
+        (string Path, string Target)[] outside = [("abs", "/etc/passwd"), ("up", ".."), ("a/far", "../../x"), ("trick", "here/../x")];
+        TaskFile[] items =
+        [
+            .. inside.Concat(outside).Select(static l => new TaskFile(l.Path) { Kind = TaskFileKind.Other, LinkTarget = l.Target }),
+        ];
+
+        await new LocalTree(_directory).SaveAllAsync("/out", items.ToAsyncEnumerable(), 1 << 30, Cancel);
+        var skipped = await new LocalTree(_directory).SaveAllAsync("/out", items.ToAsyncEnumerable(), 1 << 30, Cancel);
+
+        Assert.All(inside, link => Assert.Equal(link.Target, new FileInfo($"{_directory}/{link.Path}").LinkTarget));
+        Assert.All(outside, link => Assert.Null(new FileInfo($"{_directory}/{link.Path}").LinkTarget));
+        Assert.Equal(outside.Select(static link => $"/out/{link.Path}").Order(), skipped.Keys.Order());
+        Assert.NotNull(await new LocalTree(_directory).SaveAsync(new TaskFile("here/through"), Cancel));
+    }
+
+    [Fact]
+    public async Task Download_ItemsAreNotSaved_ThrowsAfterSavingTheRest()
+    {
+        Directory.CreateDirectory($"{_directory}/clash");
+        TaskFile[] items = [new("private") { Kind = TaskFileKind.Other, IsUnreadable = true }, new("clash"), new("good")];
+
+        IOException error = await Assert.ThrowsAsync<IOException>(() =>
+            new LocalTree(_directory).SaveAllAsync("/out", items.ToAsyncEnumerable(), 1 << 30, Cancel)
+        );
+
+        MessageAssert.Mentions(error.Message, "2 ", "/out/private");
+        Assert.True(File.Exists($"{_directory}/good"));
+    }
+
+    [Fact]
     public async Task Collect_LinksWithLongPaths_StopsEarly()
     {
         var collector = new FileCollector(new RunResultOptions());

@@ -153,7 +153,7 @@ public sealed class SandboxBadInputTests
                     mkdir /out && cd /out && printf ok >..file && mkfifo fifo && truncate -s 5G /sparse &&
                     ln -s /etc/passwd absolute && ln -s ../../.. up && ln -s loop loop && ln -s /etc /link
                     """;
-                string[] skipped = ["/link", "/missing", "/out/absolute", "/out/fifo", "/out/loop", "/out/up", "/sparse"];
+                string[] skipped = ["/link", "/missing", "/out/absolute", "/out/fifo", "/out/up", "/sparse"];
                 string directory = lab.PathOf("collected");
 
                 RunResult result = await app.Client.RunAsync(
@@ -163,7 +163,8 @@ public sealed class SandboxBadInputTests
 
                 result.ExpectExit(0).Expect(r => r.SkippedFiles.Keys.Order(StringComparer.Ordinal).SequenceEqual(skipped));
                 Assert.Equal($"{directory}/out", Assert.Single(Directory.GetFileSystemEntries(directory)));
-                Assert.Equal("ok", await File.ReadAllTextAsync(Assert.Single(Directory.GetFileSystemEntries($"{directory}/out"))));
+                Assert.Equal("ok", await File.ReadAllTextAsync($"{directory}/out/..file"));
+                Assert.Equal(["..file", "loop"], Directory.GetFileSystemEntries($"{directory}/out").Select(Path.GetFileName).Order());
             }
         );
 

@@ -35,7 +35,11 @@ public sealed partial class ReleasedProgramTests(PackedPackages packages)
             // No test restores the AppHost package, which needs the Aspire CLI. Swarm.Aspire brings the types that the code uses.
             await File.WriteAllTextAsync(
                 project,
-                text.Replace("""<PackageReference Include="Aspire.Hosting.AppHost" />""", """<Using Include="Aspire.Hosting" />""", StringComparison.Ordinal)
+                text.Replace(
+                    """<PackageReference Include="Aspire.Hosting.AppHost" />""",
+                    """<Using Include="Aspire.Hosting" />""",
+                    StringComparison.Ordinal
+                )
             );
             string path = Path.GetRelativePath(copy, project);
             projects.AddRange(Baselines.HasUpgradeStep(commit, path) ? [] : [$"""<Project Path="{path}" />"""]);

@@ -19,7 +19,7 @@ internal sealed record SandboxInput(IReadOnlyList<Func<IEnumerable<TaskFile>>> S
         hash.AppendData(SHA256.HashData(StandardInput.Span));
         foreach (TaskFile file in Files)
         {
-            hash.AppendData(Encoding.UTF8.GetBytes($"{file.Path}\0{file.Kind}\0"));
+            hash.AppendData(Encoding.UTF8.GetBytes($"{file.Path}\0{file.Kind}\0{file.LinkTarget}"));
             hash.AppendData(await SHA256.HashDataAsync(file.Content, cancellationToken));
         }
 

@@ -80,7 +80,7 @@ public static partial class WorkloadBuilderExtensions
 
     /// <summary>Streams a local file or directory of any size into the task before the program starts.</summary>
     /// <param name="builder">The builder, which is not changed.</param>
-    /// <param name="localPath">The file or directory. It must not contain symbolic links.</param>
+    /// <param name="localPath">The file or directory. Symbolic links in it are copied as links.</param>
     /// <param name="path">Its path in the task.</param>
     [Pure]
     public static T Copy<T>(this T builder, string localPath, string path)
