@@ -130,6 +130,8 @@ public sealed class StreamsOnEngineTests(TaskOnEngineTests.SharedEngine shared) 
         Assert.Equal("0 1777\n65534 755\n65534 644\n", await ExecAsync(task, $"cd /tmp/new; ln {name} twin; stat -c '%u %a' .. . twin"));
         long[] lengths = await ((ITaskFileSource)task).ReadFilesAsync("/tmp/new", Cancel).Select(static f => f.Length).ToArrayAsync(Cancel);
         Assert.Equal([0L, 3L, 3L], lengths);
+        await WriteAsync(task, new TaskFile("/tmp/link") { Kind = TaskFileKind.Other, LinkTarget = "/etc/passwd" });
+        Assert.Equal("/etc/passwd", (await ((ITaskFileSource)task).ReadFilesAsync("/tmp/link", Cancel).SingleAsync(Cancel)).LinkTarget);
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile("/etc", 1)));
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, NewFile(isService ? "/dev/shm/hidden" : "/proc/1/mem", 1)));
         await AssertFailsAsync(SwarmErrorCode.InvalidArgument, WriteAsync(task, new TaskFile("/tmp/short") { Length = 1 }));

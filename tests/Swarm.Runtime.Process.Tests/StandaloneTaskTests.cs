@@ -112,6 +112,18 @@ public sealed class StandaloneTaskTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Files_Link_IsCopiedAsALink()
+    {
+        ProcessTaskController task = await PrepareAsync(Shell("true"));
+        TaskFile[] link = [new("repo/link") { Kind = TaskFileKind.Other, LinkTarget = "/etc/passwd" }];
+
+        await task.WriteFilesAsync(link.ToAsyncEnumerable());
+        await task.WriteFilesAsync(link.ToAsyncEnumerable());
+
+        Assert.Equal([null, "/etc/passwd"], await task.ReadFilesAsync("repo").Select(static file => file.LinkTarget).ToArrayAsync());
+    }
+
+    [Fact]
     public async Task Files_LinksAndPipes_NeverLeadOutside()
     {
         string outside = Path.Combine(_fixture.Options.StateDirectory, "outside");
