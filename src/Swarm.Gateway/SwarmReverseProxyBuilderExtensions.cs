@@ -64,11 +64,11 @@ public static class SwarmReverseProxyBuilderExtensions
         );
     }
 
-    private static IForwarderHttpClientFactory CreateFactory(IServiceProvider services, ServiceDescriptor? registered)
+    private static IForwarderHttpClientFactory? CreateFactory(IServiceProvider services, ServiceDescriptor? registered)
     {
         object? factory = registered?.ImplementationType is { } type
             ? ActivatorUtilities.CreateInstance(services, type)
             : registered?.ImplementationInstance ?? registered?.ImplementationFactory?.Invoke(services);
-        return factory as IForwarderHttpClientFactory ?? new ForwarderHttpClientFactory();
+        return factory as IForwarderHttpClientFactory;
     }
 }
