@@ -76,7 +76,7 @@ internal static unsafe class Watchdog
 
     public static void SendExitCode(int code) => _ = _socket!.Write([(byte)code]);
 
-    /// <summary>Has the watchdog pause the programs unless this is called again in time, so that blocking the guest can't fill a disk.</summary>
+    /// <summary>Has the watchdog pause the programs unless this is called again in time, so a blocked guest can't fill a disk.</summary>
     public static void SetDeadline(TimeSpan? delay)
     {
         if (delay is not null || _hasDeadline)

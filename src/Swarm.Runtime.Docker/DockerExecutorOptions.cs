@@ -67,8 +67,8 @@ public sealed class DockerExecutorOptions
 
     /// <summary>
     /// A tmpfs directory for the secret and config files that containers mount, with one subdirectory per node. It is created if missing,
-    /// and services with such files are rejected unless the engine sees it at the same path. If null (the default), a directory under /run or
-    /// /dev/shm is used if the engine sees it and this process can set the files' owners. Otherwise, the files are copied into the
+    /// and services with such files are rejected unless the engine sees it at the same path. If null (the default), a directory under /run
+    /// or /dev/shm is used if the engine sees it and this process can set the files' owners. Otherwise, the files are copied into the
     /// containers, which stores a service's secrets on the engine's disk. Runs and sandboxes always keep theirs in memory.
     /// </summary>
     public string? SecretsDirectory

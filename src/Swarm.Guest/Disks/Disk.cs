@@ -33,7 +33,7 @@ internal sealed class Disk(Descriptor probe)
     /// <summary>Gets the free space below which nothing more is written.</summary>
     public long Floor => Reserve / 4;
 
-    /// <summary>Gets how much a container may still add. It shrinks with the free space, so that many containers can't use it all.</summary>
+    /// <summary>Gets how much a container may still add. It shrinks with the free space, so many containers can't use it all.</summary>
     public long Allowance => Math.Max(MinAllowanceBytes, (Math.Min(Free, Reserve) - Floor) / 8);
 
     /// <summary>Gets or sets the most free space since the container's files were last measured.</summary>

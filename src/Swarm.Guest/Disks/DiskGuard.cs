@@ -179,7 +179,8 @@ internal sealed class DiskGuard(List<Disk> disks, long createdAt, Action<string,
             disk.Baseline = Math.Min(usage.Bytes, disk.Baseline ?? long.MaxValue);
         }
 
-        // Hostile code can hide a file from any measurement, but it can't write without CPU time. That proves nothing, so nothing is killed.
+        // Hostile code can hide a file from any measurement, but it can't write without CPU time. That is no proof, so it only
+        // stays paused.
         if (disk.CpuAtFloor is { } cpu && CouldHaveWritten(disk.Allowance, cpu))
         {
             yield break;

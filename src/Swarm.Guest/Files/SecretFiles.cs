@@ -3,7 +3,7 @@ using static Swarm.Guest.LibC;
 
 namespace Swarm.Guest;
 
-/// <summary>Writes the secrets that the node couldn't mount. They go in a tmpfs, which only exists once the container has started.</summary>
+/// <summary>Writes the secrets that the node couldn't mount. Their tmpfs exists only once the container has started.</summary>
 internal static class SecretFiles
 {
     private const int DirectoryMode = 0b111_101_101;

@@ -25,7 +25,7 @@ internal static unsafe class SyscallFilter
 
     private const uint X32 = 0x40000000;
 
-    /// <summary>Gets the fifth argument with which the guest's own <c>fallocate</c> passes the filter. Programs can't read filters.</summary>
+    /// <summary>Gets the fifth argument that lets the guest's own <c>fallocate</c> pass. Programs can't read a filter.</summary>
     public static nint Password { get; } = CreatePassword();
 
     private static uint Native => IsArm64 ? 0xC00000B7 : 0xC000003E;

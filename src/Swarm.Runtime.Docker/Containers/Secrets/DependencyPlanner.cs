@@ -135,7 +135,7 @@ internal sealed class DependencyFile(string? hostPath, string target, ByteString
     /// <summary>The path in the container.</summary>
     public string Target => target;
 
-    /// <summary>Where in a tmpfs the guest writes the data, or null if it is mounted or copied. A different target is a link to it.</summary>
+    /// <summary>Where in a tmpfs the guest writes the data, or null if it is mounted or copied. Another target links to it.</summary>
     public string? MemoryPath { get; init; }
 
     public ByteString Data => data;

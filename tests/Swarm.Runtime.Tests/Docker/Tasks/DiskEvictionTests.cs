@@ -20,7 +20,7 @@ public sealed class DiskEvictionTests
         Add("blocked", () => blocked.Task);
         Add("writer", static () => Task.FromResult(11 * GiB));
 
-        Task sample = Advance(seconds: 5);
+        Task sample = AdvanceAsync(seconds: 5);
         Assert.Equal(["writer"], _evicted);
 
         blocked.SetResult(11 * GiB);
@@ -34,11 +34,11 @@ public sealed class DiskEvictionTests
         long written = 0;
         Add("idle", static () => Task.FromResult(9 * GiB));
         Add("writer", () => Task.FromResult(written));
-        await Advance(seconds: 5);
+        await AdvanceAsync(seconds: 5);
 
         written = 11 * GiB;
         _free = 0;
-        await Advance(seconds: 1);
+        await AdvanceAsync(seconds: 1);
 
         Assert.Equal(["writer"], _evicted);
     }
@@ -48,14 +48,14 @@ public sealed class DiskEvictionTests
     {
         long written = 11 * GiB;
         Add("box", () => Task.FromResult(written), isResumed: true);
-        await Advance(seconds: 300);
+        await AdvanceAsync(seconds: 300);
         Assert.Empty(_evicted);
         Assert.True(_layers[0].IsOverLimit);
 
         foreach (long size in new[] { 12 * GiB, 13 * GiB, 9 * GiB, 11 * GiB })
         {
             written = size;
-            await Advance(seconds: 300);
+            await AdvanceAsync(seconds: 300);
             Assert.Equal(size > 10 * GiB, _layers[0].IsOverLimit);
         }
 
@@ -106,5 +106,6 @@ public sealed class DiskEvictionTests
         }
     }
 
-    private Task Advance(int seconds) => Task.WhenAll(Enumerable.Range(0, seconds).Select(_ => DiskEviction.CheckDueAsync([.. _layers])));
+    private Task AdvanceAsync(int seconds) =>
+        Task.WhenAll(Enumerable.Range(0, seconds).Select(_ => DiskEviction.CheckDueAsync([.. _layers])));
 }
