@@ -3,7 +3,6 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Core.Internal;
 
 namespace Swarm.Client;
 
@@ -113,7 +112,7 @@ public class RunOperations
         {
             Id = id ?? "",
             Spec = spec,
-            JobResourceId = isChosen ? CurrentJob.ResourceId ?? "" : "",
+            JobResourceId = isChosen ? RunOwner.ResourceId ?? "" : "",
         };
         return await _sandboxes.CreateAnywayAsync(request, cancellationToken);
     }

@@ -45,6 +45,9 @@ internal sealed class TaskCapacity : IController
     /// <summary>Gets or sets this manager's budget, which applies even before its node has reported it.</summary>
     public MemoryBudget Own { get; set; } = new(null);
 
+    /// <summary>Gets or sets a function that returns the most replicas that the leader may give a service by itself.</summary>
+    public Func<ServiceSpec, int> GetMaxReplicas { get; set; } = static _ => 0;
+
     /// <summary>Gets the budget of the smallest manager, in bytes.</summary>
     public static long GetLimit(MemoryBudget own, IStoreReader state) =>
         Math.Min(own.Bytes, MemoryBudget.Of(state.NodesByRole(NodeRole.Manager)).Bytes);
@@ -52,7 +55,9 @@ internal sealed class TaskCapacity : IController
     public void Initialize(IControllerInitContext context)
     {
         _limit = GetLimit(Own, context.Head);
-        (_admitted, _admittedPerNode, _stored) = (0, 0, 0);
+        _admitted = 0;
+        _admittedPerNode = 0;
+        _stored = 0;
         context.ForEach<Service>(service => Count(service, 1));
         context.ForEach<ClusterTask>(task => Count(task, 1));
     }
@@ -101,11 +106,11 @@ internal sealed class TaskCapacity : IController
     private static long GetSize(TaskSpec? task, Annotations? labels) =>
         TaskOverhead + (task?.CalculateSize() ?? 0) + (labels?.CalculateSize() ?? 0) + ((task?.Networks.Count ?? 0) * AttachmentOverhead);
 
-    private static long GetCost(ServiceSpec spec, int nodes)
+    private long GetCost(ServiceSpec spec, int nodes)
     {
         ulong slots = spec.ModeCase switch
         {
-            ServiceSpec.ModeOneofCase.Replicated => Math.Max(spec.Replicated.Replicas, (ulong)(ScaledReplicas.FindRange(spec)?.Max ?? 0)),
+            ServiceSpec.ModeOneofCase.Replicated => Math.Max(spec.Replicated.Replicas, (ulong)GetMaxReplicas(spec)),
             ServiceSpec.ModeOneofCase.ReplicatedJob => spec.ReplicatedJob.TotalCompletions,
             _ => (ulong)nodes,
         };

@@ -70,6 +70,7 @@ internal sealed class ScalingFeature : BuiltInFeature
 
     public override void AddTo(BuiltInContext manager)
     {
+        manager.Admission.Capacity.GetMaxReplicas = static spec => ScaledReplicas.FindRange(spec)?.Max ?? 0;
         Mailbox mailbox = manager.CreateMailbox("scaling");
         ILogger logger = manager.CreateLogger<ScalingService>();
         var service = new ScalingService(manager.Writer, manager.Admission, manager.ScaledServices, mailbox, logger);
